@@ -64,6 +64,8 @@ struct Shared {
     file: Mutex<File>,
     table: Mutex<Table>,
     dirty: Condvar,
+    /// Apart from `dirty`, so that changes do not wake a thread that pauses.
+    stopped: Condvar,
 }
 
 struct File {
@@ -95,8 +97,12 @@ impl Watermarks {
 
     fn with((slots, records): (SlotFile, Records)) -> Watermarks {
         let table = Table { records, version: 0, written: 0, stopped: false };
-        let shared =
-            Shared { file: Mutex::new(File { slots, version: 0 }), table: Mutex::new(table), dirty: Condvar::new() };
+        let shared = Shared {
+            file: Mutex::new(File { slots, version: 0 }),
+            table: Mutex::new(table),
+            dirty: Condvar::new(),
+            stopped: Condvar::new(),
+        };
         Watermarks { shared: Arc::new(shared) }
     }
 
@@ -192,7 +198,7 @@ impl Watermarks {
     pub(crate) fn pause(&self, pace: Duration) {
         let deadline = std::time::Instant::now() + pace;
         let mut table = self.shared.table.lock();
-        while !table.stopped && !self.shared.dirty.wait_until(&mut table, deadline).timed_out() {}
+        while !table.stopped && !self.shared.stopped.wait_until(&mut table, deadline).timed_out() {}
     }
 
     /// Reverts an earlier [`Watermarks::stop`], for a new log writer.
@@ -204,6 +210,7 @@ impl Watermarks {
     pub(crate) fn stop(&self) {
         self.shared.table.lock().stopped = true;
         self.shared.dirty.notify_all();
+        self.shared.stopped.notify_all();
     }
 
     fn change(&self, change: impl FnOnce(&mut Records) -> bool) -> bool {

@@ -29,6 +29,7 @@ pub struct Lane {
     /// may come back at once and cause another call. Always taken before `state`.
     order: ReentrantMutex<()>,
     state: Mutex<State>,
+    call_seconds: metrics::Histogram,
 }
 
 #[derive(Default)]
@@ -52,7 +53,12 @@ struct Call {
 
 impl Lane {
     pub(super) fn new(shard: ShardId) -> Self {
-        Lane { shard, order: ReentrantMutex::new(()), state: Mutex::new(State { next: 1, ..State::default() }) }
+        Lane {
+            shard,
+            order: ReentrantMutex::new(()),
+            state: Mutex::new(State { next: 1, ..State::default() }),
+            call_seconds: metrics::histogram!("chat_router_call_seconds"),
+        }
     }
 
     pub(super) fn is_idle(&self) -> bool {
@@ -172,7 +178,7 @@ impl Lane {
                     state.calls.remove(&id)
                 };
                 if let Some(call) = call {
-                    metrics::histogram!("chat_router_call_seconds").record(call.sent_at.elapsed().as_secs_f64());
+                    self.call_seconds.record(call.sent_at.elapsed().as_secs_f64());
                     call.reply.send(reply);
                 }
             }

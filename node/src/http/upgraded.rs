@@ -20,6 +20,7 @@ use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
+use tokio::io::Interest;
 
 /// Bytes that are read at a time. All connections of a thread share the buffer.
 const READ_BYTES: usize = 32 << 10;
@@ -133,13 +134,19 @@ async fn close(client: &TcpStream) -> io::Result<()> {
 fn read(client: &TcpStream, task: &mut Context<'_>) -> Poll<io::Result<Option<Bytes>>> {
     loop {
         ready!(client.poll_read_ready(task))?;
-        let read = READ.with_borrow_mut(|buffer| {
-            let len = client.try_read(buffer)?;
-            Ok((len > 0).then(|| Bytes::copy_from_slice(&buffer[..len])))
+        let mut bytes = Bytes::new();
+        let read = client.try_io(Interest::READABLE, || {
+            READ.with_borrow_mut(|buffer| {
+                let len = client.try_read(buffer)?;
+                bytes = Bytes::copy_from_slice(&buffer[..len]);
+                // A short read has emptied the socket. Telling tokio so saves a second call that would find nothing.
+                if (1..READ_BYTES).contains(&len) { Err(io::ErrorKind::WouldBlock.into()) } else { Ok(()) }
+            })
         });
         match read {
-            Err(error) if io::Error::kind(&error) == io::ErrorKind::WouldBlock => {}
-            read => return Poll::Ready(read),
+            _ if !bytes.is_empty() => return Poll::Ready(Ok(Some(bytes))),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+            ended => return Poll::Ready(ended.map(|()| None)),
         }
     }
 }
