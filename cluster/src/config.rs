@@ -77,6 +77,3 @@ pub const ENTRIES_IN_FLIGHT_MAX: usize = 2;
 pub const PROPOSALS_WAITING_MAX: usize = 8 << 10;
 /// How long an overloaded shard asks callers to wait before a retry, in milliseconds.
 pub const OVERLOADED_RETRY_MS: u32 = 200;
-/// How long a busy node waits for more writes before it syncs its log: fewer syncs, for more messages each. A single client does not wait.
-/// docs/MEASUREMENTS.md has the figures.
-pub const LOG_LINGER: Duration = Duration::from_micros(500);

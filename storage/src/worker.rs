@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use bytes::Bytes;
 use crossbeam_channel::{Receiver, TryRecvError};
@@ -35,7 +35,6 @@ pub(crate) struct Worker {
     cuts: Vec<(ReplicaId, Option<Point>)>,
     marks: Vec<(ReplicaId, Mark)>,
     has_vote: bool,
-    last_sync: Duration,
     /// For a mutant in tests: votes that are written only after entries of their replica.
     late: Vec<LateVote>,
 }
@@ -63,7 +62,7 @@ impl DrivenWriter {
     pub fn gather(&mut self) -> bool {
         match self.worker.queue.try_recv() {
             Ok(Message::Job(first)) => {
-                self.worker.gather(first, 0);
+                self.worker.gather(first);
                 true
             }
             Ok(Message::Stop) | Err(_) => false,
@@ -112,7 +111,6 @@ impl Worker {
             batch_appends: metrics::histogram!("chat_storage_sync_appends"),
         };
         let (batch, jobs, cuts, marks) = (Batch::new(), Vec::new(), Vec::new(), Vec::new());
-        let (has_vote, last_sync) = (false, Duration::ZERO);
         Worker {
             engine,
             watermarks,
@@ -127,17 +125,14 @@ impl Worker {
             jobs,
             cuts,
             marks,
-            has_vote,
-            last_sync,
+            has_vote: false,
             late: Vec::new(),
         }
     }
 
     pub(crate) fn run(mut self) {
-        let mut last_len = 0;
-        while let Ok(Message::Job(first)) = self.queue.recv() {
-            let stop = self.gather(first, last_len);
-            last_len = self.jobs.len();
+        while let Some(first) = self.next_job() {
+            let stop = self.gather(first);
             let result = self.store();
             self.answer(&result);
             if stop {
@@ -145,6 +140,18 @@ impl Worker {
             }
         }
         // Writes that are still queued are answered `Stopped` when the receiver is dropped.
+    }
+
+    /// Sleeps until [`crate::LogWriter::wake`] if no write waits. `None`: the owner asked to stop. The queue's own `recv` would spin first, and wake up for
+    /// the first of several appends.
+    fn next_job(&self) -> Option<Job> {
+        loop {
+            match self.queue.try_recv() {
+                Ok(Message::Job(job)) => return Some(job),
+                Ok(Message::Stop) | Err(TryRecvError::Disconnected) => return None,
+                Err(TryRecvError::Empty) => std::thread::park(),
+            }
+        }
     }
 
     fn store(&mut self) -> Result<(), StorageError> {
@@ -164,24 +171,14 @@ impl Worker {
     }
 
     /// Takes waiting writes, up to the limits of a round. Returns true when the owner asked to stop.
-    fn gather(&mut self, first: Job, last_len: usize) -> bool {
+    fn gather(&mut self, first: Job) -> bool {
         let mut bytes = first.bytes();
         self.jobs.push(first);
-        let wait = if last_len > 1 { self.options.linger.min(self.last_sync) } else { Duration::ZERO };
-        let deadline = (!wait.is_zero()).then(|| Instant::now() + wait);
         while bytes < self.options.batch_bytes_max {
-            let message = match (self.queue.try_recv(), deadline) {
-                (Ok(message), _) => message,
-                (Err(TryRecvError::Disconnected), _) => return true,
-                (Err(TryRecvError::Empty), None) => return false,
-                (Err(TryRecvError::Empty), Some(deadline)) => match self.queue.recv_deadline(deadline) {
-                    Ok(message) => message,
-                    Err(_) => return false,
-                },
-            };
-            match message {
-                Message::Stop => return true,
-                Message::Job(job) => {
+            match self.queue.try_recv() {
+                Ok(Message::Stop) | Err(TryRecvError::Disconnected) => return true,
+                Err(TryRecvError::Empty) => return false,
+                Ok(Message::Job(job)) => {
                     bytes += job.bytes();
                     self.jobs.push(job);
                 }
@@ -202,18 +199,18 @@ impl Worker {
         let start = Instant::now();
         self.sync_times.begin(start);
         if let Some(delay) = self.slow.delay() {
-            // Nothing wakes this thread early. If something did, the delay would only be shorter.
-            std::thread::park_timeout(delay);
+            #[expect(clippy::disallowed_methods, reason = "stands for a slow disk, which blocks this thread too")]
+            std::thread::sleep(delay);
         }
         let durability = if Mutant::NoFsync.is_on() { Durability::Logged } else { Durability::Synced };
         FailPoint::BeforeFsync.pass();
         self.engine.write_ref(&self.batch, durability)?;
         FailPoint::AfterFsync.pass();
-        self.last_sync = start.elapsed();
-        self.sync_times.end(self.last_sync);
+        let took = start.elapsed();
+        self.sync_times.end(took);
         self.fsyncs.fetch_add(1, Ordering::Relaxed);
         self.meters.fsyncs.increment(1);
-        self.meters.fsync_seconds.record(self.last_sync);
+        self.meters.fsync_seconds.record(took);
         self.meters.batch_appends.record(self.jobs.len() as f64);
         for job in &self.jobs {
             job.written.store(job.number, Ordering::Release);

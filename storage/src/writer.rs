@@ -4,7 +4,7 @@
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::thread::JoinHandle;
+use std::thread::{JoinHandle, Thread};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -38,21 +38,13 @@ pub struct WriterOptions {
     pub queue_len_max: usize,
     /// After this many bytes of bodies, a round accepts no more writes. Default 4 MiB.
     pub batch_bytes_max: usize,
-    /// Longest time that a round waits for more writes. It waits only after a round with several writes, and never longer than a sync takes, so a single client
-    /// is not slowed down. Default 0: off.
-    pub linger: Duration,
     /// Shortest time between two regular writes of the watermark file, for which no caller waits. Default 5 ms.
     pub watermark_pace: Duration,
 }
 
 impl Default for WriterOptions {
     fn default() -> WriterOptions {
-        WriterOptions {
-            queue_len_max: 4096,
-            batch_bytes_max: 4 << 20,
-            linger: Duration::ZERO,
-            watermark_pace: Duration::from_millis(5),
-        }
+        WriterOptions { queue_len_max: 4096, batch_bytes_max: 4 << 20, watermark_pace: Duration::from_millis(5) }
     }
 }
 
@@ -130,8 +122,10 @@ pub struct LogWriter {
     slow: Arc<SlowDisk>,
     sync_times: Arc<SyncTimes>,
     threads: Mutex<Option<Threads>>,
-    /// Called after each queued write, to wake a [`DrivenWriter`].
-    on_queued: Option<Arc<dyn Fn() + Send + Sync>>,
+    /// The thread that writes; `None` for a [`DrivenWriter`].
+    thread: Option<Thread>,
+    /// Called after a queued write in place of waking that thread.
+    on_queued: OnceLock<Arc<dyn Fn() + Send + Sync>>,
 }
 
 /// For fault drills: makes every sync take longer, for a while.
@@ -193,8 +187,9 @@ impl LogWriter {
             fsyncs,
             slow,
             sync_times,
+            thread: Some(writer.thread().clone()),
             threads: Mutex::new(Some(Threads { writer, pacer })),
-            on_queued: None,
+            on_queued: OnceLock::new(),
         })
     }
 
@@ -213,9 +208,23 @@ impl LogWriter {
         watermarks.arm();
         let worker = Worker::new(engine, watermarks.clone(), options, receiver, poison.clone(), fsyncs.clone());
         let (slow, sync_times, threads) = (worker.slow.clone(), worker.sync_times.clone(), Mutex::new(None));
-        let on_queued = Some(on_queued);
-        let writer = Arc::new(LogWriter { queue, watermarks, poison, fsyncs, slow, sync_times, threads, on_queued });
+        let (thread, on_queued) = (None, OnceLock::from(on_queued));
+        let writer =
+            Arc::new(LogWriter { queue, watermarks, poison, fsyncs, slow, sync_times, threads, thread, on_queued });
         (writer, DrivenWriter::new(worker))
+    }
+
+    /// From now on an append calls `on_queued` and does not wake the writer. The owner calls [`LogWriter::wake`] once it has queued all appends at hand, so that
+    /// they share a sync. Other writes and a full queue still wake it. Does nothing when there is such a function already.
+    pub fn defer_wakeups(&self, on_queued: Arc<dyn Fn() + Send + Sync>) {
+        self.on_queued.get_or_init(|| on_queued);
+    }
+
+    /// Lets the writer's thread take what is queued.
+    pub fn wake(&self) {
+        if let Some(thread) = &self.thread {
+            thread.unpark();
+        }
     }
 
     /// Number of successful syncs of the database since the start.
@@ -261,6 +270,7 @@ impl LogWriter {
         let Some(threads) = self.threads.lock().take() else { return };
         // An error means that the thread has already ended, after a panic.
         let _ = self.queue.send(Message::Stop);
+        self.wake();
         // A callback may drop the last handle on the writer's own thread. That thread then ends by itself.
         if threads.writer.thread().id() == std::thread::current().id() {
             self.watermarks.stop();
@@ -273,10 +283,14 @@ impl LogWriter {
 
     /// Queues a write, and blocks while the queue is full. If it cannot be queued it is returned, so that the caller can drop it without holding a lock.
     pub(crate) fn send(&self, job: Job) -> Option<Job> {
+        let is_append = matches!(&job.change, Change::Append { entries, .. } if !entries.is_empty());
         match self.queue.send(Message::Job(job)) {
             Ok(()) => {
-                if let Some(on_queued) = &self.on_queued {
-                    on_queued();
+                // A full queue blocks the next sender, which may be the thread that was to wake the writer.
+                let can_wait = is_append && !self.queue.is_full();
+                match self.on_queued.get() {
+                    Some(on_queued) if can_wait || self.thread.is_none() => on_queued(),
+                    _ => self.wake(),
                 }
                 None
             }

@@ -7,7 +7,7 @@ use super::join::{check_same_cluster, join_cluster};
 use super::versions::{check_mark, put_mark};
 use super::{ClusterNode, Identity};
 use crate::atomic_file::FileError;
-use crate::config::{Compaction, LOG_LINGER, RaftTimings};
+use crate::config::{Compaction, RaftTimings};
 use crate::hooks::Hooks;
 use crate::router::Router;
 use crate::tls::{Credentials, Identities, TlsError};
@@ -228,6 +228,23 @@ impl ClusterNode {
         let node = self.clone();
         self.tasks.spawn(async move { node.checkpoint_loop().await });
         self.tasks.spawn(self.clone().ask_while_alone());
+        self.tasks.spawn(self.clone().wake_log_writer());
+    }
+
+    /// Wakes the log writer after the tasks that are ready have run, so that the appends of all groups share a sync. When the node stops,
+    /// `LogWriter::stop` writes what is left.
+    async fn wake_log_writer(self: Arc<Self>) {
+        let queued = Arc::new(tokio::sync::Notify::new());
+        let for_writer = queued.clone();
+        self.writer.defer_wakeups(Arc::new(move || for_writer.notify_one()));
+        let wake = async {
+            loop {
+                queued.notified().await;
+                tokio::task::yield_now().await;
+                self.writer.wake();
+            }
+        };
+        self.stop.run_until_cancelled(wake).await;
     }
 }
 
@@ -239,8 +256,7 @@ async fn open_storage(config: &NodeConfig) -> Result<Storage, StartError> {
         let holds_replicas = !watermarks.is_empty();
         let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default())?;
         let fatal: Arc<dyn Fn(&StorageError) + Send + Sync> = Arc::new(|error| storage::exit_on_fatal(error));
-        let options = WriterOptions { linger: LOG_LINGER, ..WriterOptions::default() };
-        let writer = LogWriter::start(engine.clone(), watermarks, options, fatal);
+        let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
         Ok(Storage { engine, writer, holds_replicas })
     };
     let opened = crate::blocking(open).await.map_err(|error| StartError::Invalid(error.to_string()))?;

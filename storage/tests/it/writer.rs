@@ -41,6 +41,29 @@ fn writes_of_a_replica_are_answered_in_order_and_share_syncs() {
 }
 
 #[test]
+fn a_writer_that_its_owner_never_wakes_still_stores_votes_a_full_queue_and_the_rest_at_its_stop() {
+    let engine = MemEngine::new();
+    let options = WriterOptions { queue_len_max: 4, ..WriterOptions::default() };
+    let node = Node::with(engine.clone(), Watermarks::in_memory(&engine), options);
+    let calls = Arc::new(Mutex::new(0));
+    let counted = calls.clone();
+    node.writer.defer_wakeups(Arc::new(move || *counted.lock() += 1));
+    let log = node.log();
+    let append = |index: u64| {
+        let (done, ticket) = ticket();
+        log.append(entries(index..index + 1, 1), done);
+        ticket
+    };
+    let first = append(0);
+    log.vote_wait(b"vote").unwrap();
+    first.wait().unwrap();
+    assert_eq!(*calls.lock(), 1, "the append asked the owner, the vote did not");
+    let tickets: Vec<_> = (1..50).map(append).collect();
+    node.writer.stop();
+    assert!(tickets.into_iter().all(|ticket| ticket.wait().is_ok()));
+}
+
+#[test]
 fn concurrent_appends_to_one_log_reach_the_disk_in_the_order_of_their_indexes() {
     let engine = MemEngine::new();
     let node = Node::mem(&engine);
