@@ -24,13 +24,13 @@ pub const BODY_BYTES_MAX: usize = 64 << 20;
 /// Settings of one replica's log.
 #[derive(Debug, Clone)]
 pub struct LogOptions {
-    /// Memory for the newest entries, in bytes. Entries that are not on the disk yet are kept even above this limit. Default 16 MiB.
+    /// Memory for the newest entries, in bytes. Entries that are not on the disk yet are kept even above this limit. Default 4 MiB.
     pub tail_bytes_max: usize,
 }
 
 impl Default for LogOptions {
     fn default() -> LogOptions {
-        LogOptions { tail_bytes_max: 16 << 20 }
+        LogOptions { tail_bytes_max: 4 << 20 }
     }
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRawIterator,
-    DBRecoveryMode, ErrorKind, FlushOptions, Options, ReadOptions, WriteBatch, WriteOptions,
+    DBRecoveryMode, Env, ErrorKind, FlushOptions, Options, ReadOptions, WriteBatch, WriteOptions,
 };
 
 use crate::batch::{Batch, Op};
@@ -80,8 +80,12 @@ impl RocksEngine {
         let cache = Cache::new_lru_cache(options.block_cache_bytes);
         let families = Family::ALL
             .map(|family| ColumnFamilyDescriptor::new(name(family), family_options(family, &options, &cache)));
-        let db = DB::open_cf_descriptors(&db_options(&options), dir, families)
-            .map_err(|error| from_rocks("open", &error))?;
+        // A compaction keeps a core busy for seconds, and no message waits for it. Flushes have another pool, which keeps its priority.
+        let mut env = Env::new().map_err(|error| from_rocks("open", &error))?;
+        env.lower_thread_pool_cpu_priority();
+        let mut settings = db_options(&options);
+        settings.set_env(&env);
+        let db = DB::open_cf_descriptors(&settings, dir, families).map_err(|error| from_rocks("open", &error))?;
         let mut synced = WriteOptions::default();
         synced.set_sync(true);
         let mut buffered = WriteOptions::default();

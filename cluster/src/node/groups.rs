@@ -15,8 +15,11 @@ use std::sync::Arc;
 use std::time::Instant;
 use storage::{LogOptions, Opened, RaftLog, StateTable, StorageError};
 
-/// With this many changed bytes, a shard does not wait for the next regular checkpoint.
-const DIRTY_BYTES_MAX: usize = 16 << 20;
+/// With this many changed bytes, a shard does not wait for the next regular checkpoint. Apply waits while rows are collected, and the log while they
+/// are written, so small checkpoints keep those waits short.
+const DIRTY_BYTES_MAX: usize = 1 << 20;
+/// The replicas take so many turns with their checkpoints. All at once would hold up messages for as long as they take together.
+const CHECKPOINT_TURNS: u32 = 8;
 
 impl ClusterNode {
     /// Opens and starts one replica, unless it already runs. A lost log is recorded in `amnesiac` and is not an error.
@@ -181,23 +184,22 @@ impl ClusterNode {
 
     /// Writes checkpoints regularly, and flushes them less often so that the log below them can be purged.
     pub(crate) async fn checkpoint_loop(self: Arc<Self>) {
-        let (mut written_at, mut flushed_at) = (Instant::now(), Instant::now());
+        let mut flushed_at = Instant::now();
         let mut flushed_index = std::collections::BTreeMap::<ReplicaId, u64>::new();
-        loop {
-            let pause = tokio::time::sleep(self.compaction.checkpoint_every / 4);
+        for turn in (0..CHECKPOINT_TURNS).cycle() {
+            let pause = tokio::time::sleep(self.compaction.checkpoint_every / CHECKPOINT_TURNS);
             tokio::select! {
                 () = pause => {}
                 () = self.stop.cancelled() => return,
             }
             let running = self.running();
-            let full = written_at.elapsed() >= self.compaction.checkpoint_every;
-            if full {
-                written_at = Instant::now();
+            if turn == 0 {
                 self.cuts.drop_unused();
             }
             for replica in &running {
                 let core = replica.group.core.clone();
-                if !full && core.machine.dirty_bytes() < DIRTY_BYTES_MAX {
+                let is_due = replica.group.shard.0 % CHECKPOINT_TURNS == turn;
+                if !is_due && core.machine.dirty_bytes() < DIRTY_BYTES_MAX {
                     continue;
                 }
                 let work = move || {
@@ -219,10 +221,11 @@ impl ClusterNode {
             }
             flushed_at = Instant::now();
             for replica in &running {
-                let index = replica.group.core.applied_index();
+                let index = replica.group.core.checkpoint_index();
                 let last = flushed_index.entry(replica.group.replica).or_insert(0);
                 if index >= *last + self.compaction.flush_entries_min {
                     *last = index;
+                    replica.group.core.reuse_checkpoint();
                     // This builds a snapshot, which is a flushed checkpoint. openraft then purges the log below it.
                     let _ = replica.group.raft.trigger().snapshot().await;
                 }

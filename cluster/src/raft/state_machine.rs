@@ -13,7 +13,7 @@ use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
 use std::io;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use storage::{Engine, Installer, StateSnapshot, StateTable};
 use tokio::sync::watch;
 
@@ -59,6 +59,8 @@ pub struct Core {
     /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index 0 is an entry too.
     checkpointed: AtomicU64,
     checkpointing: Mutex<()>,
+    /// See [`Core::reuse_checkpoint`].
+    reuses_checkpoint: AtomicBool,
     /// The term of the newest blank entry that was applied. A leader serves once its own blank entry is applied.
     pub blank_term: watch::Sender<u64>,
 }
@@ -83,6 +85,7 @@ impl Core {
             applied_index: AtomicU64::new(index),
             checkpointed: AtomicU64::new(checkpointed),
             checkpointing: Mutex::new(()),
+            reuses_checkpoint: AtomicBool::new(false),
             blank_term: watch::channel(0).0,
         }))
     }
@@ -90,6 +93,17 @@ impl Core {
     /// Index of the last applied entry.
     pub fn applied_index(&self) -> u64 {
         self.applied_index.load(Ordering::Acquire)
+    }
+
+    /// Index of the last entry that a checkpoint holds; 0 before the first one.
+    pub fn checkpoint_index(&self) -> u64 {
+        self.checkpointed.load(Ordering::Acquire).saturating_sub(1)
+    }
+
+    /// Lets the next snapshot flush the last checkpoint without writing a new one. Snapshots of several replicas then share one flush. Otherwise each would
+    /// leave a small file, and four files start a compaction.
+    pub fn reuse_checkpoint(&self) {
+        self.reuses_checkpoint.store(true, Ordering::Release);
     }
 
     /// True when the state holds every entry up to and including `purged`, which the log no longer has.
@@ -256,7 +270,9 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
     async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<TypeConfig, SnapshotData>> {
         let core = self.core.clone();
         let build = move || {
-            core.checkpoint().map_err(|error| io::Error::other(error.to_string()))?;
+            if !core.reuses_checkpoint.swap(false, Ordering::AcqRel) {
+                core.checkpoint().map_err(|error| io::Error::other(error.to_string()))?;
+            }
             // Flush first: the snapshot's state must survive a crash before the log below it is purged.
             let snapshot = current_snapshot(&core)?;
             if Mutant::PurgePastSnapshot.is_on() {

@@ -1,14 +1,15 @@
 //! Runs openraft's whole test suite for storage against our log and state machine, in memory and on RocksDB.
 
 use super::log_store::LogStore;
-use super::types::{LogId, SnapshotMeta, StoredMembership, TypeConfig};
+use super::types::{Entry, LogId, SnapshotMeta, StoredMembership, TypeConfig, log_id};
 use crate::raft::state_machine::{Core, SnapshotBuilder, SnapshotData, StateMachine};
 use crate::shard::ShardMachine;
 use futures_util::Stream;
-use openraft::storage::{EntryResponder, RaftStateMachine};
+use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::testing::log::{StoreBuilder, Suite};
 use openraft::type_config::alias::SnapshotOf;
 use proto::ids::{ReplicaId, ShardId};
+use proto::peer::LogPoint;
 use std::io;
 use std::sync::Arc;
 use storage::{
@@ -58,7 +59,7 @@ impl Builder {
         let (table, header) = StateTable::open(engine.clone(), REPLICA)?;
         let machine = ShardMachine::open(SHARD, SHARDS, table.clone()).unwrap();
         let core = Core::new(machine, engine, table.clone(), header.as_deref()).unwrap();
-        Ok((dir, LogStore::new(log), Machine { inner: StateMachine::new(core), table }))
+        Ok((dir, LogStore::new(log), Machine { inner: StateMachine::new(core.clone()), core, table }))
     }
 }
 
@@ -74,6 +75,7 @@ impl StoreBuilder<TypeConfig, LogStore, Machine, Guard> for Builder {
 /// in chunks.
 struct Machine {
     inner: StateMachine,
+    core: Arc<Core>,
     table: Arc<StateTable>,
 }
 
@@ -125,4 +127,21 @@ async fn the_storage_suite_of_openraft_passes_in_memory() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_storage_suite_of_openraft_passes_on_rocksdb() {
     Suite::test_all(Builder::Rocks).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_snapshot_that_reuses_a_checkpoint_claims_only_the_entries_in_it() {
+    let (_guard, _log, mut machine) = Builder::Memory.open().unwrap();
+    let blank = |index| {
+        let entry = Entry { log_id: log_id(LogPoint { term: 1, index }), payload: openraft::EntryPayload::Blank };
+        futures_util::stream::iter([Ok((entry, None))])
+    };
+    machine.apply(blank(1)).await.unwrap();
+    machine.core.checkpoint().unwrap();
+    machine.apply(blank(2)).await.unwrap();
+    machine.core.reuse_checkpoint();
+    for wanted in [1, 2] {
+        let snapshot = machine.get_snapshot_builder().await.build_snapshot().await.unwrap();
+        assert_eq!((snapshot.meta.last_log_id.unwrap().index, machine.core.checkpoint_index()), (wanted, wanted));
+    }
 }
