@@ -163,6 +163,11 @@ impl Shard {
         self.machine.with_state(|state, _| state.version())
     }
 
+    /// The number of this replica's last event. It reads no row, so it does not use `block_in_place`.
+    pub fn feed_head(&self) -> u64 {
+        self.machine.with_state(|state, _| state.feed_head())
+    }
+
     /// A linearizable page of a session's history.
     pub async fn history(&self, session: SessionId, page: Page, limit: usize) -> ShardReply {
         let range = match page {

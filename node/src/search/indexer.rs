@@ -17,15 +17,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// Entries of the feed that are read at a time while the state is locked.
-const SLICE: usize = 64;
 /// Sessions that are looked up at a time when an index is built from histories.
 const SESSIONS_AT_ONCE: usize = 16;
 /// Events of a session that are read at a time while the state is locked, and their approximate bytes.
 const HISTORY_EVENTS: usize = 64;
 const HISTORY_BYTES: usize = 64 << 10;
-/// How long one index is updated before the next one has its turn.
-const TURN: Duration = Duration::from_millis(50);
 /// Time between two commits while there are changes, and so the delay until a message can be found. It is longer on a loaded node.
 const COMMIT_EVERY: Duration = Duration::from_secs(1);
 /// After this many events an index is committed without waiting for that time.
@@ -277,12 +273,13 @@ impl Open {
     }
 
     fn turn(&mut self, shard: &Shard, now: Instant) -> Result<Turn, IndexError> {
+        let (length, slice) = self.aside.pace.turn();
         let is_behind = loop {
-            let is_behind = self.step(shard)?;
+            let is_behind = self.step(shard, slice)?;
             if self.changes.len() >= CHANGES_MAX {
                 self.write()?;
             }
-            if !is_behind || now.elapsed() >= TURN || self.events >= COMMIT_EVENTS_MAX {
+            if !is_behind || now.elapsed() >= length || self.events >= COMMIT_EVENTS_MAX {
                 break is_behind;
             }
         };
@@ -359,10 +356,10 @@ impl Open {
     }
 
     /// Reads one slice. Returns whether there is more.
-    fn step(&mut self, shard: &Shard) -> Result<bool, IndexError> {
+    fn step(&mut self, shard: &Shard, slice: usize) -> Result<bool, IndexError> {
         let before = self.changes.len();
         let read = match self.progress {
-            Progress::Feed { after, again } => self.read_feed(shard, after, again),
+            Progress::Feed { after, again } => self.read_feed(shard, after, again, slice),
             Progress::Walk { after, from, seen } => self.walk(shard, after, from, seen),
         };
         if read.is_err() {
@@ -372,13 +369,13 @@ impl Open {
         read
     }
 
-    fn read_feed(&mut self, shard: &Shard, after: u64, again: u64) -> Result<bool, IndexError> {
+    fn read_feed(&mut self, shard: &Shard, after: u64, again: u64, slice: usize) -> Result<bool, IndexError> {
         let serves = shard.serving().is_some();
-        let page = shard.peek_in_place(|state, rows| state.feed_of_all(rows, after, SLICE)).map_err(unreadable)?;
+        let page = shard.peek_in_place(|state, rows| state.feed_of_all(rows, after, slice)).map_err(unreadable)?;
         self.head = page.head;
         if after > page.head {
             // After a crash the replica may still have to apply its log. A leader that serves has applied it, so there the index is wrong.
-            let is_ahead = serves && after > shard.peek(|state, _| state.feed_head());
+            let is_ahead = serves && after > shard.feed_head();
             return if is_ahead { Err(IndexError::Damaged("it is ahead of the shard".to_owned())) } else { Ok(false) };
         }
         if after + 1 < page.first {

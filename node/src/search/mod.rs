@@ -88,7 +88,9 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
     let mut gone: BTreeMap<PathBuf, Instant> = BTreeMap::new();
     let (mut is_busy, mut began, mut heads) = (false, Instant::now(), Heads::new());
     loop {
-        tokio::time::sleep(aside.pace.rest(began.elapsed(), is_busy)).await;
+        if !is_busy {
+            tokio::time::sleep(throttle::LOOK_EVERY).await;
+        }
         let before = std::mem::replace(&mut began, Instant::now());
         is_busy = false;
         let Some(hub) = hub.upgrade() else { return };
@@ -101,6 +103,12 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
         let replicas: BTreeSet<ReplicaId> = locals.iter().map(|shard| shard.group.replica).collect();
         followers.retain(|_, follower| replicas.contains(&follower.replica()));
         indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
+        let now = heads_of(&locals);
+        aside.pace.heard(got_between(&heads, &now), began - before);
+        heads = now;
+        if aside.pace.is_paused() {
+            continue;
+        }
         for shard in locals {
             let of = format!("{}/{}/{}", node.cluster, shard.id, shard.group.replica);
             let place = dir.join(shard.group.replica.to_string());
@@ -111,21 +119,24 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
             indexes.open.write().insert(id, (replica, follower.shared()));
             let turned = cluster::blocking(move || {
                 let mut follower = follower;
-                let turn = follower.turn(Instant::now());
-                (follower, turn)
+                let began = Instant::now();
+                let turn = follower.turn(began);
+                (follower, turn, began.elapsed())
             });
             match turned.await {
-                Ok((follower, turn)) => {
+                Ok((follower, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
                     followers.insert(id, follower);
+                    let rest = aside.pace.rest(took, turn == Turn::Busy);
+                    if !rest.is_zero() {
+                        tokio::time::sleep(rest).await;
+                    }
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
                 Err(_) => followers.insert(id, Follower::anew(shard, place, of, aside.clone())).map_or((), drop),
             }
         }
-        let now = figures(&indexes);
-        aside.pace.heard(got_between(&heads, &now), began - before);
-        heads = now;
+        report_backlog(&indexes);
         if !is_busy {
             let (dir, known) = (dir.clone(), std::mem::take(&mut gone));
             gone = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
@@ -133,12 +144,15 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
     }
 }
 
-/// Reports the largest backlog of any index as a metric. Returns how far the shards are.
-fn figures(indexes: &Indexes) -> Heads {
-    let open = indexes.open.read();
-    let behind = open.values().map(|(_, shared)| shared.behind()).max();
+/// How far the shards are.
+fn heads_of(shards: &[Arc<Shard>]) -> Heads {
+    shards.iter().map(|shard| (shard.group.replica, shard.feed_head())).filter(|(_, head)| *head > 0).collect()
+}
+
+/// Reports the largest backlog of any index as a metric.
+fn report_backlog(indexes: &Indexes) {
+    let behind = indexes.open.read().values().map(|(_, shared)| shared.behind()).max();
     metrics::gauge!("chat_search_behind").set(behind.unwrap_or(0) as f64);
-    open.values().map(|(replica, shared)| (*replica, shared.head())).filter(|(_, head)| *head > 0).collect()
 }
 
 /// Removes the indexes of replicas that are no longer on this node.

@@ -8,8 +8,16 @@ use std::time::{Duration, Instant};
 
 /// A node is loaded when its shards get more events per second than this in all.
 const LOADED_PER_S: f64 = 100.0;
-/// Shortest time between two checks for new events.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// Above so many events per second the indexes could not keep up with their share of the time, so they wait for the peak to end.
+const PEAK_PER_S: f64 = 400.0;
+/// During a peak the indexes still get a turn this often, to open, commit and purge.
+const PEAK_TURN_EVERY: Duration = Duration::from_secs(5);
+/// Time between two checks for new events, while no index is behind.
+pub const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// How long one index is updated before the next one has its turn, and how many events are read at a time while the state is locked.
+const TURN: (Duration, usize) = (Duration::from_millis(50), 64);
+/// The same on a loaded node, where messages wait for that lock and for the processor.
+const LOADED_TURN: (Duration, usize) = (Duration::from_millis(1), 8);
 /// A loaded node rests this many times as long as it worked. That leaves the indexes 2 % of a core.
 const LOADED_REST: u32 = 49;
 /// On a loaded node, the next commit of any index waits this many times as long as the last one took, because even a small commit has to
@@ -35,21 +43,39 @@ pub struct Pace {
 #[derive(Default)]
 struct State {
     is_loaded: bool,
+    /// How long the indexes have had no turn because of a peak.
+    paused_for: Duration,
     commits_from: Option<Instant>,
 }
 
 impl Pace {
     /// Tells how many events the shards got in how much time.
     pub fn heard(&self, events: u64, during: Duration) {
-        self.state.lock().is_loaded = events as f64 > LOADED_PER_S * during.as_secs_f64();
+        let is_above = |per_s: f64| events as f64 > per_s * during.as_secs_f64();
+        let mut state = self.state.lock();
+        state.is_loaded = is_above(LOADED_PER_S);
+        state.paused_for += during;
+        if !is_above(PEAK_PER_S) || state.paused_for >= PEAK_TURN_EVERY {
+            state.paused_for = Duration::ZERO;
+        }
     }
 
-    /// How long to rest after work that `took` this long. `is_behind`: there is more to do.
+    /// Whether the indexes skip their turns, because of a peak.
+    pub fn is_paused(&self) -> bool {
+        !self.state.lock().paused_for.is_zero()
+    }
+
+    /// The length of an index's turn, and the events that it reads at a time.
+    pub fn turn(&self) -> (Duration, usize) {
+        if self.state.lock().is_loaded { LOADED_TURN } else { TURN }
+    }
+
+    /// How long to rest after the turn of one index, which `took` this long. `is_behind`: it has more to do.
     pub fn rest(&self, took: Duration, is_behind: bool) -> Duration {
         match self.state.lock().is_loaded {
-            true => (took * LOADED_REST).max(LOOK_EVERY),
+            true => took * LOADED_REST,
             false if is_behind => took / 2,
-            false => LOOK_EVERY,
+            false => Duration::ZERO,
         }
     }
 
@@ -75,12 +101,23 @@ mod tests {
     #[test]
     fn a_node_that_hears_much_indexes_a_fiftieth_of_the_time_and_one_with_time_catches_up() {
         let pace = Pace::default();
-        assert_eq!((pace.rest(WORK, true), pace.rest(WORK, false)), (WORK / 2, LOOK_EVERY));
+        assert_eq!((pace.rest(WORK, true), pace.rest(WORK, false)), (WORK / 2, Duration::ZERO));
+        assert_eq!(pace.turn(), TURN);
         pace.heard(101, SECOND);
         assert_eq!((pace.rest(WORK, true), pace.rest(WORK, false)), (WORK * 49, WORK * 49));
-        assert_eq!(pace.rest(Duration::ZERO, true), LOOK_EVERY);
+        assert_eq!(pace.turn(), LOADED_TURN);
         pace.heard(101, 2 * SECOND);
         assert_eq!(pace.rest(WORK, true), WORK / 2);
+    }
+
+    #[test]
+    fn indexes_get_a_turn_every_five_seconds_of_a_peak_and_go_on_when_it_ends() {
+        let pace = Pace::default();
+        let paused = [401, 401, 401, 401, 401, 401, 400].map(|events| {
+            pace.heard(events, SECOND);
+            pace.is_paused()
+        });
+        assert_eq!(paused, [true, true, true, true, false, true, false]);
     }
 
     #[test]
