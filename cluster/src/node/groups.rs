@@ -98,7 +98,8 @@ impl ClusterNode {
     fn start_shard(self: &Arc<Self>, group: Arc<Group>, machine: Arc<ShardMachine>) -> Arc<Shard> {
         let node = Arc::downgrade(self);
         let version: ClusterVersion = Box::new(move || node.upgrade().map_or(VERSION_FIRST, |node| node.version()));
-        Shard::start(group, machine, self.hooks.clone(), (Arc::downgrade(&self.router), version), &self.tasks)
+        let router = Arc::downgrade(&self.router);
+        Shard::start(group, machine, self.hooks.clone(), (router, version), self.round.clone(), &self.tasks)
     }
 
     /// The replicas on this node that lost data they had confirmed, each with the reason. They wait until the meta group replaces them.

@@ -325,6 +325,7 @@ fn assemble(
             data_dir: config.data_dir.clone(),
             engine,
             writer,
+            round: Default::default(),
             hooks,
             timings: config.timings.clone(),
             compaction: config.compaction.clone(),

@@ -4,6 +4,7 @@
 use super::answers::Answers;
 use super::log_store::LogStore;
 use super::network::Networks;
+use super::spare::Followers;
 use super::types::{Applied, Callback, Data, LogId, TypeConfig, Vote};
 use crate::config::RaftTimings;
 use crate::raft::state_machine::{Core, StateMachine};
@@ -78,7 +79,9 @@ impl Group {
     ) -> Result<Arc<Group>, String> {
         let raft_config = Arc::new(raft_config(&config).validate().map_err(|error| error.to_string())?);
         let answers = Arc::new(Answers::default());
-        let networks = Networks { shard: config.shard, transport, answers: answers.clone() };
+        let applied = core.clone();
+        let followers = Followers::new(move || applied.applied_index());
+        let networks = Networks { shard: config.shard, transport, answers: answers.clone(), followers };
         let store = LogStore::new(log.clone());
         let machine = StateMachine::new(core.clone());
         let raft = Raft::new(u64::from(config.replica.0), raft_config, networks, store, machine)

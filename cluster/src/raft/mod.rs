@@ -6,6 +6,7 @@ pub mod group;
 pub mod inbound;
 pub mod log_store;
 pub mod network;
+mod spare;
 pub mod state_machine;
 pub(crate) mod timers;
 pub mod types;

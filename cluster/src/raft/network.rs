@@ -2,6 +2,7 @@
 //! Invariant: the append calls of one stream are sent in order and answered in order.
 
 use super::answers::Answers;
+use super::spare::{Follower, Followers};
 use super::types::{TypeConfig, Vote, applied_row, point, vote, vote_row};
 use super::wire;
 use crate::raft::state_machine::SnapshotData;
@@ -47,6 +48,7 @@ pub struct Networks {
     pub shard: ShardId,
     pub transport: Arc<Transport>,
     pub answers: Arc<Answers>,
+    pub followers: Arc<Followers>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Networks {
@@ -55,7 +57,7 @@ impl RaftNetworkFactory<TypeConfig> for Networks {
     async fn new_client(&mut self, replica: u64, node: &NodeId) -> Network {
         let (shard, transport, answers) = (self.shard, self.transport.clone(), self.answers.clone());
         let (node, append_within, taken) = (*node, APPEND_WITHIN, Arc::default());
-        Network { shard, replica, node, transport, answers, append_within, taken }
+        Network { shard, replica, node, transport, answers, followers: self.followers.clone(), append_within, taken }
     }
 
     async fn new_heartbeat_client(&mut self, replica: u64, node: &NodeId) -> Network {
@@ -71,6 +73,7 @@ pub struct Network {
     node: NodeId,
     transport: Arc<Transport>,
     answers: Arc<Answers>,
+    followers: Arc<Followers>,
     append_within: Duration,
     /// For a mutant in tests: the link over which the replica has accepted entries.
     taken: Arc<AtomicU64>,
@@ -191,6 +194,15 @@ impl Network {
     }
 }
 
+/// openraft tells each commit at once, with a call of its own if there is no entry to take it along. At one message after the other these were half of all
+/// calls. Followers serve nobody, so they may learn of it from a later entry or heartbeat.
+fn without_commit_notices(
+    appends: impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin,
+) -> impl Stream<Item = AppendEntriesRequest<TypeConfig>> + Unpin {
+    let mut is_first = true;
+    appends.filter(move |request| std::future::ready(std::mem::take(&mut is_first) || !request.entries.is_empty()))
+}
+
 fn decode<T: codec::Frozen>(body: &[u8]) -> Rpc<T> {
     codec::decode(body).map_err(unreachable)
 }
@@ -217,22 +229,28 @@ impl RaftNetworkV2<TypeConfig> for Network {
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
     {
         let network = self.clone();
-        let mut is_first = true;
-        let answers = input
-            .filter(move |request| {
-                // openraft tells each commit at once, with a call of its own if there is no entry to take it along. At one message after the other these were
-                // half of all calls. Followers serve nobody, so they may learn of it from the next entry or heartbeat.
-                let can_wait = request.entries.is_empty() && !is_first && network.shard != META_SHARD;
-                is_first = false;
-                std::future::ready(!can_wait)
-            })
+        let follower = Follower::new(self.followers.clone());
+        // Every node acts on its own replica of the meta group, so nothing of that is held back.
+        let appends = if self.shard == META_SHARD {
+            input.left_stream()
+        } else {
+            follower.clone().pace(without_commit_notices(input)).right_stream()
+        };
+        let answers = appends
             .map(move |request| {
                 let prev = request.prev_log_id;
                 let last = request.entries.last().map(|entry| entry.log_id).or(prev);
                 // Appends without entries use the same lane. On a faster one they could overtake the entries they refer to, and the leader would believe that
                 // the follower had lost these.
                 let answer = network.start_append(Lane::Append, &request);
-                async move { Ok(answer.await?.into_stream_result(prev, last)) }
+                let (follower, has_entries) = (follower.clone(), !request.entries.is_empty());
+                async move {
+                    let result = answer.await?.into_stream_result(prev, last);
+                    if has_entries && let Ok(Some(stored)) = &result {
+                        follower.answered(stored.index).await;
+                    }
+                    Ok(result)
+                }
             })
             .buffered(APPENDS_IN_FLIGHT_MAX);
         Box::pin(async move { Ok(Box::pin(answers) as BoxStream<'s, _>) })
@@ -272,6 +290,8 @@ impl RaftNetworkV2<TypeConfig> for Network {
         request: TransferLeaderRequest<TypeConfig>,
         _option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
+        // The successor needs the whole log.
+        self.followers.flush();
         let call = wire::transfer_call(&request);
         let answer =
             self.start(Lane::Pulse, MessageKind::Transfer, VOTE_WITHIN, |out| codec::encode_into(&call, out)).await?;

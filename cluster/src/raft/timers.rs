@@ -18,7 +18,14 @@ const AT_ONCE: Duration = Duration::from_micros(1);
 const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 /// Whatever happens at the same moments in all groups counts from here.
-pub static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+static ORIGIN: LazyLock<Instant> = LazyLock::new(Instant::now);
+
+/// The next moment that is a multiple of `step` after the origin.
+pub fn next_multiple(step: Duration) -> Instant {
+    let (origin, now) = (*ORIGIN, Instant::now());
+    let since_last = now.duration_since(origin).as_nanos() % step.as_nanos();
+    now + (step - Duration::from_nanos(since_last as u64))
+}
 
 /// When a wait from `now` until `deadline` ends. All three are measured from the origin.
 fn aligned(now: Duration, deadline: Duration) -> Duration {

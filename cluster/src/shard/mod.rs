@@ -16,6 +16,7 @@ pub use archive::ObjectEvents;
 pub use election::fast_election;
 pub use machine::ShardMachine;
 pub(crate) use machine::TableRows;
+pub use pace::Round;
 pub use proposer::{Proposer, now_ms};
 
 use crate::hooks::Hooks;
@@ -60,6 +61,7 @@ impl Shard {
         machine: Arc<ShardMachine>,
         hooks: Arc<dyn Hooks>,
         (router, cluster_version): (Weak<Router>, ClusterVersion),
+        round: Round,
         tasks: &TaskTracker,
     ) -> Arc<Shard> {
         #[cfg(feature = "next")]
@@ -68,7 +70,7 @@ impl Shard {
             machine.attach(me.clone());
             Shard {
                 id: group.shard,
-                proposer: Proposer::start(group.clone(), me.clone(), tasks),
+                proposer: Proposer::start(group.clone(), me.clone(), pace::Pace::new(round), tasks),
                 reads: read_barrier::Reads::start(group.clone(), tasks),
                 outbox: outbox::Outbox::start(me.clone(), router, tasks),
                 group: group.clone(),

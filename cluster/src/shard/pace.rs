@@ -2,25 +2,44 @@
 //! larger ones let a busy node do more, and each message waits less. docs/MEASUREMENTS.md has the figures.
 //! Invariant: a command that comes alone never waits.
 
-use crate::raft::timers::ORIGIN;
+use crate::raft::timers::next_multiple;
 use std::time::Duration;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// The shortest time for gathering. Others are multiples of it.
 const STEP: Duration = Duration::from_millis(2);
 /// A burst is over after so long without an entry.
 const BURST_OVER: Duration = Duration::from_millis(50);
+/// Longest wait for the entries of other shards. One of them may have lost its quorum.
+const ROUND_WAIT_MAX: Duration = Duration::from_millis(8);
+/// Entries of these sizes go in rounds. Larger ones gain nothing from sharing a frame and a sync.
+const ROUND_COMMANDS: std::ops::Range<usize> = 2..64;
+
+/// The entries that the busy shards of a node have in flight. The next ones are proposed together when all are done, and share frames and syncs.
+#[derive(Debug, Clone, Default)]
+pub struct Round(watch::Sender<()>);
+
+/// Keeps the round open until it is dropped.
+pub type InRound = watch::Receiver<()>;
 
 /// Remembers a shard's last entry.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Pace {
+    round: Round,
     last: Option<(usize, Instant)>,
 }
 
 impl Pace {
-    /// An entry with so many commands is proposed now.
-    pub fn proposed(&mut self, commands: usize) {
+    pub fn new(round: Round) -> Pace {
+        Pace { round, last: None }
+    }
+
+    /// An entry with so many commands is proposed now. Keep the result until the entry is done.
+    #[must_use]
+    pub fn proposed(&mut self, commands: usize) -> Option<InRound> {
         self.last = Some((commands, Instant::now()));
+        ROUND_COMMANDS.contains(&commands).then(|| self.round.0.subscribe())
     }
 
     /// True while entries with several commands follow each other.
@@ -28,13 +47,18 @@ impl Pace {
         self.last.is_some_and(|(commands, at)| !pause(commands, at.elapsed()).is_zero())
     }
 
-    /// Waits until the next entry is due. All shards of a node propose at the same moments, so their entries share the frames to other nodes and a sync.
+    /// Waits until the next entry is due. All shards of a node propose at the same moments.
     pub async fn next_entry(&self) {
-        let pause = self.last.map_or(Duration::ZERO, |(commands, at)| pause(commands, at.elapsed()));
-        if !pause.is_zero() {
-            let since_round = ORIGIN.elapsed().as_nanos() % pause.as_nanos();
-            tokio::time::sleep(pause - Duration::from_nanos(since_round as u64)).await;
+        let Some((commands, at)) = self.last else { return };
+        let pause = pause(commands, at.elapsed());
+        if pause.is_zero() {
+            return;
         }
+        if ROUND_COMMANDS.contains(&commands) {
+            // An error only means that the time is up.
+            let _ = tokio::time::timeout(ROUND_WAIT_MAX, self.round.0.closed()).await;
+        }
+        tokio::time::sleep_until(next_multiple(pause)).await;
     }
 }
 
@@ -52,5 +76,31 @@ mod tests {
         let pauses = |ago| [1, 2, 15, 16, 63, 64, 512].map(|commands| pause(commands, ago).as_millis());
         assert_eq!(pauses(Duration::ZERO), [0, 2, 2, 4, 4, 6, 8]);
         assert_eq!(pauses(BURST_OVER * 2), [0; 7]);
+    }
+
+    /// How long a shard waits after an entry with so many commands, while another shard's entry takes `other_takes`.
+    async fn waits(commands: usize, other_takes: Duration) -> Duration {
+        let round = Round::default();
+        let in_round = Pace::new(round.clone()).proposed(5);
+        let mut pace = Pace::new(round);
+        drop(pace.proposed(commands));
+        let began = Instant::now();
+        let other = async {
+            tokio::time::sleep(other_takes).await;
+            drop(in_round);
+        };
+        let own = async {
+            pace.next_entry().await;
+            began.elapsed()
+        };
+        tokio::join!(own, other).0
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_busy_shard_waits_for_the_others_but_not_for_one_that_hangs() {
+        let ms = Duration::from_millis;
+        assert!((ms(4)..ROUND_WAIT_MAX).contains(&waits(5, ms(4)).await));
+        assert!((ROUND_WAIT_MAX..ROUND_WAIT_MAX + STEP * 2).contains(&waits(5, ms(1_000)).await));
+        assert_eq!(waits(1, ms(1_000)).await, Duration::ZERO);
     }
 }

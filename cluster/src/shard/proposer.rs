@@ -46,9 +46,9 @@ pub struct Proposer {
 }
 
 impl Proposer {
-    pub(super) fn start(group: Arc<Group>, shard: Weak<Shard>, tasks: &TaskTracker) -> Arc<Self> {
+    pub(super) fn start(group: Arc<Group>, shard: Weak<Shard>, pace: Pace, tasks: &TaskTracker) -> Arc<Self> {
         let proposer = Arc::new(Proposer { group, shard, queue: Mutex::default(), wake: Notify::new() });
-        tasks.spawn(run(proposer.clone()));
+        tasks.spawn(run(proposer.clone(), pace));
         proposer
     }
 
@@ -118,13 +118,12 @@ impl Proposer {
     }
 }
 
-async fn run(proposer: Arc<Proposer>) {
+async fn run(proposer: Arc<Proposer>, mut pace: Pace) {
     let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
     let proposed = metrics::histogram!("chat_stage_propose_seconds");
     let committed = metrics::histogram!("chat_stage_commit_seconds");
     let apply = metrics::histogram!("chat_stage_apply_seconds");
     let batched = metrics::histogram!("chat_proposer_entry_commands");
-    let mut pace = Pace::default();
     loop {
         proposer.has_commands().await;
         // A busy shard waits until its last entry is done. Those who are answered then send again in time for the next one, which is larger.
@@ -134,7 +133,7 @@ async fn run(proposer: Arc<Proposer>) {
         pace.next_entry().await;
         // The epoch may have ended meanwhile, and then these commands were answered.
         let Some((epoch, taken)) = proposer.take() else { continue };
-        pace.proposed(taken.len());
+        let in_round = pace.proposed(taken.len());
         let started = Instant::now();
         let mut replies = Vec::with_capacity(taken.len());
         batched.record(taken.len() as f64);
@@ -146,7 +145,7 @@ async fn run(proposer: Arc<Proposer>) {
         let hint = proposer.clone();
         let (committed, apply) = (committed.clone(), apply.clone());
         let done = move |result| {
-            drop(place);
+            drop((place, in_round));
             if let Ok((_, Applied::Shard { took, .. })) = &result {
                 committed.record(started.elapsed().saturating_sub(*took).as_secs_f64());
                 apply.record(took.as_secs_f64());

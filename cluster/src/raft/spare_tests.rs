@@ -1,0 +1,79 @@
+//! Tests when appends leave for a follower, on a clock that only the test moves.
+
+use super::*;
+use crate::raft::types::{Entry, log_id, vote};
+use futures_util::FutureExt;
+use futures_util::stream::BoxStream;
+use proto::peer::{LogPoint, VoteRow};
+
+/// A follower whose leader has applied the entries up to 10, and its appends of one entry each from 11 on. `commit` gives the commit for an entry's index.
+fn follower(commit: fn(u64) -> u64) -> (Follower, BoxStream<'static, Append>) {
+    let id = |index| log_id(LogPoint { term: 1, index });
+    let appends = (11..).map(move |index| Append {
+        vote: vote(&VoteRow { term: 1, replica: 1, committed: true }),
+        prev_log_id: Some(id(index - 1)),
+        entries: vec![Entry { log_id: id(index), payload: openraft::EntryPayload::Blank }],
+        leader_commit: Some(id(commit(index))),
+    });
+    let follower = Follower::new(Followers::new(|| 10));
+    (follower.clone(), follower.pace(stream::iter(appends)).boxed())
+}
+
+/// How many appends leave without a wait, up to 5.
+fn leave_now(appends: &mut BoxStream<'static, Append>) -> usize {
+    (0..5).take_while(|_| appends.next().now_or_never().is_some()).count()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_spare_follower_gets_one_append_per_tick_until_a_commit_needs_it() {
+    let (follower, mut appends) = follower(|index| index - 1);
+    follower.answered(10).await;
+    assert_eq!(leave_now(&mut appends), 1);
+    tokio::time::sleep(GRID).await;
+    assert_eq!(leave_now(&mut appends), 1);
+    follower.answered(12).await;
+    assert_eq!(leave_now(&mut appends), 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_that_catches_up_is_not_held_back() {
+    let (follower, mut appends) = follower(|_| 1_000);
+    follower.answered(10).await;
+    assert_eq!(leave_now(&mut appends), 5);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_transfer_or_a_growing_lag_ends_the_wait() {
+    let (spare, mut appends) = follower(|index| index - 1);
+    spare.answered(10).await;
+    assert_eq!(leave_now(&mut appends), 1);
+    spare.all.flush();
+    assert_eq!(leave_now(&mut appends), 1);
+    let other = Follower::new(spare.all.clone());
+    other.answered(HELD_ENTRIES_MAX - 1).await;
+    assert_eq!(leave_now(&mut appends), 0);
+    other.answered(HELD_ENTRIES_MAX).await;
+    assert_eq!(leave_now(&mut appends), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_second_answer_is_spare_only_if_the_first_one_was_enough() {
+    for (applied_after_first, is_spare) in [(11, true), (10, false)] {
+        let applied = Arc::new(AtomicU64::new(10));
+        let read = applied.clone();
+        let all = Followers::new(move || read.load(Ordering::Relaxed));
+        let (first, second) = (Follower::new(all.clone()), Follower::new(all));
+        first.answered(11).await;
+        tokio::join!(biased; second.answered(11), async { applied.store(applied_after_first, Ordering::Relaxed) });
+        assert_eq!((*first.is_spare.borrow(), *second.is_spare.borrow()), (false, is_spare));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_learns_of_commits_once_per_tick() {
+    let (_follower, appends) = follower(|index| index - 1);
+    let mut commits = appends.map(|append| append.leader_commit.unwrap().index);
+    assert_eq!(commits.by_ref().take(3).collect::<Vec<_>>().await, [10, 10, 10]);
+    tokio::time::sleep(GRID).await;
+    assert_eq!(commits.take(2).collect::<Vec<_>>().await, [13, 13]);
+}
