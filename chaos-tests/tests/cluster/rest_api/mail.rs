@@ -149,13 +149,20 @@ impl Post {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_missed_message_is_told_in_one_e_mail_while_leaders_die_and_the_server_fails() -> anyhow::Result<()> {
     let mut post = Post::start().await?;
-    post.server.decide(|_, at| match at % 6 {
-        0 => Verdict::Say("451 later"),
-        1 => Verdict::TakeAndReset,
-        2 => Verdict::Reset,
-        // Longer than a node waits.
-        5 if at < 6 => Verdict::Stall(Duration::from_secs(60)),
-        _ => Verdict::Take,
+    let attempts = parking_lot::Mutex::new(BTreeMap::<_, u32>::new());
+    post.server.decide(move |came, at| {
+        let id = read(came).ok().map(|read| read.id);
+        let attempt = *attempts.lock().entry(id).and_modify(|count| *count += 1).or_insert(1);
+        match at % 6 {
+            // Pauses double, so an e-mail that fails more often would come after `MAIL_WITHIN`.
+            _ if attempt > 2 => Verdict::Take,
+            0 => Verdict::Say("451 later"),
+            1 => Verdict::TakeAndReset,
+            2 => Verdict::Reset,
+            // Longer than a node waits.
+            5 if at < 6 => Verdict::Stall(Duration::from_secs(60)),
+            _ => Verdict::Take,
+        }
     });
     let mut sessions = Vec::new();
     for at in 0..4 {
