@@ -47,7 +47,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use throttle::{Heads, got_between};
+use throttle::{Heads, LOOK_EVERY, LoadMeter};
 use tokio::sync::Semaphore;
 
 /// Searches that run on one node at the same time. Each takes a thread.
@@ -86,12 +86,11 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
     let aside = BackgroundThread::start();
     let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
     let mut gone: BTreeMap<PathBuf, Instant> = BTreeMap::new();
-    let (mut is_busy, mut began, mut heads) = (false, Instant::now(), Heads::new());
+    let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now()));
     loop {
         if !is_busy {
-            tokio::time::sleep(throttle::LOOK_EVERY).await;
+            tokio::time::sleep(LOOK_EVERY).await;
         }
-        let before = std::mem::replace(&mut began, Instant::now());
         is_busy = false;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else {
@@ -103,13 +102,11 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
         let replicas: BTreeSet<ReplicaId> = locals.iter().map(|shard| shard.group.replica).collect();
         followers.retain(|_, follower| replicas.contains(&follower.replica()));
         indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
-        let now = heads_of(&locals);
-        aside.pace.heard(got_between(&heads, &now), began - before);
-        heads = now;
+        load.update(&aside.pace, heads_of(&locals), Instant::now());
         if aside.pace.is_paused() {
             continue;
         }
-        for shard in locals {
+        for shard in locals.iter().cloned() {
             let of = format!("{}/{}/{}", node.cluster, shard.id, shard.group.replica);
             let place = dir.join(shard.group.replica.to_string());
             let (id, replica) = (shard.id, shard.group.replica);
@@ -127,9 +124,11 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
                 Ok((follower, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
                     followers.insert(id, follower);
-                    let rest = aside.pace.rest(took, turn == Turn::Busy);
-                    if !rest.is_zero() {
-                        tokio::time::sleep(rest).await;
+                    // The rest ends early when the load does.
+                    let ended = Instant::now();
+                    while let Some(left) = aside.pace.rest(took, turn == Turn::Busy).checked_sub(ended.elapsed()) {
+                        tokio::time::sleep(left.min(LOOK_EVERY)).await;
+                        load.update(&aside.pace, heads_of(&locals), Instant::now());
                     }
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.

@@ -1,5 +1,6 @@
 //! Limits how much of a node's time its search indexes take.
 //! Invariant: the more events the shards get, the less time the indexes take. New messages are sent first and can be found later.
+//! A rest depends on the load of the moment and has a limit: on a busy machine, a turn may wait seconds for the processor or the disk.
 
 use parking_lot::Mutex;
 use proto::ids::ReplicaId;
@@ -10,8 +11,8 @@ use std::time::{Duration, Instant};
 const LOADED_PER_S: f64 = 100.0;
 /// Above so many events per second the indexes could not keep up with their share of the time, so they wait for the peak to end.
 const PEAK_PER_S: f64 = 400.0;
-/// During a peak the indexes still get a turn this often, to open, commit and purge.
-const PEAK_TURN_EVERY: Duration = Duration::from_secs(5);
+/// The longest rest after a turn. So even during a peak the indexes open, commit and purge.
+const REST_MAX: Duration = Duration::from_secs(5);
 /// Time between two checks for new events, while no index is behind.
 pub const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long one index is updated before the next one has its turn, and how many events are read at a time while the state is locked.
@@ -21,16 +22,37 @@ const LOADED_TURN: (Duration, usize) = (Duration::from_millis(1), 8);
 /// A loaded node rests this many times as long as it worked. That leaves the indexes 2 % of a core.
 const LOADED_REST: u32 = 49;
 /// On a loaded node, the next commit of any index waits this many times as long as the last one took, because even a small commit has to
-/// write files next to the log. Measured: 5 to 10 ms per commit.
-const LOADED_COMMIT_REST: u32 = 400;
+/// write files next to the log. Measured: 5 to 10 ms per commit. The second value is the longest wait.
+const LOADED_COMMIT_REST: (u32, Duration) = (400, Duration::from_secs(20));
 /// The same for a node that is not loaded.
-const COMMIT_REST: u32 = 10;
+const COMMIT_REST: (u32, Duration) = (10, Duration::from_secs(1));
 
 /// The number of the newest event of each shard that has any.
 pub type Heads = BTreeMap<ReplicaId, u64>;
 
+/// Measures how many events the shards get.
+pub struct LoadMeter {
+    heads: Heads,
+    read_at: Instant,
+}
+
+impl LoadMeter {
+    pub fn new(now: Instant) -> LoadMeter {
+        LoadMeter { heads: Heads::new(), read_at: now }
+    }
+
+    /// Tells `pace` the load since the last time. It waits for `LOOK_EVERY`, because a single event in a short time would look like a peak.
+    pub fn update(&mut self, pace: &Pace, heads: Heads, now: Instant) {
+        let during = now - self.read_at;
+        if during >= LOOK_EVERY {
+            pace.heard(got_between(&self.heads, &heads), during);
+            *self = LoadMeter { heads, read_at: now };
+        }
+    }
+}
+
 /// How many events the shards got between two looks. What a shard had when it was first looked at was not written meanwhile.
-pub fn got_between(before: &Heads, now: &Heads) -> u64 {
+fn got_between(before: &Heads, now: &Heads) -> u64 {
     now.iter().filter_map(|(replica, head)| Some(head.saturating_sub(*before.get(replica)?))).sum()
 }
 
@@ -45,17 +67,18 @@ struct State {
     is_loaded: bool,
     /// How long the indexes have had no turn because of a peak.
     paused_for: Duration,
-    commits_from: Option<Instant>,
+    /// When the last commit of any index ended, and how long it took.
+    last_commit: Option<(Instant, Duration)>,
 }
 
 impl Pace {
     /// Tells how many events the shards got in how much time.
-    pub fn heard(&self, events: u64, during: Duration) {
+    fn heard(&self, events: u64, during: Duration) {
         let is_above = |per_s: f64| events as f64 > per_s * during.as_secs_f64();
         let mut state = self.state.lock();
         state.is_loaded = is_above(LOADED_PER_S);
         state.paused_for += during;
-        if !is_above(PEAK_PER_S) || state.paused_for >= PEAK_TURN_EVERY {
+        if !is_above(PEAK_PER_S) || state.paused_for >= REST_MAX {
             state.paused_for = Duration::ZERO;
         }
     }
@@ -72,22 +95,24 @@ impl Pace {
 
     /// How long to rest after the turn of one index, which `took` this long. `is_behind`: it has more to do.
     pub fn rest(&self, took: Duration, is_behind: bool) -> Duration {
-        match self.state.lock().is_loaded {
+        let rest = match self.state.lock().is_loaded {
             true => took * LOADED_REST,
             false if is_behind => took / 2,
             false => Duration::ZERO,
-        }
+        };
+        rest.min(REST_MAX)
     }
 
     /// Whether an index may be committed now.
     pub fn may_commit(&self, now: Instant) -> bool {
-        self.state.lock().commits_from.is_none_or(|from| from <= now)
+        let state = self.state.lock();
+        let (times, rest_max) = if state.is_loaded { LOADED_COMMIT_REST } else { COMMIT_REST };
+        state.last_commit.is_none_or(|(ended, took)| ended + (took * times).min(rest_max) <= now)
     }
 
     /// Tells that an index was committed, which `took` this long.
     pub fn committed(&self, now: Instant, took: Duration) {
-        let mut state = self.state.lock();
-        state.commits_from = Some(now + took * if state.is_loaded { LOADED_COMMIT_REST } else { COMMIT_REST });
+        self.state.lock().last_commit = Some((now, took));
     }
 }
 
@@ -139,5 +164,31 @@ mod tests {
         pace.committed(now, WORK);
         assert!(!pace.may_commit(now + WORK * 399));
         assert!(pace.may_commit(now + WORK * 400));
+    }
+
+    #[test]
+    fn slow_work_under_load_delays_no_index_for_minutes() {
+        let (pace, now, slow) = (Pace::default(), Instant::now(), 3 * SECOND);
+        pace.heard(200, SECOND);
+        pace.committed(now, slow);
+        assert_eq!(pace.rest(slow, false), REST_MAX);
+        assert!(!pace.may_commit(now + 19 * SECOND));
+        assert!(pace.may_commit(now + 20 * SECOND));
+        pace.heard(0, SECOND);
+        assert_eq!(pace.rest(slow, false), Duration::ZERO);
+        assert!(pace.may_commit(now + SECOND), "the load is over");
+    }
+
+    #[test]
+    fn a_few_events_in_a_short_time_are_no_load() {
+        let (pace, start) = (Pace::default(), Instant::now());
+        let mut meter = LoadMeter::new(start);
+        let mut turn_at = |head: u64, after: Duration| {
+            meter.update(&pace, Heads::from([(ReplicaId(1), head)]), start + after);
+            pace.turn()
+        };
+        assert_eq!(turn_at(10, SECOND), TURN);
+        assert_eq!(turn_at(20, SECOND + WORK), TURN);
+        assert_eq!(turn_at(120, 2 * SECOND), LOADED_TURN);
     }
 }
