@@ -80,12 +80,9 @@ impl RocksEngine {
         let cache = Cache::new_lru_cache(options.block_cache_bytes);
         let families = Family::ALL
             .map(|family| ColumnFamilyDescriptor::new(name(family), family_options(family, &options, &cache)));
-        // A compaction keeps a core busy for seconds, and no message waits for it. Flushes have another pool, which keeps its priority.
-        let mut env = Env::new().map_err(|error| from_rocks("open", &error))?;
-        env.lower_thread_pool_cpu_priority();
-        let mut settings = db_options(&options);
-        settings.set_env(&env);
-        let db = DB::open_cf_descriptors(&settings, dir, families).map_err(|error| from_rocks("open", &error))?;
+        start_compaction_thread()?;
+        let db = DB::open_cf_descriptors(&db_options(&options), dir, families)
+            .map_err(|error| from_rocks("open", &error))?;
         let mut synced = WriteOptions::default();
         synced.set_sync(true);
         let mut buffered = WriteOptions::default();
@@ -225,6 +222,19 @@ pub(crate) fn from_rocks(what: &'static str, error: &rocksdb::Error) -> StorageE
         ErrorKind::Corruption => StorageError::Corrupt { what: cause },
         _ => StorageError::Io { what, cause },
     }
+}
+
+/// Starts the process's thread for compactions with a lower priority: a compaction keeps a core busy for seconds, and no message waits for it.
+/// RocksDB's own setting knows only the lowest priority, so the thread inherits it from one of ours. Flushes have another thread.
+fn start_compaction_thread() -> Result<(), StorageError> {
+    let mut env = Env::new().map_err(|error| from_rocks("open", &error))?;
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            crate::lower_thread_priority();
+            env.set_background_threads(1);
+        });
+    });
+    Ok(())
 }
 
 fn name(family: Family) -> &'static str {

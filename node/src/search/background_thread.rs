@@ -1,5 +1,5 @@
 //! The thread that writes the search indexes.
-//! Invariant: it and the threads that it starts have the lowest priority, and it never holds a lock of the state. So messages never wait for
+//! Invariant: it and the threads that it starts have a lower priority, and it never holds a lock of the state. So messages never wait for
 //! an index.
 
 use crate::search::throttle::Pace;
@@ -7,8 +7,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-/// The lowest priority of a process or thread.
-const NICE: i32 = 19;
 /// Jobs that may wait. One task hands them over and waits for each, so more are never needed.
 const JOBS_MAX: usize = 1;
 
@@ -29,10 +27,7 @@ impl BackgroundThread {
     pub fn start() -> Arc<BackgroundThread> {
         let (jobs, queue) = sync_channel::<Job>(JOBS_MAX);
         let run = move || {
-            // On Linux a thread has its own priority, which the threads that it starts inherit.
-            if let Err(error) = rustix::process::setpriority_process(None, NICE) {
-                tracing::warn!(%error, "search indexes are written with the priority of everything else");
-            }
+            storage::lower_thread_priority();
             queue.iter().for_each(|job| job());
         };
         if let Err(error) = std::thread::Builder::new().name("search".into()).spawn(run) {
@@ -57,12 +52,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn work_aside_has_the_lowest_priority_and_a_fault_of_one_piece_does_not_end_the_next() {
+    fn jobs_have_a_lower_priority_and_a_panic_does_not_end_the_next() {
         let aside = BackgroundThread::start();
         let nice = || rustix::process::getpriority_process(None).unwrap();
         let own = nice();
-        assert_eq!(aside.run(nice), Ok(NICE));
-        assert_eq!(aside.run(move || std::thread::spawn(nice).join().unwrap()), Ok(NICE), "so have those it starts");
+        let lower = (own + storage::BACKGROUND_NICE).min(19);
+        assert_eq!(aside.run(nice), Ok(lower));
+        assert_eq!(aside.run(move || std::thread::spawn(nice).join().unwrap()), Ok(lower), "so have those it starts");
         assert_eq!(aside.run(|| -> u8 { panic!("on purpose") }), Err(JobFailed));
         assert_eq!(aside.run(|| 7), Ok(7));
         assert_eq!(nice(), own, "nobody else has");

@@ -139,3 +139,20 @@ fn a_view_outlives_its_engine_and_does_not_change() {
     drop(view);
     assert!(RocksEngine::open(dir.path(), RocksOptions::default()).is_ok());
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn compactions_have_a_lower_priority_and_flushes_do_not() {
+    let dir = tempfile::tempdir().unwrap();
+    let _engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();
+    let nice_of = |name: &str| -> Vec<i32> {
+        let threads = std::fs::read_dir("/proc/self/task").unwrap().flatten();
+        let stats = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
+        // Source: proc_pid_stat(5), field 19.
+        let nice = |stat: String| stat.split_once(name)?.1.split_whitespace().nth(16)?.parse().ok();
+        stats.filter_map(nice).collect()
+    };
+    let own = rustix::process::getpriority_process(None).unwrap();
+    assert_eq!(nice_of("(rocksdb:high)"), [own]);
+    assert_eq!(nice_of("(rocksdb:low)"), [(own + storage::BACKGROUND_NICE).min(19)]);
+}
