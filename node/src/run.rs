@@ -24,7 +24,6 @@ use anyhow::Context;
 use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
 use metrics_exporter_prometheus::PrometheusHandle;
 use parking_lot::Mutex;
-use proto::client::limits::UNTAKEN_MAX;
 use proto::log::command::{NodeAddress, NodeState, TokenHash};
 use std::net::TcpListener;
 use std::path::Path;
@@ -35,9 +34,9 @@ use tokio::runtime::{Builder, Handle};
 
 /// Open files that a process may have when the system does not say.
 const FILES_DEFAULT: u64 = 1_024;
-/// Longest time for stopping the cluster's part.
+/// Longest time from the signal until the replicas have stopped. The process has 10 s in all.
 const STOP_WITHIN: Duration = Duration::from_secs(8);
-/// Time over which clients are disconnected when the node stops: it has 10 s in all.
+/// Time over which clients are disconnected when the node stops.
 const STOP_OVER: Duration = Duration::from_secs(1);
 /// Longest time for moving the shard leaders to other nodes.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(2);
@@ -244,13 +243,6 @@ pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow
     Ok(cluster::atomic_file::replace(dir, CREDENTIAL, &[body.to_string().as_bytes()])?)
 }
 
-/// A client has connected. Its connection ends soon after the client has vanished, even if the network does not report it.
-fn accepted(socket: &actix_web::rt::net::TcpStream) {
-    if let Err(error) = cluster::transport::end_untaken_after(socket, UNTAKEN_MAX) {
-        tracing::debug!(%error, "a client's connection had ended already");
-    }
-}
-
 fn operators_server(app: Data<App>, listener: TcpListener) -> std::io::Result<actix_web::dev::Server> {
     let server = HttpServer::new(move || {
         HttpApp::new()
@@ -276,7 +268,7 @@ fn serve(
     let system = actix_web::rt::System::new();
     system.block_on(async move {
         let threads = (workers, capacity.per_worker(workers));
-        let server = clients_server::start(&app, clients, threads, accepted)?;
+        let server = clients_server::start(&app, clients, threads)?;
         let admin = operators_server(app.clone(), admin)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let follower = actix_web::rt::spawn(follow_wanted(app.clone()));
@@ -290,6 +282,7 @@ fn serve(
                 () = removed(&app) => tracing::warn!("this node was removed from the cluster, and ends"),
                 () = must_end(&app) => {}
             }
+            let deadline = tokio::time::Instant::now() + STOP_WITHIN;
             // A node that is stopping cannot be told to serve again.
             follower.abort();
             app.draining.store(true, Ordering::Release);
@@ -303,7 +296,7 @@ fn serve(
             stop_admin.stop(true).await;
             let cluster = app.cluster.clone();
             let stopped =
-                app.on_raft(async move { tokio::time::timeout(STOP_WITHIN, cluster.stop()).await.is_ok() }).await;
+                app.on_raft(async move { tokio::time::timeout_at(deadline, cluster.stop()).await.is_ok() }).await;
             if stopped != Some(true) {
                 tracing::warn!("the replicas did not stop in time; the next start replays their logs");
             }

@@ -11,6 +11,7 @@ use actix_web::middleware::from_fn;
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
 use actix_web::{App as HttpApp, Error};
+use proto::client::limits::UNTAKEN_MAX;
 use std::net::TcpListener;
 use std::rc::Rc;
 use std::time::Duration;
@@ -18,14 +19,13 @@ use std::time::Duration;
 /// How long the last answer may take to reach a client whose connection ends.
 const DISCONNECT_WITHIN: Duration = Duration::from_secs(1);
 
-/// Starts the server. `connections`: the most that each thread accepts. `connected` is called with each new connection.
+/// Starts the server. `connections`: the most that each thread accepts.
 /// # Errors
 /// The listener cannot be used.
 pub fn start(
     app: &Data<App>,
     listener: TcpListener,
     (workers, connections): (usize, usize),
-    connected: fn(&TcpStream),
 ) -> std::io::Result<Server> {
     let server =
         Server::build().workers(workers).max_concurrent_connections(connections).disable_signals().shutdown_timeout(2);
@@ -47,12 +47,21 @@ pub fn start(
             .keep_alive(KEEP_ALIVE)
             .client_disconnect_timeout(DISCONNECT_WITHIN)
             .local_addr(address)
-            .on_connect_ext(move |client: &TcpStream, _| connected(client))
+            .on_connect_ext(|client: &TcpStream, _| configure(client))
             .upgrade(sockets)
             .finish(routes(app.clone()))
             .tcp()
     })?;
     Ok(server.run())
+}
+
+/// Sets up a new connection. It ends soon after the client has vanished, even if the network does not report it.
+fn configure(client: &TcpStream) {
+    // With Nagle's algorithm a frame would wait until the client's kernel acknowledges the one before, which it delays by 40 ms or more.
+    let set = client.set_nodelay(true).and_then(|()| cluster::transport::end_untaken_after(client, UNTAKEN_MAX));
+    if let Err(error) = set {
+        tracing::debug!(%error, "a client's connection had ended already");
+    }
 }
 
 /// All routes for clients, for one thread.
@@ -65,4 +74,18 @@ fn routes(
     routes
         .map(|response: ServiceResponse<_>| Response::from(response).map_into_boxed_body())
         .map_err(|error: Error| Response::from(error.error_response()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn frames_to_a_client_do_not_wait_for_earlier_ones() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let _client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        let (accepted, _) = listener.accept().await.unwrap();
+        configure(&accepted);
+        assert!(accepted.nodelay().unwrap());
+    }
 }
