@@ -107,7 +107,7 @@ impl<W: Wire> Lane<W> {
     }
 
     /// Keeps `window` messages in flight until `stop` is set, then waits for the last answers.
-    async fn keep(mut self, window: usize, sums: Rc<Sums>) -> anyhow::Result<()> {
+    async fn keep(mut self, window: usize, sums: Rc<Sums>) -> anyhow::Result<Vec<Self>> {
         loop {
             if self.refused_until.is_some() {
                 self.go_back().await;
@@ -116,7 +116,7 @@ impl<W: Wire> Lane<W> {
             }
             self.line.flush().await?;
             if self.sent.is_empty() {
-                return Ok(());
+                return Ok(vec![self]);
             }
             self.answers(&sums).await?;
         }
@@ -124,7 +124,7 @@ impl<W: Wire> Lane<W> {
 }
 
 /// Keeps one message in flight, which is sent on each lane in turn.
-async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, sums: Rc<Sums>) -> anyhow::Result<()> {
+async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, sums: Rc<Sums>) -> anyhow::Result<Vec<Lane<W>>> {
     while !sums.stop.get() {
         for lane in &mut lanes {
             lane.fill(1);
@@ -135,50 +135,98 @@ async fn take_turns<W: Wire>(mut lanes: Vec<Lane<W>>, sums: Rc<Sums>) -> anyhow:
             }
         }
     }
-    Ok(())
+    Ok(lanes)
 }
 
-/// Measures one level over `lanes`.
-/// # Errors
-/// A socket broke, or the server violated the protocol.
-pub async fn run<W: Wire + 'static>(
+/// One level of load on one system. It can be paused, so that two systems take turns.
+pub struct ClosedLoop<W> {
     in_flight: usize,
+    /// Empty while the tasks have them.
     lanes: Vec<Lane<W>>,
-    load: &Load,
-    counters: impl AsyncFn() -> Counters,
-) -> anyhow::Result<Level> {
-    let sockets = lanes.len();
-    let latency_us = RefCell::new(Histogram::new_with_bounds(1, 60_000_000, 3)?);
-    let (stop, measuring, acked, refused) = Default::default();
-    let sums = Rc::new(Sums { stop, measuring, acked, refused, latency_us });
-    let mut tasks = JoinSet::new();
-    spawn(in_flight, lanes, &sums, &mut tasks);
-    wait(load.warmup(), &mut tasks).await?;
-    let before = counters().await;
-    sums.measuring.set(true);
-    let started = Instant::now();
-    wait(load.measured(), &mut tasks).await?;
-    sums.measuring.set(false);
-    let took = started.elapsed();
-    let after = counters().await;
-    sums.stop.set(true);
-    let drained = async {
-        while let Some(ended) = tasks.join_next().await {
-            ended??;
+    tasks: Tasks<W>,
+    sums: Rc<Sums>,
+    measured: Duration,
+}
+
+/// Each task gives its lanes back when it ends.
+type Tasks<W> = JoinSet<anyhow::Result<Vec<Lane<W>>>>;
+
+impl<W: Wire + 'static> ClosedLoop<W> {
+    pub fn new(in_flight: usize, lanes: Vec<Lane<W>>) -> Self {
+        let latency_us = Histogram::new_with_bounds(1, 60_000_000, 3).expect("these bounds are valid");
+        let (stop, measuring, acked, refused) = Default::default();
+        let sums = Rc::new(Sums { stop, measuring, acked, refused, latency_us: RefCell::new(latency_us) });
+        ClosedLoop { in_flight, lanes, tasks: JoinSet::new(), sums, measured: Duration::ZERO }
+    }
+
+    /// Warms up and measures without a pause.
+    /// # Errors
+    /// A socket broke, or the server violated the protocol.
+    pub async fn run(mut self, load: &Load, counters: impl AsyncFn() -> Counters) -> anyhow::Result<Level> {
+        self.start();
+        self.wait(load.warmup()).await?;
+        let before = counters().await;
+        self.sums.measuring.set(true);
+        let started = Instant::now();
+        self.wait(load.measured()).await?;
+        self.sums.measuring.set(false);
+        self.measured = started.elapsed();
+        let after = counters().await;
+        self.drain().await?;
+        Ok(self.level(before, after))
+    }
+
+    /// Sends for `time`, and waits for the last acks, which count too.
+    /// # Errors
+    /// Those of [`ClosedLoop::run`].
+    pub async fn turn(&mut self, time: Duration, is_measured: bool) -> anyhow::Result<()> {
+        self.sums.measuring.set(is_measured);
+        let started = Instant::now();
+        self.start();
+        self.wait(time).await?;
+        self.drain().await?;
+        if is_measured {
+            self.measured += started.elapsed();
         }
-        Ok::<_, anyhow::Error>(())
-    };
-    tokio::time::timeout(DRAINED_WITHIN, drained).await.context("messages without an answer")??;
-    let latency_us = sums.latency_us.borrow();
-    Ok(Level::new(in_flight, sockets, sums.acked.get(), sums.refused.get(), took, &latency_us, before, after))
+        Ok(())
+    }
+
+    /// The figures of all that was measured.
+    pub fn level(&self, before: Counters, after: Counters) -> Level {
+        let (acked, refused, latency_us) =
+            (self.sums.acked.get(), self.sums.refused.get(), self.sums.latency_us.borrow());
+        Level::new(self.in_flight, self.lanes.len(), acked, refused, self.measured, &latency_us, before, after)
+    }
+
+    fn start(&mut self) {
+        self.sums.stop.set(false);
+        spawn(self.in_flight, std::mem::take(&mut self.lanes), &self.sums, &mut self.tasks);
+    }
+
+    /// Lets the load run for `time`. A lane that ends meanwhile has failed.
+    async fn wait(&mut self, time: Duration) -> anyhow::Result<()> {
+        tokio::select! {
+            () = tokio::time::sleep(time) => Ok(()),
+            Some(ended) = self.tasks.join_next() => {
+                ended??;
+                bail!("a lane ended early")
+            }
+        }
+    }
+
+    async fn drain(&mut self) -> anyhow::Result<()> {
+        self.sums.stop.set(true);
+        let drained = async {
+            while let Some(ended) = self.tasks.join_next().await {
+                self.lanes.extend(ended??);
+            }
+            Ok(())
+        };
+        tokio::time::timeout(DRAINED_WITHIN, drained).await.context("messages without an answer")?
+    }
 }
 
-fn spawn<W: Wire + 'static>(
-    in_flight: usize,
-    lanes: Vec<Lane<W>>,
-    sums: &Rc<Sums>,
-    tasks: &mut JoinSet<anyhow::Result<()>>,
-) {
+fn spawn<W: Wire + 'static>(in_flight: usize, lanes: Vec<Lane<W>>, sums: &Rc<Sums>, tasks: &mut Tasks<W>) {
     let count = lanes.len();
     if in_flight >= count {
         for (number, lane) in lanes.into_iter().enumerate() {
@@ -193,16 +241,5 @@ fn spawn<W: Wire + 'static>(
     }
     for group in groups {
         tasks.spawn_local(take_turns(group, sums.clone()));
-    }
-}
-
-/// Lets the load run for `time`. A lane that ends meanwhile has failed.
-async fn wait(time: Duration, tasks: &mut JoinSet<anyhow::Result<()>>) -> anyhow::Result<()> {
-    tokio::select! {
-        () = tokio::time::sleep(time) => Ok(()),
-        Some(ended) = tasks.join_next() => {
-            ended??;
-            bail!("a lane ended early")
-        }
     }
 }

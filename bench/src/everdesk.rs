@@ -12,7 +12,7 @@ use proto::client::{ErrorCode, Reply, ServerFrame};
 use proto::ids::SessionId;
 
 use crate::Load;
-use crate::closed_loop::{self, Lane};
+use crate::closed_loop::{ClosedLoop, Lane};
 use crate::figures::Level;
 use crate::target::{Target, TargetArgs};
 use crate::wire::{Answer, Line, Wire, find, put_number, take_number};
@@ -37,6 +37,13 @@ pub async fn measure(load: &Load, args: &TargetArgs) -> anyhow::Result<Vec<Level
 /// # Errors
 /// A node violated the protocol.
 pub async fn measure_level(target: &Target, load: &Load, in_flight: usize) -> anyhow::Result<Level> {
+    open_level(target, load, in_flight).await?.run(load, async || target.counters().await).await
+}
+
+/// Creates the sessions and sockets for one level.
+/// # Errors
+/// A node refuses.
+pub async fn open_level(target: &Target, load: &Load, in_flight: usize) -> anyhow::Result<ClosedLoop<EverdeskWire>> {
     let clients = target.clients();
     let sockets = load.sockets(in_flight);
     let mut lanes = Vec::with_capacity(sockets);
@@ -46,7 +53,7 @@ pub async fn measure_level(target: &Target, load: &Load, in_flight: usize) -> an
         let (line, wire) = connect(addr, &visitor, load.size).await?;
         lanes.push(Lane::new(line, wire));
     }
-    closed_loop::run(in_flight, lanes, load, async || target.counters().await).await
+    Ok(ClosedLoop::new(in_flight, lanes))
 }
 
 /// Creates visitors over one connection.

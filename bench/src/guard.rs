@@ -1,21 +1,22 @@
-//! Compares this build with another one: both run at the same time and are measured in short turns.
-//! Invariant: the best turn of each counts. What else happens on the machine only makes turns worse, never better. Neither does it matter which cluster was
-//! lucky with its files and sessions, because each build gets several.
+//! Compares this build with another one: both run at the same time and get the load in short turns.
+//! Invariant: what else happens on the machine meets both alike, because it lasts longer than a turn. Each round has new clusters, because one may be lucky
+//! with its files and sessions.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::bail;
 use chaos_tests::cluster::{Cluster, binary};
 
 use crate::Load;
-use crate::everdesk::measure_level;
-use crate::figures::Level;
+use crate::everdesk::open_level;
+use crate::ratios::{Pair, Ratios};
 use crate::target::Target;
 
 /// A level fails below this share of the other build's messages.
 const RATIO_MIN: f64 = 0.9;
-/// So many clusters of each build share the turns.
-const CLUSTERS: usize = 3;
+/// How long one build gets the load before the other does.
+const TURN: Duration = Duration::from_millis(200);
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct GuardArgs {
@@ -24,8 +25,8 @@ pub struct GuardArgs {
     /// The `everdesk` of the other build.
     #[arg(long, value_name = "PATH")]
     against: PathBuf,
-    /// Turns of each build for each level.
-    #[arg(long, default_value_t = 15)]
+    /// How often both builds are started and measured. The median ratio counts.
+    #[arg(long, default_value_t = 5)]
     rounds: usize,
 }
 
@@ -35,30 +36,39 @@ pub struct GuardArgs {
 pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
     args.load.validate()?;
     let levels = args.load.levels();
-    let mut turns = vec![(Vec::new(), Vec::new()); levels.len()];
-    for _ in 0..CLUSTERS {
-        let ours = Target::Own(Box::new(Cluster::start_build(binary()?, 3, &[]).await?));
-        let theirs = Target::Own(Box::new(Cluster::start_build(args.against.clone(), 3, &[]).await?));
-        for (in_flight, (our_turns, their_turns)) in levels.iter().zip(&mut turns) {
-            for _ in 0..args.rounds.div_ceil(CLUSTERS) {
-                our_turns.push(measure_level(&ours, &args.load, *in_flight).await?);
-                their_turns.push(measure_level(&theirs, &args.load, *in_flight).await?);
-            }
+    let mut rounds = vec![Vec::new(); levels.len()];
+    for _ in 0..args.rounds.max(1) {
+        let start =
+            async |build| Cluster::start_build(build, 3, &[]).await.map(|cluster| Target::Own(Box::new(cluster)));
+        let (ours, theirs) = tokio::try_join!(Box::pin(start(binary()?)), Box::pin(start(args.against.clone())))?;
+        for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
+            rounds.push(measure_in_turns(&ours, &theirs, &args.load, *in_flight).await?);
         }
     }
     let mut slow = Vec::new();
-    for (in_flight, (our_turns, their_turns)) in levels.iter().zip(&turns) {
-        let ratio = |figure: fn(&Level) -> f64, best: fn(f64, f64) -> f64| -> anyhow::Result<f64> {
-            let best_of = |turns: &[Level]| turns.iter().map(figure).reduce(best).context("no turn");
-            Ok(best_of(our_turns)? / best_of(their_turns)?)
-        };
-        let messages = ratio(|level| level.acked_per_s, f64::max)?;
-        let cpu = ratio(|level| level.cpu_us_per_msg.unwrap_or(f64::INFINITY), f64::min)?;
-        let p99 = ratio(|level| level.p99_ms, f64::min)?;
-        println!("{in_flight:>5} in flight: acked/s {messages:.2}   CPU per message {cpu:.2}   p99 {p99:.2}");
-        if messages < RATIO_MIN {
+    for (in_flight, rounds) in levels.iter().zip(&rounds) {
+        let ratios = Ratios::of(rounds);
+        println!("{in_flight:>5} in flight: {ratios}");
+        if ratios.acked_per_s.median < RATIO_MIN {
             slow.push(in_flight.to_string());
         }
     }
     if slow.is_empty() { Ok(()) } else { bail!("more than a tenth slower at {} in flight", slow.join(" and ")) }
+}
+
+async fn measure_in_turns(ours: &Target, theirs: &Target, load: &Load, in_flight: usize) -> anyhow::Result<Pair> {
+    let mut loops = [open_level(ours, load, in_flight).await?, open_level(theirs, load, in_flight).await?];
+    let mut take_turns = async |time: Duration, is_measured: bool| {
+        for _ in 0..time.as_millis() / TURN.as_millis() {
+            for closed_loop in &mut loops {
+                closed_loop.turn(TURN, is_measured).await?;
+            }
+        }
+        anyhow::Ok(())
+    };
+    take_turns(load.warmup(), false).await?;
+    let before = (ours.counters().await, theirs.counters().await);
+    take_turns(load.measured(), true).await?;
+    let after = (ours.counters().await, theirs.counters().await);
+    Ok((loops[0].level(before.0, after.0), loops[1].level(before.1, after.1)))
 }

@@ -13,6 +13,7 @@ mod closed_loop;
 mod figures;
 mod growth;
 mod guard;
+mod ratios;
 
 mod compare;
 
@@ -126,6 +127,11 @@ impl Load {
             (None, true) => vec![LEVEL_FOR_SCRIPTS],
             (None, false) => LEVELS.to_vec(),
         }
+    }
+
+    /// The same load with one level.
+    pub fn only(&self, in_flight: usize) -> Load {
+        Load { in_flight: Some(in_flight), ..self.clone() }
     }
 
     pub fn sockets(&self, in_flight: usize) -> usize {

@@ -10,7 +10,7 @@ use chaos_tests::wait;
 use serde_json::{Value, json};
 
 use crate::Load;
-use crate::closed_loop::{self, Lane};
+use crate::closed_loop::{ClosedLoop, Lane};
 use crate::figures::Level;
 use crate::target::Counters;
 use crate::wire::{Answer, Line, Wire, find, put_number, take_number};
@@ -63,7 +63,7 @@ pub async fn measure(load: &Load, options: &NatsOptions) -> anyhow::Result<Vec<L
             let line = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
             lanes.push(Lane::new(line, NatsWire::new(stream, in_flight, number, load.size)));
         }
-        let level = closed_loop::run(in_flight, lanes, load, counters).await?;
+        let level = ClosedLoop::new(in_flight, lanes).run(load, counters).await?;
         eprintln!("nats     {level}");
         levels.push(level);
     }
