@@ -67,7 +67,7 @@ pub struct ClusterNode {
     pub(crate) data_dir: PathBuf,
     pub(crate) engine: Arc<dyn Engine>,
     pub(crate) writer: Arc<LogWriter>,
-    round: crate::shard::Round,
+    round: Arc<crate::shard::Round>,
     pub(crate) hooks: Arc<dyn Hooks>,
     pub(crate) timings: RaftTimings,
     pub(crate) compaction: Compaction,

@@ -10,14 +10,15 @@ mod outbox;
 mod pace;
 mod proposer;
 mod read_barrier;
+mod round;
 mod timers;
 
 pub use archive::ObjectEvents;
 pub use election::fast_election;
 pub use machine::ShardMachine;
 pub(crate) use machine::TableRows;
-pub use pace::Round;
 pub use proposer::{Proposer, now_ms};
+pub use round::Round;
 
 use crate::hooks::Hooks;
 use crate::raft::Group;
@@ -61,7 +62,7 @@ impl Shard {
         machine: Arc<ShardMachine>,
         hooks: Arc<dyn Hooks>,
         (router, cluster_version): (Weak<Router>, ClusterVersion),
-        round: Round,
+        round: Arc<Round>,
         tasks: &TaskTracker,
     ) -> Arc<Shard> {
         #[cfg(feature = "next")]
@@ -70,7 +71,7 @@ impl Shard {
             machine.attach(me.clone());
             Shard {
                 id: group.shard,
-                proposer: Proposer::start(group.clone(), me.clone(), pace::Pace::new(round), tasks),
+                proposer: Proposer::start(group.clone(), me.clone(), round, tasks),
                 reads: read_barrier::Reads::start(group.clone(), tasks),
                 outbox: outbox::Outbox::start(me.clone(), router, tasks),
                 group: group.clone(),

@@ -2,9 +2,10 @@
 //! larger ones let a busy node do more, and each message waits less. docs/MEASUREMENTS.md has the figures.
 //! Invariant: a command that comes alone never waits.
 
+use super::round::{InRound, Round};
 use crate::raft::timers::next_multiple;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// The shortest time for gathering. Others are multiples of it.
@@ -14,24 +15,17 @@ const BURST_OVER: Duration = Duration::from_millis(50);
 /// Longest wait for the entries of other shards. One of them may have lost its quorum.
 const ROUND_WAIT_MAX: Duration = Duration::from_millis(8);
 /// Entries of these sizes go in rounds. Larger ones gain nothing from sharing a frame and a sync.
-const ROUND_COMMANDS: std::ops::Range<usize> = 2..64;
-
-/// The entries that the busy shards of a node have in flight. The next ones are proposed together when all are done, and share frames and syncs.
-#[derive(Debug, Clone, Default)]
-pub struct Round(watch::Sender<()>);
-
-/// Keeps the round open until it is dropped.
-pub type InRound = watch::Receiver<()>;
+const ROUND_COMMANDS: std::ops::Range<usize> = 2..256;
 
 /// Remembers a shard's last entry.
 #[derive(Debug)]
 pub struct Pace {
-    round: Round,
+    round: Arc<Round>,
     last: Option<(usize, Instant)>,
 }
 
 impl Pace {
-    pub fn new(round: Round) -> Pace {
+    pub fn new(round: Arc<Round>) -> Pace {
         Pace { round, last: None }
     }
 
@@ -39,7 +33,7 @@ impl Pace {
     #[must_use]
     pub fn proposed(&mut self, commands: usize) -> Option<InRound> {
         self.last = Some((commands, Instant::now()));
-        ROUND_COMMANDS.contains(&commands).then(|| self.round.0.subscribe())
+        ROUND_COMMANDS.contains(&commands).then(|| self.round.enter(commands))
     }
 
     /// True while entries with several commands follow each other.
@@ -56,9 +50,12 @@ impl Pace {
         }
         if ROUND_COMMANDS.contains(&commands) {
             // An error only means that the time is up.
-            let _ = tokio::time::timeout(ROUND_WAIT_MAX, self.round.0.closed()).await;
+            let _ = tokio::time::timeout(ROUND_WAIT_MAX, self.round.done()).await;
+            // The next multiple may be at hand, before any sender could be back.
+            let _ = tokio::time::timeout_at(next_multiple(pause) + pause, self.round.refilled()).await;
+        } else {
+            tokio::time::sleep_until(next_multiple(pause)).await;
         }
-        tokio::time::sleep_until(next_multiple(pause)).await;
     }
 }
 
@@ -78,16 +75,22 @@ mod tests {
         assert_eq!(pauses(BURST_OVER * 2), [0; 7]);
     }
 
-    /// How long a shard waits after an entry with so many commands, while another shard's entry takes `other_takes`.
-    async fn waits(commands: usize, other_takes: Duration) -> Duration {
-        let round = Round::default();
+    fn ms(ms: u64) -> Duration {
+        Duration::from_millis(ms)
+    }
+
+    /// How long a shard waits after an entry with so many commands. Another shard's entry has 5 and takes `other_takes`, and then `coming` commands come.
+    async fn waits(commands: usize, other_takes: Duration, coming: usize) -> Duration {
+        let round = Arc::<Round>::default();
         let in_round = Pace::new(round.clone()).proposed(5);
-        let mut pace = Pace::new(round);
+        let mut pace = Pace::new(round.clone());
         drop(pace.proposed(commands));
         let began = Instant::now();
         let other = async {
             tokio::time::sleep(other_takes).await;
             drop(in_round);
+            tokio::time::sleep(ms(1)).await;
+            (0..coming).for_each(|_| round.command_queued());
         };
         let own = async {
             pace.next_entry().await;
@@ -97,10 +100,24 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_busy_shard_waits_for_the_others_but_not_for_one_that_hangs() {
-        let ms = Duration::from_millis;
-        assert!((ms(4)..ROUND_WAIT_MAX).contains(&waits(5, ms(4)).await));
-        assert!((ROUND_WAIT_MAX..ROUND_WAIT_MAX + STEP * 2).contains(&waits(5, ms(1_000)).await));
-        assert_eq!(waits(1, ms(1_000)).await, Duration::ZERO);
+    async fn a_busy_shard_goes_on_when_all_senders_are_back() {
+        assert_eq!(waits(100, ms(4), 105).await, ms(5));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn missing_senders_are_waited_for_two_pauses_at_most() {
+        let (waited, pause) = (waits(100, ms(4), 104).await, pause(100, Duration::ZERO));
+        assert!((ms(4) + pause..=ms(5) + pause * 2).contains(&waited), "{waited:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_shard_that_hangs_does_not_stop_the_others() {
+        let waited = waits(5, ms(1_000), 0).await;
+        assert!((ROUND_WAIT_MAX..ROUND_WAIT_MAX + STEP * 3).contains(&waited), "{waited:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_command_that_comes_alone_does_not_wait() {
+        assert_eq!(waits(1, ms(1_000), 0).await, Duration::ZERO);
     }
 }

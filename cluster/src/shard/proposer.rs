@@ -6,6 +6,7 @@ use super::super::config::{
 };
 use super::Shard;
 use super::pace::Pace;
+use super::round::Round;
 use crate::raft::Group;
 use crate::raft::group::ProposeError;
 use crate::raft::types::Applied;
@@ -43,12 +44,13 @@ pub struct Proposer {
     shard: Weak<Shard>,
     queue: Mutex<Queue>,
     wake: Notify,
+    round: Arc<Round>,
 }
 
 impl Proposer {
-    pub(super) fn start(group: Arc<Group>, shard: Weak<Shard>, pace: Pace, tasks: &TaskTracker) -> Arc<Self> {
-        let proposer = Arc::new(Proposer { group, shard, queue: Mutex::default(), wake: Notify::new() });
-        tasks.spawn(run(proposer.clone(), pace));
+    pub(super) fn start(group: Arc<Group>, shard: Weak<Shard>, round: Arc<Round>, tasks: &TaskTracker) -> Arc<Self> {
+        let proposer = Arc::new(Proposer { group, shard, queue: Mutex::default(), wake: Notify::new(), round });
+        tasks.spawn(run(proposer.clone()));
         proposer
     }
 
@@ -64,6 +66,7 @@ impl Proposer {
                 let command = encode_command(command);
                 queue.waiting.push_back(Waiting { command, reply, since: Instant::now() });
                 self.wake.notify_one();
+                self.round.command_queued();
                 return true;
             }
         };
@@ -118,7 +121,8 @@ impl Proposer {
     }
 }
 
-async fn run(proposer: Arc<Proposer>, mut pace: Pace) {
+async fn run(proposer: Arc<Proposer>) {
+    let mut pace = Pace::new(proposer.round.clone());
     let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT_MAX));
     let proposed = metrics::histogram!("chat_stage_propose_seconds");
     let committed = metrics::histogram!("chat_stage_commit_seconds");

@@ -1,0 +1,60 @@
+//! Lets the busy shards of a node propose together, so that their entries share frames and syncs.
+//! A round ends when its entries are done. The next one begins when as many commands have come as were answered: senders that wait for each ack are then back.
+//! Invariant: this only tells when to propose. Whoever waits here sets a time limit.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use tokio::sync::{Notify, watch};
+
+/// Shared by the shards of a node.
+#[derive(Debug, Default)]
+pub struct Round {
+    /// Has a receiver for each entry in flight.
+    entries: watch::Sender<()>,
+    /// Commands that were answered in this round, less those that have come since.
+    expected: AtomicUsize,
+    refilled: Notify,
+}
+
+/// An entry in flight. Drop it before its commands are answered.
+pub struct InRound {
+    round: Arc<Round>,
+    commands: usize,
+    _entry: watch::Receiver<()>,
+}
+
+impl Round {
+    /// An entry with so many commands is proposed now. Shards that wait for more commands go with it.
+    pub fn enter(self: &Arc<Self>, commands: usize) -> InRound {
+        if self.expected.swap(0, Ordering::Relaxed) > 0 {
+            self.refilled.notify_waiters();
+        }
+        InRound { round: self.clone(), commands, _entry: self.entries.subscribe() }
+    }
+
+    /// A shard has queued a command.
+    pub fn command_queued(&self) {
+        if self.expected.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |count| count.checked_sub(1)) == Ok(1) {
+            self.refilled.notify_waiters();
+        }
+    }
+
+    /// Waits until no entry is in flight.
+    pub async fn done(&self) {
+        self.entries.closed().await;
+    }
+
+    /// Waits until as many commands have come as were answered.
+    pub async fn refilled(&self) {
+        let refilled = self.refilled.notified();
+        if self.expected.load(Ordering::Relaxed) > 0 {
+            refilled.await;
+        }
+    }
+}
+
+impl Drop for InRound {
+    fn drop(&mut self) {
+        self.round.expected.fetch_add(self.commands, Ordering::Relaxed);
+    }
+}
