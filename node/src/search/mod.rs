@@ -47,7 +47,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use throttle::{Heads, LOOK_EVERY, LoadMeter};
+use throttle::{Heads, LOOK_EVERY, LoadMeter, Pace};
 use tokio::sync::Semaphore;
 
 /// Searches that run on one node at the same time. Each takes a thread.
@@ -102,7 +102,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
         let replicas: BTreeSet<ReplicaId> = locals.iter().map(|shard| shard.group.replica).collect();
         followers.retain(|_, follower| replicas.contains(&follower.replica()));
         indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
-        load.update(&aside.pace, heads_of(&locals), Instant::now());
+        load.update(&aside.pace, || heads_of(&locals), Instant::now());
         if aside.pace.is_paused() {
             continue;
         }
@@ -124,12 +124,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
                 Ok((follower, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
                     followers.insert(id, follower);
-                    // The rest ends early when the load does.
-                    let ended = Instant::now();
-                    while let Some(left) = aside.pace.rest(took, turn == Turn::Busy).checked_sub(ended.elapsed()) {
-                        tokio::time::sleep(left.min(LOOK_EVERY)).await;
-                        load.update(&aside.pace, heads_of(&locals), Instant::now());
-                    }
+                    back_off(&aside.pace, &mut load, &locals, took, turn == Turn::Busy).await;
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
                 Err(_) => followers.insert(id, Follower::anew(shard, place, of, aside.clone())).map_or((), drop),
@@ -140,6 +135,15 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
             let (dir, known) = (dir.clone(), std::mem::take(&mut gone));
             gone = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
         }
+    }
+}
+
+/// Waits after a turn that `took` this long. The wait ends early when the load does.
+async fn back_off(pace: &Pace, load: &mut LoadMeter, shards: &[Arc<Shard>], took: Duration, is_behind: bool) {
+    let began = Instant::now();
+    while let Some(left) = pace.backoff(took, is_behind).checked_sub(began.elapsed()) {
+        tokio::time::sleep(left.min(LOOK_EVERY)).await;
+        load.update(pace, || heads_of(shards), Instant::now());
     }
 }
 

@@ -1,6 +1,6 @@
 //! Limits how much of a node's time its search indexes take.
 //! Invariant: the more events the shards get, the less time the indexes take. New messages are sent first and can be found later.
-//! A rest depends on the load of the moment and has a limit: on a busy machine, a turn may wait seconds for the processor or the disk.
+//! A back-off depends on the load of the moment and has a limit: on a busy machine, a turn may wait seconds for the processor or the disk.
 
 use parking_lot::Mutex;
 use proto::ids::ReplicaId;
@@ -11,21 +11,21 @@ use std::time::{Duration, Instant};
 const LOADED_PER_S: f64 = 100.0;
 /// Above so many events per second the indexes could not keep up with their share of the time, so they wait for the peak to end.
 const PEAK_PER_S: f64 = 400.0;
-/// The longest rest after a turn. So even during a peak the indexes open, commit and purge.
-const REST_MAX: Duration = Duration::from_secs(5);
+/// The longest back-off after a turn. So even during a peak the indexes open, commit and purge.
+const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// Time between two checks for new events, while no index is behind.
 pub const LOOK_EVERY: Duration = Duration::from_millis(250);
 /// How long one index is updated before the next one has its turn, and how many events are read at a time while the state is locked.
 const TURN: (Duration, usize) = (Duration::from_millis(50), 64);
 /// The same on a loaded node, where messages wait for that lock and for the processor.
 const LOADED_TURN: (Duration, usize) = (Duration::from_millis(1), 8);
-/// A loaded node rests this many times as long as it worked. That leaves the indexes 2 % of a core.
-const LOADED_REST: u32 = 49;
+/// A loaded node backs off this many times as long as it worked. That leaves the indexes 2 % of a core.
+const LOADED_BACKOFF: u32 = 49;
 /// On a loaded node, the next commit of any index waits this many times as long as the last one took, because even a small commit has to
 /// write files next to the log. Measured: 5 to 10 ms per commit. The second value is the longest wait.
-const LOADED_COMMIT_REST: (u32, Duration) = (400, Duration::from_secs(20));
+const LOADED_COMMIT_BACKOFF: (u32, Duration) = (400, Duration::from_secs(20));
 /// The same for a node that is not loaded.
-const COMMIT_REST: (u32, Duration) = (10, Duration::from_secs(1));
+const COMMIT_BACKOFF: (u32, Duration) = (10, Duration::from_secs(1));
 
 /// The number of the newest event of each shard that has any.
 pub type Heads = BTreeMap<ReplicaId, u64>;
@@ -42,9 +42,10 @@ impl LoadMeter {
     }
 
     /// Tells `pace` the load since the last time. It waits for `LOOK_EVERY`, because a single event in a short time would look like a peak.
-    pub fn update(&mut self, pace: &Pace, heads: Heads, now: Instant) {
+    pub fn update(&mut self, pace: &Pace, read_heads: impl FnOnce() -> Heads, now: Instant) {
         let during = now - self.read_at;
         if during >= LOOK_EVERY {
+            let heads = read_heads();
             pace.heard(got_between(&self.heads, &heads), during);
             *self = LoadMeter { heads, read_at: now };
         }
@@ -78,7 +79,7 @@ impl Pace {
         let mut state = self.state.lock();
         state.is_loaded = is_above(LOADED_PER_S);
         state.paused_for += during;
-        if !is_above(PEAK_PER_S) || state.paused_for >= REST_MAX {
+        if !is_above(PEAK_PER_S) || state.paused_for >= BACKOFF_MAX {
             state.paused_for = Duration::ZERO;
         }
     }
@@ -93,21 +94,21 @@ impl Pace {
         if self.state.lock().is_loaded { LOADED_TURN } else { TURN }
     }
 
-    /// How long to rest after the turn of one index, which `took` this long. `is_behind`: it has more to do.
-    pub fn rest(&self, took: Duration, is_behind: bool) -> Duration {
-        let rest = match self.state.lock().is_loaded {
-            true => took * LOADED_REST,
+    /// How long to back off after the turn of one index, which `took` this long. `is_behind`: it has more to do.
+    pub fn backoff(&self, took: Duration, is_behind: bool) -> Duration {
+        let backoff = match self.state.lock().is_loaded {
+            true => took * LOADED_BACKOFF,
             false if is_behind => took / 2,
             false => Duration::ZERO,
         };
-        rest.min(REST_MAX)
+        backoff.min(BACKOFF_MAX)
     }
 
     /// Whether an index may be committed now.
     pub fn may_commit(&self, now: Instant) -> bool {
         let state = self.state.lock();
-        let (times, rest_max) = if state.is_loaded { LOADED_COMMIT_REST } else { COMMIT_REST };
-        state.last_commit.is_none_or(|(ended, took)| ended + (took * times).min(rest_max) <= now)
+        let (times, backoff_max) = if state.is_loaded { LOADED_COMMIT_BACKOFF } else { COMMIT_BACKOFF };
+        state.last_commit.is_none_or(|(ended, took)| ended + (took * times).min(backoff_max) <= now)
     }
 
     /// Tells that an index was committed, which `took` this long.
@@ -126,13 +127,13 @@ mod tests {
     #[test]
     fn a_node_that_hears_much_indexes_a_fiftieth_of_the_time_and_one_with_time_catches_up() {
         let pace = Pace::default();
-        assert_eq!((pace.rest(WORK, true), pace.rest(WORK, false)), (WORK / 2, Duration::ZERO));
+        assert_eq!((pace.backoff(WORK, true), pace.backoff(WORK, false)), (WORK / 2, Duration::ZERO));
         assert_eq!(pace.turn(), TURN);
         pace.heard(101, SECOND);
-        assert_eq!((pace.rest(WORK, true), pace.rest(WORK, false)), (WORK * 49, WORK * 49));
+        assert_eq!((pace.backoff(WORK, true), pace.backoff(WORK, false)), (WORK * 49, WORK * 49));
         assert_eq!(pace.turn(), LOADED_TURN);
         pace.heard(101, 2 * SECOND);
-        assert_eq!(pace.rest(WORK, true), WORK / 2);
+        assert_eq!(pace.backoff(WORK, true), WORK / 2);
     }
 
     #[test]
@@ -171,11 +172,11 @@ mod tests {
         let (pace, now, slow) = (Pace::default(), Instant::now(), 3 * SECOND);
         pace.heard(200, SECOND);
         pace.committed(now, slow);
-        assert_eq!(pace.rest(slow, false), REST_MAX);
+        assert_eq!(pace.backoff(slow, false), BACKOFF_MAX);
         assert!(!pace.may_commit(now + 19 * SECOND));
         assert!(pace.may_commit(now + 20 * SECOND));
         pace.heard(0, SECOND);
-        assert_eq!(pace.rest(slow, false), Duration::ZERO);
+        assert_eq!(pace.backoff(slow, false), Duration::ZERO);
         assert!(pace.may_commit(now + SECOND), "the load is over");
     }
 
@@ -184,7 +185,7 @@ mod tests {
         let (pace, start) = (Pace::default(), Instant::now());
         let mut meter = LoadMeter::new(start);
         let mut turn_at = |head: u64, after: Duration| {
-            meter.update(&pace, Heads::from([(ReplicaId(1), head)]), start + after);
+            meter.update(&pace, || Heads::from([(ReplicaId(1), head)]), start + after);
             pace.turn()
         };
         assert_eq!(turn_at(10, SECOND), TURN);
