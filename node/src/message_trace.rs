@@ -1,10 +1,11 @@
 //! Remembers the steps of the last messages that came through this node, with their times.
 //! Invariant: records have a fixed size and each ring a fixed number of them. Once the rings are full, a message allocates nothing.
 
+use cluster::shard::now_ms;
 use parking_lot::Mutex;
 use proto::ids::SessionId;
 use proto::log::command::Party;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 /// Number of rings, so that threads seldom wait for the same lock.
 const RINGS: usize = 16;
@@ -54,12 +55,19 @@ pub struct Trace {
 impl Trace {
     /// Records a step that happens now.
     pub fn note(&self, session: SessionId, seq: u64, step: Step) {
-        self.put(Record { session, seq, at_ms: now_ms(), step });
+        self.note_at(now_ms(), session, seq, step);
     }
 
-    /// Records a step that happened `ago`.
-    pub fn note_past(&self, session: SessionId, seq: u64, ago: Duration, step: Step) {
-        self.put(Record { session, seq, at_ms: now_ms().saturating_sub(ago.as_millis() as u64), step });
+    /// Records a step with its time, so that many steps need the clock only once.
+    pub fn note_at(&self, at_ms: u64, session: SessionId, seq: u64, step: Step) {
+        self.put(Record { session, seq, at_ms, step });
+    }
+
+    /// Records that a message is acked now, and that it was accepted `took` ago.
+    pub fn note_acked(&self, session: SessionId, seq: u64, took: Duration) {
+        let now_ms = now_ms();
+        self.note_at(now_ms.saturating_sub(took.as_millis() as u64), session, seq, Step::Accepted);
+        self.note_at(now_ms, session, seq, Step::Acked);
     }
 
     /// All remembered steps of a message, oldest first. Of each party's cursors, only the first that reached the message.
@@ -100,10 +108,6 @@ impl Trace {
 fn ring_of(session: SessionId) -> usize {
     // Session ids are random, so this spreads them evenly.
     (session.0 % RINGS as u128) as usize
-}
-
-fn now_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_millis() as u64)
 }
 
 /// `visitor`, `a7` or `system`.

@@ -7,7 +7,7 @@ use crate::limits::{ROLLUP_HOURS_KEPT, ROLLUP_LABELS_MAX, ROLLUP_SWEEP_AFTER_MS,
 use crate::outcome::ApplyError;
 use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
-use crate::state::rows::{self, DueRow, DurationsRow, QuartersRow, Rows, corrupt};
+use crate::state::rows::{self, DueRow, DurationsRow, QuartersRow, RollupRow, Rows, corrupt};
 use crate::state::timers::Due;
 use proto::codec::Frozen;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
@@ -49,6 +49,12 @@ impl Weight for QuartersRow {
 }
 
 impl QuartersRow {
+    /// Whether nothing was counted yet. Every message asks this, and comparing with a default row would take far longer.
+    fn is_empty(&self) -> bool {
+        let RollupRow { figures, label, labels } = &self.row;
+        self.later.is_empty() && label.is_empty() && *labels == 0 && *figures == Figures::default()
+    }
+
     /// The figures of a quarter of the hour, counted from 0.
     pub(crate) fn quarter(&mut self, quarter: u8) -> &mut Figures {
         if quarter == 0 {
@@ -225,7 +231,7 @@ impl Shard {
     ) -> Result<(), ApplyError> {
         let mut held = self.hold_rollup(rows, key)?;
         let row = held.change().get_or_insert_default();
-        let is_new = *row == QuartersRow::default();
+        let is_new = row.is_empty();
         change(row);
         drop(held);
         if is_new {

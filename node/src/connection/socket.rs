@@ -363,8 +363,7 @@ impl Socket {
         FailPoint::AfterAck.pass();
         let took = sent.started.elapsed();
         self.hub.metrics.process.record(took.as_secs_f64());
-        self.hub.trace.note_past(session, seq, took, Step::Accepted);
-        self.hub.trace.note(session, seq, Step::Acked);
+        self.hub.trace.note_acked(session, seq, took);
         let body = author.filter(|_| !dup).and_then(|(from, device)| sent.into_body(from, device));
         match body {
             // The leader does not push to this node, so its other sockets get the message from here.

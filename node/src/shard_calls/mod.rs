@@ -21,7 +21,7 @@ use chat::{Archived, Effect};
 use cluster::hooks::Hooks;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
-use cluster::shard::Shard;
+use cluster::shard::{Shard, now_ms};
 use futures_util::future::BoxFuture;
 use proto::ids::{AgentId, Epoch, NodeId, SessionId, ShardId};
 use proto::log::command::Target;
@@ -134,16 +134,16 @@ impl NodeHooks {
     }
 
     /// Records an effect for message traces. Returns session and seq if it is an event.
-    fn note(&self, epoch: Epoch, index: Option<u64>, effect: &Effect) -> Option<(SessionId, u64)> {
+    fn note(&self, at_ms: u64, epoch: Epoch, index: Option<u64>, effect: &Effect) -> Option<(SessionId, u64)> {
         let trace = &self.hub.trace;
         match effect {
             Effect::Event { session, event } => {
-                trace.note(*session, event.seq, Step::Committed { epoch: epoch.0, index });
+                trace.note_at(at_ms, *session, event.seq, Step::Committed { epoch: epoch.0, index });
                 Some((*session, event.seq))
             }
             Effect::Cursor { session, party, received, read } => {
-                trace.note(*session, *received, Step::Received { by: *party });
-                trace.note(*session, *read, Step::Read { by: *party });
+                trace.note_at(at_ms, *session, *received, Step::Received { by: *party });
+                trace.note_at(at_ms, *session, *read, Step::Read { by: *party });
                 None
             }
             _ => None,
@@ -168,18 +168,18 @@ impl Hooks for NodeHooks {
     }
 
     fn effects(&self, shard: &Arc<Shard>, epoch: Epoch, index: Option<u64>, effects: Vec<(Option<NodeId>, Effect)>) {
-        let started = Instant::now();
+        let (started, at_ms) = (Instant::now(), now_ms());
         let mut rounds: BTreeMap<NodeId, Vec<Push>> = BTreeMap::new();
         let Some(node) = self.node.upgrade() else { return };
         for (told, effect) in effects {
             if let Effect::AgentPresence { agent, online, .. } = effect {
                 presence(&node, shard, agent, online, &mut rounds);
             }
-            let message = self.note(epoch, index, &effect);
+            let message = self.note(at_ms, epoch, index, &effect);
             self.hub.notices.note(shard, &effect);
             let routed = self.subscribers.route(shard, told, effect, &mut rounds);
             if let Some((session, seq)) = message {
-                self.hub.trace.note(session, seq, Step::Routed { nodes: routed });
+                self.hub.trace.note_at(at_ms, session, seq, Step::Routed { nodes: routed });
             }
         }
         for (to, items) in rounds {
