@@ -30,7 +30,8 @@ impl ClusterNode {
         founder: bool,
     ) -> Result<(), StartError> {
         let known_lost = self.amnesiac.lock().iter().any(|(lost, _, _)| *lost == replica);
-        if known_lost || self.running.read().contains_key(&replica) {
+        // A node that stops takes its replicas out of `running` before they have ended. The reconciler must not start them a second time.
+        if known_lost || self.running.read().contains_key(&replica) || self.stop.is_cancelled() {
             return Ok(());
         }
         FailPoint::BeforeReplicaStart.pass();
@@ -178,6 +179,10 @@ impl ClusterNode {
 
     /// Stops the process when a replica cannot be started. Otherwise its group would have one replica less, and nobody would notice.
     pub(super) fn does_not_start(&self, replica: ReplicaId, shard: ShardId, error: &StartError) {
+        // A start that was under way when the node began to stop finds the log writer gone. That is no fault.
+        if self.stop.is_cancelled() {
+            return;
+        }
         self.end(&format!(
             "the replica {replica} of {shard} does not start: {error}. If this is so after a restart, let the node join anew with an empty data directory"
         ));
