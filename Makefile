@@ -27,7 +27,12 @@ export EVERDESK_BENCH_BIN := $(BIN_DIR)/everdesk-bench
 # Compiling RocksDB is most of a clean build. What runs here links the one that `setup` may have installed; packages compile it.
 # By hand: eval "$(make env)" first, or cargo compiles it.
 ROCKSDB_DIR = $(if $(COMPILE_ROCKSDB),,$(shell test -e '$(EVERDESK_CACHE)/rocksdb/.version' && echo '$(EVERDESK_CACHE)/rocksdb/lib'))
-CARGO = $(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)') cargo
+ROCKSDB_ENV = $(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)')
+CARGO = $(ROCKSDB_ENV) cargo
+
+# PGO=1: profile-guided optimisation, for a faster `everdesk` after two more builds. See docs/adr/0036-profile-guided-optimisation.md.
+PGO = 0
+compare deb: PGO = 1
 
 ARGS ?=
 N ?= 1
@@ -58,8 +63,9 @@ define keep_binaries
 endef
 
 .PHONY: build
-build: setup-build ## build the release binaries
+build: setup-build ## build the release binaries; with PGO=1 a faster one, which takes a quarter of an hour more
 	@$(CARGO) build $(CARGO_FLAGS) --bins
+	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
 
@@ -159,7 +165,7 @@ api-test: build ## ask one node whatever its OpenAPI document allows and does no
 
 .PHONY: s3
 s3: build-tests ## back up to an S3-compatible store and restore from it, and move old conversations there; the store is moto, from PyPI
-	@$(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)') EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/s3.sh cargo nextest run $(TEST_FLAGS) -E 'test(s3_compatible_store)' --no-capture $(ARGS)
+	@$(ROCKSDB_ENV) EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/s3.sh cargo nextest run $(TEST_FLAGS) -E 'test(s3_compatible_store)' --no-capture $(ARGS)
 
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
@@ -174,7 +180,7 @@ bench: build ## measure three nodes end to end over WebSockets (ARGS goes to eve
 	@'$(EVERDESK_BENCH_BIN)' $(ARGS)
 
 .PHONY: compare
-compare: build ## the same beside NATS JetStream with fsync, and the ratios
+compare: build ## the same beside NATS JetStream with fsync, and the ratios (built with PGO, unless PGO=0)
 	@bash bench/compare.sh $(ARGS)
 
 .PHONY: bench-guard
@@ -202,7 +208,7 @@ docker-test: build ## build the image, compose three nodes, chat, kill one (root
 	@bash docker/test.sh $(ARGS)
 
 .PHONY: deb
-deb: build ## make the .deb of this machine's architecture
+deb: build ## make the .deb of this machine's architecture (built with PGO, unless PGO=0)
 	@bash docker/deb/build.sh
 
 .PHONY: cross

@@ -1,15 +1,14 @@
 //! Compares Everdesk and NATS JetStream: measures them in turns, and prints the medians and their ratios.
 //! Invariant: both get the same levels, message sizes, sockets and seconds, and only one of them runs at a time.
 
-use anyhow::Context;
 use serde_json::json;
 
 use crate::Load;
 use crate::everdesk;
 use crate::figures::Level;
-use crate::nats::{self, NatsOptions};
+use crate::nats::{self, NatsOptions, Servers};
 use crate::ratios::{Pair, Ratios};
-use crate::target::TargetArgs;
+use crate::target::{Target, TargetArgs};
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct CompareArgs {
@@ -34,7 +33,7 @@ pub async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     for round in 0..args.rounds.max(1) {
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
             // The systems take turns to begin, so that a warm disk or a hot machine favours neither.
-            rounds.push(measure_both(args, &args.load.only(*in_flight), round.is_multiple_of(2)).await?);
+            rounds.push(measure_both(args, *in_flight, round.is_multiple_of(2)).await?);
         }
     }
     for rounds in &rounds {
@@ -52,17 +51,19 @@ pub async fn run(args: &CompareArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Measures the one level of `load` on new processes of both systems, one right after the other.
-async fn measure_both(args: &CompareArgs, load: &Load, we_begin: bool) -> anyhow::Result<Pair> {
-    let ours = Box::pin(everdesk::measure(load, &args.target));
-    let theirs = Box::pin(nats::measure(load, &args.nats));
+/// Measures one level on new processes of both systems, one right after the other.
+async fn measure_both(args: &CompareArgs, in_flight: usize, we_begin: bool) -> anyhow::Result<Pair> {
+    let load = &args.load;
+    let ours = Box::pin(async { everdesk::measure_level(&Target::open(&args.target).await?, load, in_flight).await });
+    let theirs = Box::pin(async { nats::measure_level(&Servers::open(&args.nats).await?, load, in_flight).await });
     let (ours, theirs) = if we_begin {
         (ours.await?, theirs.await?)
     } else {
         let theirs = theirs.await?;
         (ours.await?, theirs)
     };
-    ours.into_iter().zip(theirs).next().context("no level was measured")
+    eprintln!("everdesk {ours}\nnats     {theirs}");
+    Ok((ours, theirs))
 }
 
 /// Returns one system's round with the median throughput. Its figures stay together: they are not medians of their own.

@@ -54,7 +54,7 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
     let cluster = Target::own(target).await?;
     let long = args.desk_queue.unwrap_or_default().max(SHORT);
     let given = Rc::new(Cell::new(0));
-    let (agents, _reading) = agents(&cluster, args, &given).await?;
+    let (agents, _reading) = agents(&cluster, args.desk_agents, args.desk_capacity, &given).await?;
     let mut rates = Vec::new();
     for waiting in [SHORT, long, SHORT] {
         let queued = desk(&cluster).await?["queued"].as_u64().context("no queue")? as usize;
@@ -82,6 +82,15 @@ pub async fn run(args: &DeskArgs, target: &TargetArgs, as_json: bool) -> anyhow:
     Ok(())
 }
 
+/// Lets visitors come, and a few agents end their conversations. Nothing is measured.
+/// # Errors
+/// A node refuses, or the desk assigns nothing.
+pub async fn serve_visitors(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
+    let (agents, _reading) = agents(cluster, 4, 8, &Rc::default()).await?;
+    come(cluster, count).await?;
+    empty(cluster, &agents).await
+}
+
 async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
     Ok(serde_json::from_str(&cluster.command(&["admin", "desks", "show", SITE, "--json"], "").await?)?)
 }
@@ -89,16 +98,17 @@ async fn desk(cluster: &Cluster) -> anyhow::Result<Value> {
 /// Starts agents who close each conversation that is assigned to them. They begin as busy.
 async fn agents(
     cluster: &Cluster,
-    args: &DeskArgs,
+    count: usize,
+    capacity: u32,
     given: &Rc<Cell<u64>>,
 ) -> anyhow::Result<(Vec<ChatClient>, JoinSet<()>)> {
     let (mut agents, mut reading) = (Vec::new(), JoinSet::new());
-    for number in 0..args.desk_agents.max(1) {
+    for number in 0..count.max(1) {
         let name = format!("agent-{number}");
         cluster.add_agent(&name, PASSWORD).await?;
         let nodes = cluster.clients_from(number);
         let login = http::login(&nodes[0], SITE, &name, PASSWORD).await?;
-        let (agent, capacity) = (login.agent.to_string(), args.desk_capacity.to_string());
+        let (agent, capacity) = (login.agent.to_string(), capacity.to_string());
         cluster.command(&["admin", "seats", "set", SITE, &agent, "--capacity", &capacity], "").await?;
         let (client, mut items) = ChatClient::start(Config::new(nodes, login.token, Party::Agent(login.agent)));
         client.seat(SeatState::Busy).await?;

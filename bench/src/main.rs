@@ -33,6 +33,8 @@ mod search;
 
 mod pushes;
 
+mod train;
+
 use std::time::Duration;
 
 use clap::Parser;
@@ -75,6 +77,8 @@ enum Other {
     Compare(compare::CompareArgs),
     /// Measure this build and another one in turns, and fail if this one is slower.
     Guard(guard::GuardArgs),
+    /// Give three nodes the load from which `make build PGO=1` learns.
+    Train,
 }
 
 #[derive(Debug, clap::Args)]
@@ -129,11 +133,6 @@ impl Load {
         }
     }
 
-    /// The same load with one level.
-    pub fn only(&self, in_flight: usize) -> Load {
-        Load { in_flight: Some(in_flight), ..self.clone() }
-    }
-
     pub fn sockets(&self, in_flight: usize) -> usize {
         self.sockets.unwrap_or_else(|| in_flight.clamp(SOCKETS_MIN, SOCKETS_MAX)).max(1)
     }
@@ -179,6 +178,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         }
         Some(Other::Compare(args)) => compare::run(&args).await,
         Some(Other::Guard(args)) => guard::run(&args).await,
+        Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,
         None if args.desk.is_asked() => desk::run(&args.desk, &args.target, args.load.json).await,

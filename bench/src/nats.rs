@@ -33,44 +33,60 @@ pub struct NatsOptions {
     sync_interval: String,
 }
 
-struct Servers {
+/// Three servers, which end when this is dropped.
+pub struct Servers {
     processes: Vec<NodeProcess>,
     clients: Vec<String>,
+    streams: usize,
     // Last, so that the directory is removed after the processes that write into it have ended.
     dir: tempfile::TempDir,
 }
 
-/// Measures every level on three new servers.
+/// Measures every level on the same three servers.
 /// # Errors
 /// The servers do not start, or a publish is refused permanently.
 pub async fn measure(load: &Load, options: &NatsOptions) -> anyhow::Result<Vec<Level>> {
-    let servers = Servers::start(options)?;
-    servers.create_streams(options.streams.max(1)).await.with_context(|| servers.log_tails())?;
-    let pids: Vec<u32> = servers.processes.iter().map(NodeProcess::pid).collect();
-    let counters = async || Counters {
-        cpu: Some(pids.iter().map(|&pid| cpu_of(pid)).sum()),
-        fsyncs: None,
-        client_cpu: cpu_of(std::process::id()),
-    };
+    let servers = Servers::open(options).await?;
     let mut levels = Vec::new();
     for in_flight in load.levels() {
-        let sockets = load.sockets(in_flight);
-        let mut lanes = Vec::with_capacity(sockets);
-        for number in 0..sockets {
-            let addr = &servers.clients[number % SERVERS];
-            // The stream does not depend on the server, so that every server also publishes to leaders on other servers.
-            let stream = number / SERVERS % options.streams.max(1);
-            let line = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
-            lanes.push(Lane::new(line, NatsWire::new(stream, in_flight, number, load.size)));
-        }
-        let level = ClosedLoop::new(in_flight, lanes).run(load, counters).await?;
+        let level = measure_level(&servers, load, in_flight).await?;
         eprintln!("nats     {level}");
         levels.push(level);
     }
     Ok(levels)
 }
 
+/// Measures one level with new connections.
+/// # Errors
+/// A publish is refused permanently.
+pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> anyhow::Result<Level> {
+    let sockets = load.sockets(in_flight);
+    let mut lanes = Vec::with_capacity(sockets);
+    for number in 0..sockets {
+        let addr = &servers.clients[number % SERVERS];
+        // The stream does not depend on the server, so that every server also publishes to leaders on other servers.
+        let stream = number / SERVERS % servers.streams;
+        let line = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
+        lanes.push(Lane::new(line, NatsWire::new(stream, in_flight, number, load.size)));
+    }
+    let counters = async || Counters {
+        cpu: Some(servers.processes.iter().map(|process| cpu_of(process.pid())).sum()),
+        fsyncs: None,
+        client_cpu: cpu_of(std::process::id()),
+    };
+    ClosedLoop::new(in_flight, lanes).run(load, counters).await
+}
+
 impl Servers {
+    /// Starts the servers and creates their streams.
+    /// # Errors
+    /// They do not start.
+    pub async fn open(options: &NatsOptions) -> anyhow::Result<Servers> {
+        let servers = Servers::start(options)?;
+        servers.create_streams().await.with_context(|| servers.log_tails())?;
+        Ok(servers)
+    }
+
     fn start(options: &NatsOptions) -> anyhow::Result<Servers> {
         let dir = directory()?;
         let port = |_| free_port();
@@ -94,11 +110,11 @@ impl Servers {
             processes.push(NodeProcess::start(&options.server, &args, &dir.path().join(format!("{number}.log")))?);
         }
         let clients = clients.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        Ok(Servers { processes, clients, dir })
+        Ok(Servers { processes, clients, streams: options.streams.max(1), dir })
     }
 
-    async fn create_streams(&self, count: usize) -> anyhow::Result<()> {
-        for stream in 0..count {
+    async fn create_streams(&self) -> anyhow::Result<()> {
+        for stream in 0..self.streams {
             let config = json!({
                 "name": format!("S{stream}"), "subjects": [format!("s{stream}.>")], "storage": "file",
                 "retention": "limits", "num_replicas": SERVERS, "discard": "old", "max_bytes": 4u64 << 30,

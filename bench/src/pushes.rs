@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use hdrhistogram::Histogram;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::Load;
@@ -56,7 +56,14 @@ impl Plan {
 /// The cluster does not start, refuses a message, or loses one.
 pub async fn run(args: &PushArgs, target: &TargetArgs, load: &Load) -> anyhow::Result<()> {
     let per_second = args.pushes.context("a rate")?.max(1);
-    let target = Target::open(target).await?;
+    println!("{}", measure(&Target::open(target).await?, per_second, load).await?);
+    Ok(())
+}
+
+/// Sends at a fixed rate, with new sessions. Returns the figures.
+/// # Errors
+/// The cluster refuses a message, or loses one.
+pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::Result<Value> {
     let clients = target.clients();
     let mut pairs = Vec::new();
     for number in 0..SESSIONS as usize {
@@ -91,16 +98,14 @@ pub async fn run(args: &PushArgs, target: &TargetArgs, load: &Load) -> anyhow::R
     let ms = |share: f64| round(took_us.value_at_quantile(share) as f64 / 1e3, 2);
     let cpu = after.cpu.zip(before.cpu).map(|(after, before)| after.saturating_sub(before));
     let each = f64::from(count * SESSIONS);
-    let object = json!({
+    Ok(json!({
         "per_second": per_second,
         "measured": took_us.len(),
         "p50_ms": ms(0.5),
         "p99_ms": ms(0.99),
         "max_ms": ms(1.0),
         "cpu_us_per_msg": cpu.map(|cpu| round(cpu.as_secs_f64() * 1e6 / each, 1)),
-    });
-    println!("{object}");
-    Ok(())
+    }))
 }
 
 async fn send(plan: Plan, number: u32, session: String, mut line: Line, size: usize) -> anyhow::Result<()> {

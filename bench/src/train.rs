@@ -1,0 +1,37 @@
+//! The load from which `make build PGO=1` learns what code is used most: conversations at a desk, messages at every level, and pushes.
+//! Invariant: the nodes end by themselves, because a killed one does not write what it has counted.
+
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use chaos_tests::cluster::Cluster;
+
+use crate::target::Target;
+use crate::{Load, desk, everdesk, pushes};
+
+const CONVERSATIONS: usize = 1_000;
+/// Messages in flight. One alone passes few messages in its time, so it comes more often.
+const LEVELS: [usize; 7] = [1, 1, 1, 8, 64, 512, 4_096];
+const PUSHES_PER_SECOND: u32 = 2_000;
+const ENDED_WITHIN: Duration = Duration::from_secs(30);
+
+/// Starts three nodes, gives them the load, and stops them.
+/// # Errors
+/// The cluster does not start, violated the protocol, or a node did not end well.
+pub async fn run() -> anyhow::Result<()> {
+    let load = Load { levels: Vec::new(), in_flight: None, secs: 3, warmup: 0, sockets: None, size: 200, json: false };
+    let mut cluster = Cluster::start(3).await?;
+    desk::serve_visitors(&cluster, CONVERSATIONS).await?;
+    let target = Target::External(cluster.clients_from(0));
+    for in_flight in LEVELS {
+        everdesk::measure_level(&target, &load, in_flight).await?;
+    }
+    pushes::measure(&target, PUSHES_PER_SECOND, &load).await?;
+    for number in 1..=3 {
+        let process = cluster.process(number).with_context(|| format!("node {number} has ended early"))?;
+        process.signal("TERM")?;
+        let status = process.wait(ENDED_WITHIN).await?;
+        ensure!(status.success(), "node {number} ended with {status}");
+    }
+    Ok(())
+}

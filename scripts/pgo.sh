@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# Replaces the `everdesk` that `make build` has just left by one with profile-guided optimisation (docs/adr/0036-profile-guided-optimisation.md):
+# builds it with counters, lets `everdesk-bench train` use it, and builds it again with what was counted. The result is kept until the plain build changes.
+# The arguments go to `cargo build`.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+release=${CARGO_TARGET_DIR:?run this through make build PGO=1}/release
+dir=$CARGO_TARGET_DIR/pgo
+cargo_args=("$@")
+
+say() { printf 'pgo: %s\n' "$*" >&2; }
+
+# Prints the path of llvm-profdata. The format of profiles changes between versions, so it must be of rustc's LLVM.
+find_profdata() {
+  local of_rustup major of_conda
+  of_rustup=$(dirname "$(rustc --print target-libdir)")/bin/llvm-profdata
+  major=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
+  of_conda=$EVERDESK_CACHE/llvm-$major
+  if [ ! -x "$of_rustup" ] && [ ! -x "$of_conda/bin/llvm-profdata" ]; then
+    say "installs the tools of LLVM $major: llvm-profdata merges what was counted"
+    if command -v micromamba >/dev/null; then
+      micromamba create -y -q -p "$of_conda" --override-channels -c conda-forge "llvm-tools=$major" >&2
+    else
+      rustup component add llvm-tools >&2
+    fi
+  fi
+  if [ -x "$of_rustup" ]; then echo "$of_rustup"; else echo "$of_conda/bin/llvm-profdata"; fi
+}
+
+# build_with FLAG. Unlike RUSTFLAGS, a wrapper leaves the dependencies as they are.
+build_with() {
+  EVERDESK_PGO_FLAG=$1 RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/pgo-rustc.sh cargo build "${cargo_args[@]}" --bin everdesk
+}
+
+optimise() {
+  local profdata
+  profdata=$(find_profdata)
+  [ -x "$profdata" ] || { say "no llvm-profdata: install it with 'rustup component add llvm-tools', or build with PGO=0"; exit 1; }
+  rm -rf "$dir"
+  mkdir -p "$dir"
+  say "1 of 3: builds with counters"
+  build_with "-Cprofile-generate=$dir/counts"
+  say "2 of 3: runs three nodes under load"
+  EVERDESK_BIN=$release/everdesk "$release/everdesk-bench" train >&2
+  # Sparse: functions that never ran get no profile. With counts of zero they would be made small and slow.
+  "$profdata" merge --sparse --output "$dir/merged.profdata" "$dir/counts"
+  say "3 of 3: builds with the profile"
+  build_with "-Cprofile-use=$dir/merged.profdata"
+  install -m 755 "$release/everdesk" "$1"
+}
+
+kept=$dir/everdesk-$(cat "$release/everdesk" "$release/everdesk-bench" scripts/pgo.sh scripts/pgo-rustc.sh | sha256sum | cut -c 1-16)
+[ -x "$kept" ] || optimise "$kept"
+install -m 755 "$kept" "$release/everdesk"
