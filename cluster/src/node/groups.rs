@@ -256,3 +256,7 @@ fn check_whole(log: &RaftLog, core: &Core) -> Result<(), String> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+#[path = "groups_tests.rs"]
+mod tests;
