@@ -10,7 +10,7 @@ use crate::target::Target;
 use crate::{Load, desk, everdesk, pushes};
 
 const CONVERSATIONS: usize = 1_000;
-/// Messages in flight. One alone passes few messages in its time, so it comes more often.
+/// Messages in flight. Level 1 runs three times, because it sends the fewest messages a second.
 const LEVELS: [usize; 7] = [1, 1, 1, 8, 64, 512, 4_096];
 const PUSHES_PER_SECOND: u32 = 2_000;
 const ENDED_WITHIN: Duration = Duration::from_secs(30);
