@@ -23,6 +23,8 @@ pub struct Level {
     pub fsyncs_per_s: Option<f64>,
     /// User and system time of the load generator, which runs on the same cores.
     pub client_cpu_us_per_msg: f64,
+    /// Time that the host gave to other machines, in percent of one core. The more, the less the figures say.
+    pub steal_percent: f64,
     pub sockets: usize,
     pub acked: u64,
     /// Answers that asked to send again, those of the warm-up included.
@@ -54,6 +56,7 @@ impl Level {
             cpu_us_per_msg: cpu.map(per_message),
             fsyncs_per_s: fsyncs.map(|count| round(count / took.as_secs_f64(), 1)),
             client_cpu_us_per_msg: per_message(after.client_cpu.saturating_sub(before.client_cpu)),
+            steal_percent: after.steal_percent(&before, took),
             sockets,
             acked,
             refused,
@@ -66,7 +69,7 @@ impl fmt::Display for Level {
         let or_dash = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), |value| format!("{value:.1}"));
         write!(
             f,
-            "{:>5} in flight, {:>3} sockets: {:>8.0} acked/s   p50 {:>7.2}  p99 {:>7.2}  p99.9 {:>7.2} ms   nodes {:>6} us/msg  client {:>5.1} us/msg  {:>7} fsyncs/s  {} refused",
+            "{:>5} in flight, {:>3} sockets: {:>8.0} acked/s   p50 {:>7.2}  p99 {:>7.2}  p99.9 {:>7.2} ms   nodes {:>6} us/msg  client {:>5.1} us/msg  {:>7} fsyncs/s  {} refused  {:.0} % steal",
             self.in_flight,
             self.sockets,
             self.acked_per_s,
@@ -77,6 +80,7 @@ impl fmt::Display for Level {
             self.client_cpu_us_per_msg,
             or_dash(self.fsyncs_per_s),
             self.refused,
+            self.steal_percent,
         )
     }
 }

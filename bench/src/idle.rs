@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, NodeProcess};
+use chaos_tests::cluster::Cluster;
 use proto::client::http::VisitorCreated;
 use serde_json::json;
 use tokio::task::JoinSet;
@@ -76,6 +76,23 @@ async fn cpu_percent(cluster: &Cluster, time: Duration) -> Vec<f64> {
     spent.map(|spent| round(spent / took * 100.0, 2)).collect()
 }
 
+/// The memory of the node that has the sockets, in bytes.
+#[derive(Clone, Copy)]
+struct Memory {
+    resident: u64,
+    /// Differences are taken of this. In the resident memory, pages of code that the system drops would hide what sessions keep.
+    anonymous: u64,
+}
+
+impl Memory {
+    fn of(cluster: &mut Cluster) -> anyhow::Result<Memory> {
+        let process = cluster.process(1).context("node 1 runs")?;
+        let memory = Memory { resident: process.rss_bytes(), anonymous: process.anonymous_bytes() };
+        ensure!(memory.anonymous > 0, "node 1 has ended");
+        Ok(memory)
+    }
+}
+
 async fn idle_sockets(
     cluster: &mut Cluster,
     count: usize,
@@ -85,24 +102,25 @@ async fn idle_sockets(
     let (_, files) = rlimit::getrlimit(rlimit::Resource::NOFILE)?;
     ensure!(count as u64 + SPARE_FILES <= files, "{count} sockets need more than {files} open files: raise the limit");
     let addr = cluster.node(1).client.clone();
-    let rss = |cluster: &mut Cluster| cluster.process(1).map_or(0, |process| NodeProcess::rss_bytes(process));
     tokio::time::sleep(SETTLE).await;
-    let at_start = rss(cluster);
+    let at_start = Memory::of(cluster)?;
     let visitors = make_visitors(&addr, count).await?;
     tokio::time::sleep(SETTLE).await;
-    let with_visitors = rss(cluster);
+    let with_visitors = Memory::of(cluster)?;
     let mut lines = open_sockets(&addr, visitors).await?;
     keep_alive(&mut lines, SETTLE).await?;
-    let with_fresh_sockets = rss(cluster);
+    let with_fresh_sockets = Memory::of(cluster)?;
     keep_alive(&mut lines, PASSIVATED).await?;
-    let with_sockets = rss(cluster);
+    let with_sockets = Memory::of(cluster)?;
     let before = cluster.process(1).context("node 1 runs")?.cpu();
     keep_alive(&mut lines, ROUND * 2).await?;
     let cpu = cluster.process(1).context("node 1 runs")?.cpu().saturating_sub(before);
-    let kib = |after: u64, before: u64| round(after.saturating_sub(before) as f64 / 1024.0 / count as f64, 2);
+    let kib = |after: Memory, before: Memory| {
+        round((after.anonymous as f64 - before.anonymous as f64) / 1024.0 / count as f64, 2)
+    };
     object["connections"] = json!(lines.len());
-    object["rss_start_mib"] = json!(at_start >> 20);
-    object["rss_with_connections_mib"] = json!(with_sockets >> 20);
+    object["rss_start_mib"] = json!(at_start.resident >> 20);
+    object["rss_with_connections_mib"] = json!(with_sockets.resident >> 20);
     object["kib_per_new_visitor"] = json!(kib(with_visitors, at_start));
     object["kib_per_fresh_connection"] = json!(kib(with_fresh_sockets, with_visitors));
     object["kib_per_connection"] = json!(kib(with_sockets, with_visitors));
@@ -111,7 +129,7 @@ async fn idle_sockets(
     drop(lines);
     if let Some(secs) = args.hibernate {
         tokio::time::sleep(Duration::from_secs(secs)).await;
-        object["kib_per_hibernated_session"] = json!(kib(rss(cluster), at_start));
+        object["kib_per_hibernated_session"] = json!(kib(Memory::of(cluster)?, at_start));
     }
     Ok(())
 }

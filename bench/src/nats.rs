@@ -71,8 +71,7 @@ pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> 
     }
     let counters = async || Counters {
         cpu: Some(servers.processes.iter().map(|process| cpu_of(process.pid())).sum()),
-        fsyncs: None,
-        client_cpu: cpu_of(std::process::id()),
+        ..Counters::of_machine()
     };
     ClosedLoop::new(in_flight, lanes).run(load, counters).await
 }

@@ -105,6 +105,7 @@ pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::R
         "p99_ms": ms(0.99),
         "max_ms": ms(1.0),
         "cpu_us_per_msg": cpu.map(|cpu| round(cpu.as_secs_f64() * 1e6 / each, 1)),
+        "steal_percent": after.steal_percent(&before, plan.start.elapsed()),
     }))
 }
 

@@ -4,8 +4,10 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, cpu_of};
+use chaos_tests::cluster::{Cluster, cpu_of, steal_time};
 use chaos_tests::http;
+
+use crate::figures::round;
 
 /// Which nodes are measured.
 #[derive(Debug, Clone, clap::Args)]
@@ -27,12 +29,25 @@ pub enum Target {
     External(Vec<String>),
 }
 
-/// Sums over all nodes, and the CPU time of the load generator.
+/// Sums over all nodes, the CPU time of the load generator, and the steal time of the machine.
 #[derive(Debug, Clone, Copy)]
 pub struct Counters {
     pub cpu: Option<Duration>,
     pub fsyncs: Option<f64>,
     pub client_cpu: Duration,
+    pub steal: Duration,
+}
+
+impl Counters {
+    /// What can be read without asking the nodes.
+    pub fn of_machine() -> Counters {
+        Counters { cpu: None, fsyncs: None, client_cpu: cpu_of(std::process::id()), steal: steal_time() }
+    }
+
+    /// The steal time since `before`, which was `took` ago, in percent of one core.
+    pub fn steal_percent(&self, before: &Counters, took: Duration) -> f64 {
+        round(self.steal.saturating_sub(before.steal).div_duration_f64(took) * 100.0, 1)
+    }
 }
 
 impl Target {
@@ -65,15 +80,15 @@ impl Target {
     }
 
     pub async fn counters(&self) -> Counters {
-        let client_cpu = cpu_of(std::process::id());
-        let Target::Own(cluster) = self else { return Counters { cpu: None, fsyncs: None, client_cpu } };
+        let machine = Counters::of_machine();
+        let Target::Own(cluster) = self else { return machine };
         let cpu = cluster.pids().into_iter().map(cpu_of).sum();
         let mut fsyncs = Some(0.0);
         for node in cluster.nodes() {
             let here = fsyncs_of(&[&node.admin, &node.client]).await;
             fsyncs = fsyncs.zip(here).map(|(sum, here)| sum + here);
         }
-        Counters { cpu: Some(cpu), fsyncs, client_cpu }
+        Counters { cpu: Some(cpu), fsyncs, ..machine }
     }
 }
 

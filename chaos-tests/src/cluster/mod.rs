@@ -15,7 +15,7 @@ use proto::log::command::Target;
 use tokio::io::AsyncWriteExt;
 
 pub use places::{binary, directory, free_port, is_in_memory};
-pub use process::{NodeProcess, cpu_of, rss_bytes_of};
+pub use process::{NodeProcess, cpu_of, rss_bytes_of, steal_time};
 pub use status::{ReplicaStatus, ShardStatus, Status};
 
 use crate::lab::net::{ADMIN_PORT, CLIENT_PORT, End, Network, PEER_PORT};

@@ -109,6 +109,11 @@ impl NodeProcess {
         rss_bytes_of(self.pid())
     }
 
+    /// Resident memory without the pages of files, in bytes. The system drops those when it likes, the program's own code among them.
+    pub fn anonymous_bytes(&self) -> u64 {
+        memory_of(self.pid(), "RssAnon:")
+    }
+
     /// The peak of resident memory, in bytes.
     pub fn rss_peak_bytes(&self) -> u64 {
         memory_of(self.pid(), "VmHWM:")
@@ -133,6 +138,12 @@ pub fn cpu_of(pid: u32) -> Duration {
     let fields = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks: u32 = fields.split_whitespace().skip(11).take(2).filter_map(|field| field.parse::<u32>().ok()).sum();
     TICK * ticks
+}
+
+/// Steal time of all cores since the boot: they had work, but the host of this virtual machine ran something else.
+pub fn steal_time() -> Duration {
+    let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+    TICK * stat.split_whitespace().nth(8).and_then(|field| field.parse::<u32>().ok()).unwrap_or(0)
 }
 
 /// Resident memory of a process in bytes. Zero once the process has ended.
