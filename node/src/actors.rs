@@ -1,6 +1,7 @@
 //! Keeps the actors of one kind that this node runs: those of sessions, or those of agents.
 //! Invariant: an id has at most one actor here. One that fails is forgotten, and the next call starts another.
 
+use crate::sparse_map::shrink_if_sparse;
 use parking_lot::Mutex;
 use proto::ids::ShardId;
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
@@ -82,6 +83,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
     pub fn take(&self, is_due: impl Fn(&Active<Message>) -> bool) -> Vec<ActorRef<Message>> {
         let mut active = self.active.lock();
         let due = active.extract_if(|_, one| is_due(one)).map(|(_, one)| one.actor).collect();
+        shrink_if_sparse(&mut active);
         (self.kind.counted)(active.len());
         due
     }

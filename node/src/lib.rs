@@ -54,6 +54,7 @@ pub mod shard_calls;
 pub mod sim;
 mod site_clock;
 mod site_lists;
+mod sparse_map;
 mod tcp_connection;
 mod tcp_watch;
 pub mod telemetry;

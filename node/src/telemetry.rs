@@ -12,7 +12,8 @@ use tracing_subscriber::{EnvFilter, Registry, reload};
 /// What is logged by default.
 const FILTER_DEFAULT: &str = "info,openraft=error";
 /// Libraries that write much for their own developers, each with the level that a filter gives them unless it names them.
-const QUIET: [(&str, &str); 2] = [("openraft", "error"), ("actix_server", "warn")];
+/// At `info`, ractor gives each actor a span, which is entered for every message and whose memory is never freed.
+const QUIET: [(&str, &str); 3] = [("openraft", "error"), ("actix_server", "warn"), ("ractor", "warn")];
 
 const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 /// Crates whose name alone may stand in a filter: it means everything that they log.
@@ -115,6 +116,7 @@ mod tests {
         for plain in ["info", "WARN", "node=debug,info", FILTER_DEFAULT] {
             assert!(parse(plain).unwrap().to_string().contains("openraft=error"), "{plain}");
         }
+        assert!(parse(FILTER_DEFAULT).unwrap().to_string().contains("ractor=warn"));
         for own in ["info,openraft=info", "off", "node=debug", "openraft"] {
             assert!(!parse(own).unwrap().to_string().contains("openraft=error"), "{own}");
         }

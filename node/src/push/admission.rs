@@ -3,6 +3,7 @@
 
 use crate::client_address::network_of;
 use crate::geo::is_public;
+use crate::sparse_map::shrink_if_sparse;
 use proto::log::command::TokenHash;
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -97,12 +98,14 @@ impl Admission {
     /// Stops counting a socket. Does nothing if it was already called for that socket.
     pub fn close(&mut self, number: u64) {
         let Some(Entry { network, token }) = self.open.remove(&number) else { return };
+        shrink_if_sparse(&mut self.open);
         if let Some(network) = network
             && let Some(count) = self.networks.get_mut(&network)
         {
             *count -= 1;
             if *count == 0 {
                 self.networks.remove(&network);
+                shrink_if_sparse(&mut self.networks);
             }
         }
         let Some(token) = token else {
@@ -113,6 +116,7 @@ impl Admission {
             tabs.numbers.retain(|known| *known != number);
             if tabs.numbers.is_empty() {
                 self.tokens.remove(&token);
+                shrink_if_sparse(&mut self.tokens);
             }
         }
     }

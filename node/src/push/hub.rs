@@ -15,6 +15,7 @@ use crate::push::inbox::InboxFollowers;
 use crate::push::queue_position::Places;
 use crate::recent_figures::RecentFigures;
 use crate::site_lists::SiteLists;
+use crate::sparse_map::shrink_if_sparse;
 use crate::triggers::Triggers;
 use crate::webhooks::DeliveryLog;
 use cluster::node::ClusterNode;
@@ -266,6 +267,7 @@ impl Hub {
             let last = sockets.is_empty();
             if last {
                 maps.sessions.remove(&session);
+                shrink_if_sparse(&mut maps.sessions);
             }
             last
         };

@@ -1,6 +1,7 @@
 //! Knows which nodes have subscribed to the sessions and agents that this node leads.
 //! Invariant: a node may be listed too long, but never missing: nodes subscribe again after every change of leader or link.
 
+use crate::sparse_map::shrink_if_sparse;
 use chat::Effect;
 use cluster::shard::Shard;
 use parking_lot::Mutex;
@@ -45,6 +46,7 @@ impl Subscribers {
             nodes.retain(|known| *known != node);
             if nodes.is_empty() {
                 maps.sessions.remove(&session);
+                shrink_if_sparse(&mut maps.sessions);
             }
         }
     }
@@ -77,6 +79,7 @@ impl Subscribers {
     pub fn forget_shard(&self, shard: ShardId) {
         let mut maps = self.maps.lock();
         maps.sessions.retain(|_, (of, _)| *of != shard);
+        shrink_if_sparse(&mut maps.sessions);
         maps.agents.retain(|_, (of, _)| *of != shard);
     }
 
@@ -87,6 +90,7 @@ impl Subscribers {
             nodes.retain(|known| *known != node);
             !nodes.is_empty()
         });
+        shrink_if_sparse(&mut maps.sessions);
         maps.agents.retain(|_, (_, nodes)| {
             nodes.retain(|known| *known != node);
             !nodes.is_empty()
