@@ -150,8 +150,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         archive,
     });
     spawn_watchers(&app);
-    say_where(&address);
-    serve(&config, app.clone(), clients, admin, capacity)?;
+    serve(&config, app.clone(), &address, clients, admin, capacity)?;
     let reason = app.cluster.watch_end().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
@@ -162,7 +161,6 @@ fn spawn_watchers(app: &App) {
     app.runtime.spawn(crate::backup::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(crate::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(crate::disk_watch::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(crate::tcp_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(crate::leader_history::watch_meta(Arc::downgrade(&app.hub)));
 }
 
@@ -259,6 +257,7 @@ fn operators_server(app: Data<App>, listener: TcpListener) -> std::io::Result<ac
 fn serve(
     config: &Config,
     app: Data<App>,
+    address: &NodeAddress,
     clients: TcpListener,
     admin: TcpListener,
     capacity: Capacity,
@@ -267,6 +266,9 @@ fn serve(
     let data_dir = config.data_dir.clone();
     let system = actix_web::rt::System::new();
     system.block_on(async move {
+        // Before anybody can learn that the node is ready: until then, a signal ends the process like a crash.
+        let signalled = catch_signals().context("cannot catch signals")?;
+        say_where(address);
         let threads = (workers, capacity.per_worker(workers));
         let server = clients_server::start(&app, clients, threads)?;
         let admin = operators_server(app.clone(), admin)?;
@@ -276,9 +278,11 @@ fn serve(
         actix_web::rt::spawn(crate::setup_link::end_after_first_owner(app.clone(), data_dir.clone()));
         actix_web::rt::spawn(founding::follow_credential(app.clone(), data_dir));
         actix_web::rt::spawn(geo::watch(Arc::downgrade(&app.geo)));
+        // Not on the cluster's runtime: each look makes some hundred system calls, for which messages would wait.
+        actix_web::rt::spawn(crate::tcp_watch::watch(Arc::downgrade(&app.cluster)));
         let stopping = async {
             tokio::select! {
-                () = wait_for_signal() => tracing::info!("stopping"),
+                () = signalled => tracing::info!("stopping"),
                 () = removed(&app) => tracing::warn!("this node was removed from the cluster, and ends"),
                 () = must_end(&app) => {}
             }
@@ -353,13 +357,14 @@ async fn follow_wanted(app: Data<App>) {
     }
 }
 
-async fn wait_for_signal() {
+/// Catches SIGTERM and SIGINT from now on. The future ends with the first of them.
+fn catch_signals() -> std::io::Result<impl Future<Output = ()>> {
     use tokio::signal::unix::{SignalKind, signal};
-    let (Ok(mut term), Ok(mut int)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt())) else {
-        return std::future::pending().await;
-    };
-    tokio::select! {
-        _ = term.recv() => {}
-        _ = int.recv() => {}
-    }
+    let (mut term, mut int) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    Ok(async move {
+        tokio::select! {
+            _ = term.recv() => {}
+            _ = int.recv() => {}
+        }
+    })
 }

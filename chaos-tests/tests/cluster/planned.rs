@@ -1,11 +1,15 @@
 //! Tests of planned operations: nodes are stopped, drained, removed, added and replaced while visitors write.
 
+use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, ShardStatus};
+use chaos_tests::cluster::{Cluster, ShardStatus, binary, free_port};
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{http, oracle, wait};
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::Command;
 
 const TALK_WITHIN: Duration = Duration::from_secs(60);
 /// How long an operator's service manager waits before it kills the process.
@@ -32,6 +36,30 @@ async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() ->
     let tally = oracle::check(&cluster, &load).await?;
     println!("stopped n{leaving}, leader of {shards:?}: {tally:?}");
     assert!(tally.reconnects > 0, "nobody was told to go: the stop proved nothing");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_node_that_is_told_to_stop_as_soon_as_it_is_up_ends_with_0() -> anyhow::Result<()> {
+    let dir = tempfile::tempdir()?;
+    let listen = [free_port()?, free_port()?, free_port()?].map(|port| format!("127.0.0.1:{port}"));
+    let mut node = Command::new(binary()?)
+        .args(["start", "--data-dir"])
+        .arg(dir.path())
+        .args(["--listen", &listen[0], "--peer-listen", &listen[1], "--admin-listen", &listen[2]])
+        .stdin(Stdio::null())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null())
+        .kill_on_drop(true)
+        .spawn()?;
+    let pid = node.id().and_then(|pid| Pid::from_raw(pid.cast_signed())).context("not running")?;
+    let mut lines = BufReader::new(node.stdout.take().context("piped above")?).lines();
+    let stopped = async {
+        while !lines.next_line().await?.context("the node never told its addresses")?.contains("clients http://") {}
+        kill_process(pid, Signal::TERM)?;
+        anyhow::Ok(node.wait().await?)
+    };
+    assert_eq!(tokio::time::timeout(TALK_WITHIN, stopped).await??.code(), Some(0));
     Ok(())
 }
 
