@@ -175,12 +175,17 @@ upgrade-test: build-tests ## upgrade a cluster node by node, this build to one t
 
 ##@ measure
 
+# A build leaves a gigabyte of binaries to be written. During a measurement that would stall the nodes' syncs for some 100 ms.
+SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
+
 .PHONY: bench
 bench: build ## measure three nodes end to end over WebSockets (ARGS goes to everdesk-bench)
+	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' $(ARGS)
 
 .PHONY: compare
 compare: build ## the same beside NATS JetStream with fsync, and the ratios (built with PGO, unless PGO=0)
+	@$(SYNC_BINARIES)
 	@bash bench/compare.sh $(ARGS)
 
 .PHONY: bench-guard

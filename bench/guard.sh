@@ -17,4 +17,6 @@ if [ ! -x "$binary" ]; then
   (cd "$tree" && cargo build --release --workspace --locked --bins)
   install -D -m 755 "$CARGO_TARGET_DIR/release/everdesk" "$binary"
 fi
+# Binaries that are still being written would stall the syncs of the nodes.
+sync --file-system "$binary"
 "${EVERDESK_BENCH_BIN:?run this through make bench-guard}" guard --against "$binary" "$@"
