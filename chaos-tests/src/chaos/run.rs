@@ -128,7 +128,12 @@ fn break_things(stage: &mut Stage) -> anyhow::Result<()> {
     loop {
         stage.stop.check()?;
         stage.tend()?;
-        if Instant::now() >= ends || settings.faults_max.is_some_and(|max| stage.faults() >= max) {
+        if let Some(machine) = faults::crash_looping(stage) {
+            // No new fault begins until it is replaced.
+            if stage.lasting.is_empty() {
+                faults::replace_damaged(stage, machine)?;
+            }
+        } else if Instant::now() >= ends || settings.faults_max.is_some_and(|max| stage.faults() >= max) {
             // Active faults are not cut short, because they might not have had an effect yet.
             if stage.lasting.is_empty() {
                 return Ok(());

@@ -15,6 +15,8 @@ const COMES_BACK_WITHIN: Duration = Duration::from_secs(60);
 const BACK_FOR: Duration = Duration::from_secs(3);
 /// After this many ends in a row the node is replaced.
 const ENDS_MAX: usize = 3;
+/// A node that ended longer ago than this has recovered.
+const FAILED_WITHIN: Duration = Duration::from_secs(10);
 /// The cluster must remove a lost node within this time.
 const REMOVED_WITHIN: Duration = Duration::from_secs(120);
 
@@ -86,6 +88,25 @@ pub fn corrupt(stage: &mut Stage) -> anyhow::Result<()> {
             replace(stage, victim)?;
         }
     }
+    stage.ends(id);
+    Ok(())
+}
+
+/// The machine whose damage has shown late: its node came back at first, and now ends with an error again and again.
+pub fn crash_looping(stage: &Stage) -> Option<u64> {
+    let damaged = stage.machines.iter().find(|machine| machine.is_damaged)?.number;
+    let ends = stage.supervisor.ends();
+    let latest_first = ends.iter().rev().filter(|end| end.machine == damaged);
+    let failed: Vec<_> = latest_first.take_while(|end| end.status.code().is_some_and(|code| code != 0)).collect();
+    (failed.len() >= ENDS_MAX && failed[0].at.elapsed() < FAILED_WITHIN).then_some(damaged)
+}
+
+/// Replaces a machine that [`crash_looping`] has found. No other fault may be active.
+pub fn replace_damaged(stage: &mut Stage, machine: u64) -> anyhow::Result<()> {
+    let words = stage.machine(machine).last_words();
+    let id = stage.begins(Kind::Wipe.name(), &[machine], "its damage has shown late; it joins anew".to_owned());
+    stage.remark(format!("#{} machine {machine} does not run any more and is replaced; it says: {words}", id.0));
+    replace(stage, machine)?;
     stage.ends(id);
     Ok(())
 }

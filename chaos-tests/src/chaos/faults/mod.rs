@@ -8,6 +8,8 @@ mod links;
 mod planned;
 mod processes;
 
+pub use data::{crash_looping, replace_damaged};
+
 use std::time::{Duration, Instant};
 
 use super::fault_kinds::{FaultOverlap, Kind};
