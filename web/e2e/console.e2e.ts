@@ -4,7 +4,7 @@ import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
 import { Cluster, until } from './cluster.ts'
-import { Desks } from './desk.ts'
+import { Desks, replyField } from './desk.ts'
 import { Front } from './front.ts'
 
 /** Messages take a moment longer while nodes elect new leaders. */
@@ -52,7 +52,7 @@ async function write(text: string) {
 }
 
 const log = (where = page) => where.getByRole('log')
-const composer = (where = page) => where.getByRole('textbox', { name: 'Write to' })
+const composer = (where = page) => replyField(where)
 
 test('an agent logs in and is offered who writes', async () => {
   ;({ page, errors } = await desks.logIn(browser, 'fern'))
@@ -161,6 +161,8 @@ test('a supervisor follows a colleague, tells them something unheard, and takes 
   await page.keyboard.type('Offer a new one')
   await page.keyboard.press('Enter')
   await log(alder).getByText('Offer a new one').waitFor()
+  // On a busy node the conversation is theirs a moment after the click, and until then the field takes notes.
+  await page.route('**/transfer', route => setTimeout(() => void route.continue(), 500), { times: 1 })
   await page.getByRole('button', { name: 'Take over' }).click()
   await composer().fill('Fern again')
   await composer().press('Enter')

@@ -10,6 +10,9 @@ import type { Front } from './front.ts'
 
 const EQUAL_WITHIN_MS = 20_000
 
+/** The field for a reply to the visitor. Until the conversation is the agent's, the one for notes stands in its place. */
+export const replyField = (page: Page) => page.getByRole('textbox', { name: /^Write to (?!your team)/ })
+
 export class Desks {
   #pages: ViteDevServer
   #base: string

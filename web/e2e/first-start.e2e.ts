@@ -5,6 +5,7 @@ import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
+import { replyField } from './desk.ts'
 import { Front } from './front.ts'
 
 const TWO_MINUTES_MS = 120_000
@@ -60,8 +61,8 @@ test('a new user answers a visitor within two minutes', async () => {
 
   await page.goto(`http://127.0.0.1:${node?.port}/console/`)
   await page.getByText('Is the tent in stock?').first().click()
-  await page.getByRole('textbox', { name: 'Write to' }).fill('Yes, in green.')
-  await page.getByRole('textbox', { name: 'Write to' }).press('Enter')
+  await replyField(page).fill('Yes, in green.')
+  await replyField(page).press('Enter')
   await chat.getByText('Yes, in green.').waitFor()
   expect(Date.now() - begun).toBeLessThan(TWO_MINUTES_MS)
   expect(errors).toEqual([])

@@ -3,6 +3,7 @@ import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
 import { Cluster, PASSWORD } from './cluster.ts'
+import { replyField } from './desk.ts'
 
 let browser: Browser
 let cluster: Cluster
@@ -45,7 +46,7 @@ test('visitor and agent go on with another node, and both may write there', asyn
   const toAgent = chat.getByRole('textbox', { name: 'Write a message' })
   await write(toAgent, 'Is the kettle in stock?')
   await console_.getByRole('listbox', { name: 'Mine' }).getByRole('option').click()
-  const toVisitor = console_.getByRole('textbox', { name: 'Write to' })
+  const toVisitor = replyField(console_)
   await write(toVisitor, 'Let me look')
   await chat.getByRole('log').getByText('Let me look').waitFor()
 
