@@ -29,8 +29,7 @@ pub async fn run() -> anyhow::Result<()> {
     pushes::measure(&target, PUSHES_PER_SECOND, &load).await?;
     for number in 1..=3 {
         let process = cluster.process(number).with_context(|| format!("node {number} has ended early"))?;
-        process.signal("TERM")?;
-        let status = process.wait(ENDED_WITHIN).await?;
+        let status = process.terminate(ENDED_WITHIN).await?;
         ensure!(status.success(), "node {number} ended with {status}");
     }
     Ok(())

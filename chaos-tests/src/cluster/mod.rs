@@ -14,7 +14,7 @@ use proto::ids::SessionId;
 use proto::log::command::Target;
 use tokio::io::AsyncWriteExt;
 
-pub use places::{binary, directory, free_port, is_in_memory};
+pub use places::{binary, directory, free_port, is_in_memory, start_args};
 pub use process::{NodeProcess, cpu_of, rss_bytes_of, steal_time};
 pub use status::{ReplicaStatus, ShardStatus, Status};
 

@@ -65,6 +65,17 @@ struct Given {
 
 static GIVEN: Mutex<Given> = Mutex::new(Given { firsts: Vec::new(), left: 0..0 });
 
+/// The arguments that start a node by itself, on free ports.
+/// # Errors
+/// All ports are taken.
+pub fn start_args(data_dir: &Path) -> anyhow::Result<Vec<String>> {
+    let mut args = vec!["start".to_owned(), "--data-dir".to_owned(), data_dir.display().to_string()];
+    for flag in ["--listen", "--peer-listen", "--admin-listen"] {
+        args.extend([flag.to_owned(), format!("127.0.0.1:{}", free_port()?)]);
+    }
+    Ok(args)
+}
+
 /// Finds a port of 127.0.0.1 on which nobody listens, and which neither this process nor another test has given out.
 /// # Errors
 /// All ports are taken.

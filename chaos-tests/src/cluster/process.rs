@@ -69,6 +69,14 @@ impl NodeProcess {
         wait::until(&what, within, async || self.ended()).await
     }
 
+    /// Sends SIGTERM and waits until the process has ended.
+    /// # Errors
+    /// The process had ended before, or still runs after `within`.
+    pub async fn terminate(&mut self, within: Duration) -> anyhow::Result<ExitStatus> {
+        self.signal("TERM")?;
+        self.wait(within).await
+    }
+
     /// Kills the process with `kill -9` and reaps it.
     pub fn kill(&mut self) {
         // An error means that the process has ended already.

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::{Cluster, SITE, binary, free_port};
+use chaos_tests::cluster::{Cluster, SITE, binary, start_args};
 use chaos_tests::http::Answer;
 use chaos_tests::wait;
 use everdesk_client::http;
@@ -108,11 +108,8 @@ fn terminal() -> anyhow::Result<(File, Printed)> {
 async fn a_first_start_in_a_terminal_ends_with_what_to_do_next() -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let (terminal, printed) = terminal()?;
-    let listen = [free_port()?, free_port()?, free_port()?].map(|port| format!("127.0.0.1:{port}"));
     let mut node = Command::new(binary()?)
-        .args(["start", "--data-dir"])
-        .arg(dir.path())
-        .args(["--listen", &listen[0], "--peer-listen", &listen[1], "--admin-listen", &listen[2]])
+        .args(start_args(dir.path())?)
         .stdin(Stdio::null())
         .stdout(terminal.try_clone()?)
         .stderr(terminal)

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::Context;
-use chaos_tests::cluster::{Cluster, ShardStatus, binary, free_port};
+use chaos_tests::cluster::{Cluster, ShardStatus, binary, start_args};
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{http, oracle, wait};
 use rustix::process::{Pid, Signal, kill_process};
@@ -22,8 +22,7 @@ async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() ->
     load.talk(1_500, TALK_WITHIN).await?;
     let (leaving, shards) = cluster.busiest_leader().await?;
     let process = cluster.process(leaving).context("not running")?;
-    process.signal("TERM")?;
-    let status = process.wait(STOP_WITHIN).await?;
+    let status = process.terminate(STOP_WITHIN).await?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     let log = cluster.log_tail(leaving);
     assert!(log.contains("handed its leaders over") && log.contains("kept=0"), "{log}");
@@ -42,11 +41,8 @@ async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() ->
 #[tokio::test]
 async fn a_node_that_is_told_to_stop_as_soon_as_it_is_up_ends_with_0() -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
-    let listen = [free_port()?, free_port()?, free_port()?].map(|port| format!("127.0.0.1:{port}"));
     let mut node = Command::new(binary()?)
-        .args(["start", "--data-dir"])
-        .arg(dir.path())
-        .args(["--listen", &listen[0], "--peer-listen", &listen[1], "--admin-listen", &listen[2]])
+        .args(start_args(dir.path())?)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .stderr(Stdio::null())

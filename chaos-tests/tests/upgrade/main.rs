@@ -61,8 +61,7 @@ impl Upgrade {
     /// Changes a node's binary as an operator does: stops the node, replaces the binary, and starts the node again.
     async fn change(&mut self, node: u64, to: &Path) -> anyhow::Result<()> {
         let process = self.cluster.process(node).context("not running")?;
-        process.signal("TERM")?;
-        let status = process.wait(STOP_WITHIN).await?;
+        let status = process.terminate(STOP_WITHIN).await?;
         assert_eq!(status.code(), Some(0), "{}", self.cluster.log_tail(node));
         self.cluster.use_binary(node, to);
         self.cluster.run(node).await?;
@@ -207,8 +206,7 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
         format!("at version {NEXT}; this build speaks {VERSION_MIN} to {VERSION_MAX}: start one that speaks {NEXT}");
     // One node is down while the version comes into force. Its directory has no mark of that, so its peers must tell it.
     let process = up.cluster.process(fifth).context("not running")?;
-    process.signal("TERM")?;
-    process.wait(STOP_WITHIN).await?;
+    process.terminate(STOP_WITHIN).await?;
     up.finalize().await?;
     up.talk().await?;
     up.cluster.use_binary(fifth, &old);
@@ -223,8 +221,7 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
 
     // The old build is refused twice: by the mark on the data directory, and when it wants to join.
     let process = up.cluster.process(2).context("not running")?;
-    process.signal("TERM")?;
-    process.wait(STOP_WITHIN).await?;
+    process.terminate(STOP_WITHIN).await?;
     up.cluster.use_binary(2, &old);
     up.refused_start(2, &format!("the data directory is {refused}")).await?;
     up.cluster.use_binary(2, &new);

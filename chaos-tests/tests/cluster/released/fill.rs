@@ -180,8 +180,7 @@ async fn keep_a_release() -> anyhow::Result<()> {
     let head = head.and_then(|one| one.answer["head"].as_u64()).context("no head")?;
     let visitor = first.visitor.to_string();
     let returning = Returning { session: first.session, visitor, token: first.token, head };
-    filled.cluster.process(1).context("not running")?.signal("TERM")?;
-    filled.cluster.process(1).context("not running")?.wait(STOP_WITHIN).await?;
+    filled.cluster.process(1).context("not running")?.terminate(STOP_WITHIN).await?;
     std::fs::create_dir_all(&out)?;
     std::fs::write(out.join("answers.json"), serde_json::to_vec_pretty(&answers)?)?;
     std::fs::write(out.join("visitor.json"), serde_json::to_vec_pretty(&returning)?)?;
