@@ -7,6 +7,7 @@ use anyhow::Context;
 
 use crate::chaos::fault_kinds::Kind;
 use crate::chaos::stage::{Stage, WHOLE_WITHIN};
+use crate::chaos::supervisor::End;
 use crate::lab::corrupt::{self, DamageKind};
 
 /// A node with damaged files must serve again within this time, or it is replaced.
@@ -95,10 +96,13 @@ pub fn corrupt(stage: &mut Stage) -> anyhow::Result<()> {
 /// The machine whose damage has shown late: its node came back at first, and now ends with an error again and again.
 pub fn crash_looping(stage: &Stage) -> Option<u64> {
     let damaged = stage.machines.iter().find(|machine| machine.is_damaged)?.number;
-    let ends = stage.supervisor.ends();
-    let latest_first = ends.iter().rev().filter(|end| end.machine == damaged);
+    keeps_failing(&stage.supervisor.ends(), damaged, Instant::now()).then_some(damaged)
+}
+
+fn keeps_failing(ends: &[End], machine: u64, now: Instant) -> bool {
+    let latest_first = ends.iter().rev().filter(|end| end.machine == machine);
     let failed: Vec<_> = latest_first.take_while(|end| end.status.code().is_some_and(|code| code != 0)).collect();
-    (failed.len() >= ENDS_MAX && failed[0].at.elapsed() < FAILED_WITHIN).then_some(damaged)
+    failed.len() >= ENDS_MAX && now.duration_since(failed[0].at) < FAILED_WITHIN
 }
 
 /// Replaces a machine that [`crash_looping`] has found. No other fault may be active.
@@ -147,4 +151,24 @@ fn remove_others(stage: &mut Stage, machine: u64, id: u64) -> anyhow::Result<()>
         stage.want(gone, "leaving", REMOVED_WITHIN)?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::ExitStatusExt;
+    use std::process::ExitStatus;
+
+    use super::*;
+
+    #[test]
+    fn only_recent_errors_in_a_row_are_a_crash_loop() {
+        let at = Instant::now();
+        // The exit code is the second byte of a wait status.
+        let ended = |(machine, code): (u64, i32)| End { machine, at, status: ExitStatus::from_raw(code << 8) };
+        let looping = [(1, 0), (1, 75), (2, 0), (1, 1), (1, 1)].map(ended);
+        assert!(keeps_failing(&looping, 1, at));
+        assert!(!keeps_failing(&looping, 1, at + FAILED_WITHIN), "it has run since");
+        assert!(!keeps_failing(&looping, 2, at), "another machine");
+        assert!(!keeps_failing(&[(1, 1), (1, 1), (1, 0), (1, 1)].map(ended), 1, at), "it stopped well in between");
+    }
 }
