@@ -40,6 +40,9 @@ const STOP_WITHIN: Duration = Duration::from_secs(8);
 const STOP_OVER: Duration = Duration::from_secs(1);
 /// Longest time for moving the shard leaders to other nodes.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(2);
+/// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the checkpoints alone would keep
+/// dozens alive after a peak, each with a stack and the allocators' caches.
+const IDLE_THREAD_ENDS_AFTER: Duration = Duration::from_secs(1);
 
 /// What every request handler can use.
 pub struct App {
@@ -109,6 +112,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let runtime = Builder::new_multi_thread()
         .worker_threads(config.raft_threads.unwrap_or_else(half_the_cores))
         .thread_name("raft")
+        .thread_keep_alive(IDLE_THREAD_ENDS_AFTER)
         .enable_all()
         .build()?;
     let handle = runtime.handle().clone();

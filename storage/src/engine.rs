@@ -74,6 +74,11 @@ pub trait Engine: View + 'static {
     /// `NoSpace`, `Io`.
     fn flush_state(&self) -> Result<(), StorageError>;
 
+    /// Writes the rows that wait in memory to files, unless they are few, and returns their memory to the system. Takes up to a few seconds.
+    /// # Errors
+    /// `NoSpace`, `Io`.
+    fn release_memory(&self) -> Result<(), StorageError>;
+
     /// Returns a view that later writes do not change. It keeps deleted rows on the disk until it is dropped.
     fn view(&self) -> Arc<dyn View>;
 

@@ -331,6 +331,11 @@ impl Engine for MemEngine {
         Ok(())
     }
 
+    fn release_memory(&self) -> Result<(), StorageError> {
+        // Memory is this engine's disk.
+        Ok(())
+    }
+
     fn view(&self) -> Arc<dyn View> {
         self.inner.lock().live.clone()
     }

@@ -198,6 +198,13 @@ impl RaftLog {
         wanted.is_empty() || inner.tail.first().is_some_and(|first| wanted.start >= first)
     }
 
+    /// Drops the cached entries that are on the disk, except the newest `bytes_kept`. The cache fills again with later appends.
+    pub fn shrink_tail(&self, bytes_kept: usize) {
+        let mut inner = self.inner.lock();
+        inner.tail.evict(bytes_kept, self.written.load(Ordering::Acquire));
+        inner.tail.shrink_to_fit();
+    }
+
     /// Stores the vote. `done` is called when neither a crash nor a lost write-ahead log can make this node vote again without being detected.
     pub fn save_vote(&self, vote: Bytes, done: Done) {
         self.submit(done, |inner| {

@@ -12,6 +12,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
+use rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES;
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRawIterator,
     DBRecoveryMode, Env, ErrorKind, FlushOptions, Options, ReadOptions, WriteBatch, WriteOptions,
@@ -24,6 +25,9 @@ use crate::mem::check_families;
 use crate::rocks_view::RocksView;
 
 const MIB: usize = 1 << 20;
+
+/// Fewer buffered bytes are not worth a file: four files start a compaction.
+const RELEASED_BYTES_MIN: u64 = 512 << 10;
 
 /// This value selects zstd's default window.
 const ZSTD_WINDOW_DEFAULT: i32 = -14;
@@ -160,6 +164,23 @@ impl Engine for RocksEngine {
         self.db.flush_cf_opt(self.handle(Family::State), &options).map_err(|error| from_rocks("flush", &error))
     }
 
+    fn release_memory(&self) -> Result<(), StorageError> {
+        let handles = Family::ALL.map(|family| self.handle(family));
+        let mut buffered = 0;
+        for handle in handles {
+            let bytes = self.db.property_int_value_cf(handle, CUR_SIZE_ALL_MEM_TABLES);
+            buffered += bytes.map_err(|error| from_rocks("read", &error))?.unwrap_or(0);
+        }
+        if buffered >= RELEASED_BYTES_MIN {
+            // All families together, so that the write-ahead log is deleted, too, and the next start does not read it.
+            let mut options = FlushOptions::default();
+            options.set_wait(true);
+            self.db.flush_cfs_opt(&handles, &options).map_err(|error| from_rocks("flush", &error))?;
+        }
+        trim_c_heap();
+        Ok(())
+    }
+
     fn view(&self) -> Arc<dyn View> {
         Arc::new(RocksView::new(self.db.clone()))
     }
@@ -235,6 +256,19 @@ fn start_compaction_thread() -> Result<(), StorageError> {
         });
     });
     Ok(())
+}
+
+/// Returns free pages of the C library's heap to the system. RocksDB allocates there, and glibc by itself returns only the heap's end.
+fn trim_c_heap() {
+    #[cfg(all(target_os = "linux", target_env = "gnu"))]
+    {
+        // SAFETY: this is the signature in glibc's `malloc.h`. The function takes no pointer and locks each arena itself.
+        #[allow(unsafe_code)]
+        unsafe extern "C" {
+            safe fn malloc_trim(pad: usize) -> std::ffi::c_int;
+        }
+        malloc_trim(0);
+    }
 }
 
 fn name(family: Family) -> &'static str {

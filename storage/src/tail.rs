@@ -54,6 +54,11 @@ impl Tail {
         }
     }
 
+    /// Frees the places of entries that were removed.
+    pub(crate) fn shrink_to_fit(&mut self) {
+        self.rows.shrink_to_fit();
+    }
+
     /// Removes the entries above `last_kept`; `None`: all.
     pub(crate) fn cut_after(&mut self, last_kept: Option<u64>) {
         while let Some(row) = self.rows.back()

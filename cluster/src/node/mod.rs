@@ -10,9 +10,12 @@ mod inbound;
 pub(crate) mod join;
 mod members;
 mod meta_calls;
+mod quiet;
 mod reconciler;
 mod start;
 mod status;
+#[cfg(test)]
+mod test_node;
 pub(crate) mod versions;
 
 pub use backup_reads::{CutError, OpenCut};

@@ -227,6 +227,7 @@ impl ClusterNode {
         });
         let node = self.clone();
         self.tasks.spawn(async move { node.checkpoint_loop().await });
+        self.tasks.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().ask_while_alone());
         self.tasks.spawn(self.clone().wake_log_writer());
     }

@@ -127,6 +127,13 @@ impl ShardMachine {
         read(&mut self.state.lock(), &TableRows(&self.table))
     }
 
+    /// Like [`ShardMachine::with_state`], on an async task. The runtime moves its other tasks away only when this one has to wait, for the state or
+    /// for the disk: moving them costs more than most reads.
+    pub(super) fn peek<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> T {
+        let mut state = self.state.try_lock().unwrap_or_else(|| crate::blocking::in_place(|| self.state.lock()));
+        read(&mut state, &InPlaceRows(TableRows(&self.table)))
+    }
+
     /// Applies a batch. Outcomes of an entry that was proposed here go back to the proposer with their effects. Effects of an earlier leader's entry are sent
     /// by `round_done`.
     fn apply_batch(&self, batch: Batch, proposed_here: bool) -> Result<Applied, Halt> {

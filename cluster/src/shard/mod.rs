@@ -155,10 +155,9 @@ impl Shard {
         Ok(self.peek(read))
     }
 
-    /// Runs `read` on this replica's current state, which may be behind the leader's.
+    /// Runs `read` on this replica's current state, which may be behind the leader's. Never call it on an HTTP thread: it may read from the disk.
     pub fn peek<T>(&self, read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> T) -> T {
-        // Cold sessions are read from disk.
-        crate::blocking::in_place(|| self.machine.with_state(read))
+        self.machine.peek(read)
     }
 
     /// The version in force for this replica. The reconciler reads it in every round, so it does not use `block_in_place`.

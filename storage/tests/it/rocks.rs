@@ -2,10 +2,11 @@
 
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use storage::{Batch, Durability, Family, RocksEngine, RocksOptions, StateTable};
 
-use crate::support::{LogExt, Node, REPLICA, amnesia, entries, intact, rows_of};
+use crate::support::{DEADLINE, LogExt, Node, REPLICA, amnesia, entries, intact, rows_of};
 
 fn wal_files(dir: &Path) -> Vec<PathBuf> {
     let files = std::fs::read_dir(dir.join("db")).unwrap().map(|file| file.unwrap().path());
@@ -108,6 +109,41 @@ fn buffered_state_is_lost_unless_flushed_and_the_log_is_not() {
     let (table, header) = StateTable::open(copy.engine.clone(), REPLICA).unwrap();
     assert_eq!((rows_of(&table, b"").len(), header), (1, Some(b"one".to_vec())));
     assert_eq!(intact(copy.open(REPLICA)).all().len(), 6);
+}
+
+fn wal_bytes(dir: &Path) -> u64 {
+    wal_files(dir).iter().map(|file| file.metadata().unwrap().len()).sum()
+}
+
+#[test]
+fn release_memory_flushes_many_rows_but_not_a_few() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::rocks(dir.path());
+    let log = node.log();
+    log.vote_wait(b"vote").unwrap();
+    log.append_wait(entries(0..3, 1)).unwrap();
+    let (table, _) = node.table();
+    table.checkpoint(vec![(b"buffered".to_vec(), Some(b"1".to_vec()))], b"one".to_vec()).unwrap();
+    let few = wal_bytes(dir.path());
+    node.engine.release_memory().unwrap();
+    assert!(few > 0 && wal_bytes(dir.path()) == few);
+
+    log.append_wait(entries(3..20_000, 1)).unwrap();
+    node.engine.release_memory().unwrap();
+    // RocksDB deletes the old write-ahead log on a thread of its own.
+    let deadline = Instant::now() + DEADLINE;
+    while wal_files(dir.path()).len() > 1 {
+        assert!(Instant::now() < deadline, "the old write-ahead log stays");
+        std::thread::yield_now();
+    }
+    assert_eq!(wal_bytes(dir.path()), 0);
+    log.append_wait(entries(20_000..20_001, 1)).unwrap();
+    let copied = tempfile::tempdir().unwrap();
+    copy(dir.path(), copied.path());
+    let copy = Node::rocks(copied.path());
+    assert_eq!(copy.table().1, Some(b"one".to_vec()));
+    let log = intact(copy.open(REPLICA));
+    assert_eq!((log.all().len(), log.vote()), (20_001, Some("vote".into())));
 }
 
 #[test]

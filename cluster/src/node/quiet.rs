@@ -1,0 +1,96 @@
+//! Releases the memory of write buffers and log caches while this node writes next to nothing.
+//! Only writes displace what is in them, so a node would keep the rows of its last busy hour all night.
+
+use super::ClusterNode;
+use std::sync::Arc;
+
+/// A node is quiet when its log writer syncs at most so many times a second.
+const QUIET_SYNCS_MAX: u64 = 1;
+/// Bytes of each log's newest entries that stay cached: a follower may not have applied them yet.
+const TAIL_BYTES_KEPT: usize = 16 << 10;
+
+impl ClusterNode {
+    /// Releases memory after each quiet period between two flushes, until the node stops.
+    pub(super) async fn release_memory_when_quiet(self: Arc<Self>) {
+        let period = self.compaction.flush_every;
+        loop {
+            let syncs_before = self.fsyncs();
+            tokio::select! {
+                () = tokio::time::sleep(period) => {}
+                () = self.stop.cancelled() => return,
+            }
+            if self.fsyncs() - syncs_before <= QUIET_SYNCS_MAX * period.as_secs() {
+                self.release_memory().await;
+            }
+        }
+    }
+
+    async fn release_memory(&self) {
+        for replica in self.running() {
+            replica.group.log.shrink_tail(TAIL_BYTES_KEPT);
+        }
+        let engine = self.engine.clone();
+        match crate::blocking(move || engine.release_memory()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => {
+                tracing::error!(%error, "write buffers cannot be flushed");
+                self.writer.heed(&error);
+            }
+            Err(error) => tracing::error!(%error, "flushing the write buffers panicked"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::config::Compaction;
+    use crate::node::test_node::start_alone;
+    use crate::router::ReplyTo;
+    use proto::ids::{SessionId, ShardId};
+    use proto::log::command::{Command, Party};
+    use std::time::{Duration, Instant};
+
+    async fn until<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
+        let deadline = Instant::now() + Duration::from_secs(30);
+        loop {
+            if let Some(found) = look() {
+                return found;
+            }
+            assert!(Instant::now() < deadline, "{what}");
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn quiet_node_reads_old_log_entries_from_disk() {
+        let data = tempfile::tempdir().unwrap();
+        let compaction = Compaction { flush_every: Duration::from_millis(200), ..Compaction::default() };
+        let node = start_alone(data.path(), compaction).await;
+        let serving = || node.running_of(ShardId(0))?.shard.filter(|shard| shard.serving().is_some());
+        let shard = until("the shard is served", serving).await;
+        let text = "m".repeat(10_000);
+        for n in 1..=4 {
+            // No such session exists, but the command is logged before that is known.
+            let send = Command::Send {
+                session: SessionId(1),
+                from: Party::System,
+                device: String::new(),
+                n,
+                cid: n.to_string(),
+                text: text.clone(),
+                reply_to: None,
+                attachments: Vec::new(),
+            };
+            let (reply, answer) = tokio::sync::oneshot::channel();
+            shard.propose(&send, ReplyTo::Once(reply));
+            answer.await.unwrap();
+        }
+        let log = &shard.group.log;
+        let last = log.state().last.unwrap().0;
+        until("old entries leave memory", || (!log.is_in_tail(&(0..last))).then_some(())).await;
+        assert!(log.is_in_tail(&(last..last + 1)));
+        let entries = log.read(0..last + 1, usize::MAX).unwrap();
+        assert_eq!(entries.iter().filter(|entry| entry.body.len() > text.len()).count(), 4);
+        node.stop().await;
+    }
+}

@@ -1,0 +1,53 @@
+//! Starts a cluster of one node with one shard, for tests.
+
+use crate::config::{Compaction, RaftTimings};
+use crate::hooks::Hooks;
+use crate::node::{ClusterNode, NodeConfig};
+use crate::router::ReplyTo;
+use crate::shard::Shard;
+use bytes::Bytes;
+use chat::{Archived, Effect};
+use futures_util::future::BoxFuture;
+use proto::ids::{Epoch, NodeId, ShardId};
+use proto::log::command::NodeAddress;
+use proto::model::archive::ArchivedObject;
+use proto::peer::{Pushes, ShardCall};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+struct NoHooks;
+
+impl Hooks for NoHooks {
+    fn call(&self, _: &Arc<Shard>, _: NodeId, _: Arc<ShardCall>, _: ReplyTo) {}
+    fn effects(&self, _: &Arc<Shard>, _: Epoch, _: Option<u64>, _: Vec<(Option<NodeId>, Effect)>) {}
+    fn serving(&self, _: &Arc<Shard>, _: Option<Epoch>) {}
+    fn pushes(&self, _: NodeId, _: Pushes) {}
+    fn leader_changed(&self, _: ShardId, _: NodeId) {}
+    fn peer_changed(&self, _: NodeId, _: bool) {}
+    fn asked(&self, _: Bytes) -> BoxFuture<'static, Vec<u8>> {
+        Box::pin(async { Vec::new() })
+    }
+    fn archived(&self, _: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {
+        Box::pin(async { None })
+    }
+    fn lost(&self, _: &str) {}
+}
+
+pub(super) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<ClusterNode> {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let peer = listener.local_addr().unwrap().to_string();
+    let config = NodeConfig {
+        data_dir: data_dir.to_owned(),
+        address: NodeAddress { peer, client: String::new(), admin: String::new() },
+        join: None,
+        shards: 1,
+        timings: RaftTimings::default(),
+        compaction,
+        dead_after: Duration::from_secs(300),
+        zone: String::new(),
+        admin_token: [0; 32],
+    };
+    let hooks = |_| Arc::new(NoHooks) as Arc<dyn Hooks>;
+    ClusterNode::start(config, None, listener.into(), hooks, || Ok(String::new())).await.unwrap()
+}
