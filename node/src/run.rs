@@ -40,8 +40,8 @@ const STOP_WITHIN: Duration = Duration::from_secs(8);
 const STOP_OVER: Duration = Duration::from_secs(1);
 /// Longest time for moving the shard leaders to other nodes.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(2);
-/// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the checkpoints alone would keep
-/// dozens alive after a peak, each with a stack and the allocators' caches.
+/// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the periodic work would keep
+/// hundreds alive after a peak, each with a stack and the allocators' caches.
 const IDLE_THREAD_ENDS_AFTER: Duration = Duration::from_secs(1);
 
 /// What every request handler can use.

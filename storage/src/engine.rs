@@ -37,6 +37,10 @@ pub enum Durability {
 /// Called for each row of a scan with its key and value; `Break` ends the scan.
 pub type Visit<'a> = &'a mut dyn FnMut(&[u8], &[u8]) -> ControlFlow<()>;
 
+/// Memory alone does not tell whether a row exists, or what it holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct NotCached;
+
 /// A source of rows: the current database, or a fixed point in its past.
 pub trait View: Send + Sync {
     /// The value under `key`.
@@ -57,6 +61,11 @@ pub trait View: Send + Sync {
 
 /// The one database of a node. There are two implementations: RocksDB, and for tests a map in memory that can lose data, fail and fill up.
 pub trait Engine: View + 'static {
+    /// The same as [`View::get`], but it never waits for the disk.
+    /// # Errors
+    /// `NotCached`: ask [`View::get`], which also reports what else may be wrong.
+    fn get_cached(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, NotCached>;
+
     /// Writes the batch. See [`Durability`] for what a crash may remove.
     /// # Errors
     /// `NoSpace`, `Io`, `Corrupt`: an unknown part of the batch reached the disk. `Invalid` for a `Buffered` batch outside the state family.

@@ -31,7 +31,7 @@ mod worker;
 mod writer;
 
 pub use batch::{Batch, Op};
-pub use engine::{Durability, Engine, Family, View, Visit};
+pub use engine::{Durability, Engine, Family, NotCached, View, Visit};
 pub use error::StorageError;
 pub use inspect::{ReplicaRemains, StoppedNode};
 pub use mem::MemEngine;

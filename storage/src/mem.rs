@@ -9,7 +9,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 
 use crate::batch::{Batch, Op};
-use crate::engine::{Durability, Engine, Family, View, Visit};
+use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::mem_disk::{Disk, MemFile};
 
@@ -289,6 +289,10 @@ impl View for MemEngine {
 }
 
 impl Engine for MemEngine {
+    fn get_cached(&self, _: Family, _: &[u8]) -> Result<Option<Vec<u8>>, NotCached> {
+        Err(NotCached)
+    }
+
     fn write_ref(&self, batch: &Batch, durability: Durability) -> Result<(), StorageError> {
         check_families(batch, durability)?;
         let mut inner = self.inner.lock();

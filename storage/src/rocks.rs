@@ -15,11 +15,11 @@ use std::sync::Arc;
 use rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES;
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRawIterator,
-    DBRecoveryMode, Env, ErrorKind, FlushOptions, Options, ReadOptions, WriteBatch, WriteOptions,
+    DBRecoveryMode, Env, ErrorKind, FlushOptions, Options, ReadOptions, ReadTier, WriteBatch, WriteOptions,
 };
 
 use crate::batch::{Batch, Op};
-use crate::engine::{Durability, Engine, Family, View, Visit};
+use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::mem::check_families;
 use crate::rocks_view::RocksView;
@@ -73,6 +73,7 @@ pub struct RocksEngine {
     synced: WriteOptions,
     logged: WriteOptions,
     buffered: WriteOptions,
+    cached: ReadOptions,
 }
 
 impl RocksEngine {
@@ -87,11 +88,7 @@ impl RocksEngine {
         start_compaction_thread()?;
         let db = DB::open_cf_descriptors(&db_options(&options), dir, families)
             .map_err(|error| from_rocks("open", &error))?;
-        let mut synced = WriteOptions::default();
-        synced.set_sync(true);
-        let mut buffered = WriteOptions::default();
-        buffered.disable_wal(true);
-        Ok(Arc::new(RocksEngine { db: Arc::new(db), synced, logged: WriteOptions::default(), buffered }))
+        Ok(Arc::new(RocksEngine::new(db)))
     }
 
     /// Opens the database of a stopped node for reading. No file in `dir` is changed.
@@ -107,8 +104,17 @@ impl RocksEngine {
         settings.create_missing_column_families(false);
         let db = DB::open_cf_descriptors_read_only(&settings, dir, families, false)
             .map_err(|error| from_rocks("open", &error))?;
-        let (synced, logged, buffered) = (WriteOptions::default(), WriteOptions::default(), WriteOptions::default());
-        Ok(Arc::new(RocksEngine { db: Arc::new(db), synced, logged, buffered }))
+        Ok(Arc::new(RocksEngine::new(db)))
+    }
+
+    fn new(db: DB) -> RocksEngine {
+        let mut synced = WriteOptions::default();
+        synced.set_sync(true);
+        let mut buffered = WriteOptions::default();
+        buffered.disable_wal(true);
+        let mut cached = ReadOptions::default();
+        cached.set_read_tier(ReadTier::BlockCache);
+        RocksEngine { db: Arc::new(db), synced, logged: WriteOptions::default(), buffered, cached }
     }
 
     fn handle(&self, family: Family) -> &ColumnFamily {
@@ -137,6 +143,14 @@ impl View for RocksEngine {
 }
 
 impl Engine for RocksEngine {
+    fn get_cached(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, NotCached> {
+        match self.db.get_cf_opt(self.handle(family), key, &self.cached) {
+            // Some versions of RocksDB answered a miss of their cache with an empty value.
+            Ok(found) if found.as_ref().is_none_or(|value| !value.is_empty()) => Ok(found),
+            _ => Err(NotCached),
+        }
+    }
+
     fn write_ref(&self, batch: &Batch, durability: Durability) -> Result<(), StorageError> {
         check_families(batch, durability)?;
         // Look up the three families once per batch instead of once per row.

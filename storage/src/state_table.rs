@@ -15,7 +15,7 @@ use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
 
 use crate::batch::Batch;
-use crate::engine::{Durability, Engine, Family, View, Visit};
+use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::keys::{STATE_PREFIX_LEN, Tag, meta_key, prefix_end, state_end, state_generation, state_prefix};
 use crate::row_format::{decode_state_pointer, encode_state_pointer};
@@ -75,6 +75,15 @@ impl StateTable {
     pub fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StorageError> {
         let generation = self.generation.read();
         self.engine.get(Family::State, &full_key(self.replica, *generation, key))
+    }
+
+    /// The value of a row, without waiting for the disk.
+    /// # Errors
+    /// `NotCached`: ask [`StateTable::get`].
+    pub fn get_cached(&self, key: &[u8]) -> Result<Option<Vec<u8>>, NotCached> {
+        // The switch to a snapshot holds this lock while it syncs.
+        let generation = self.generation.try_read().ok_or(NotCached)?;
+        self.engine.get_cached(Family::State, &full_key(self.replica, *generation, key))
     }
 
     /// Visits up to `limit` rows whose keys start with `prefix`, in ascending order, beginning with the key `from` (inclusive; `None`: the first). Keys are

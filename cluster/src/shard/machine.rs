@@ -18,7 +18,7 @@ use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, Instant};
-use storage::StateTable;
+use storage::{NotCached, StateTable};
 
 /// Bytes of unchanged sessions that stay in memory, per shard.
 const CACHE_BYTES_MAX: usize = 48 << 20;
@@ -72,7 +72,8 @@ struct InPlaceRows<'a>(TableRows<'a>);
 
 impl chat::Rows for InPlaceRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, chat::RowsError> {
-        crate::blocking::in_place(|| self.0.get(key))
+        let TableRows(table) = self.0;
+        table.get_cached(key).or_else(|NotCached| crate::blocking::in_place(|| self.0.get(key)))
     }
 
     fn scan(

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use storage::{Batch, Durability, Family, RocksEngine, RocksOptions, StateTable};
+use storage::{Batch, Durability, Family, NotCached, RocksEngine, RocksOptions, StateTable};
 
 use crate::support::{DEADLINE, LogExt, Node, REPLICA, amnesia, entries, intact, rows_of};
 
@@ -144,6 +144,36 @@ fn release_memory_flushes_many_rows_but_not_a_few() {
     assert_eq!(copy.table().1, Some(b"one".to_vec()));
     let log = intact(copy.open(REPLICA));
     assert_eq!((log.all().len(), log.vote()), (20_001, Some("vote".into())));
+}
+
+#[test]
+fn cached_read_gives_the_true_value_or_none_at_all() {
+    let dir = tempfile::tempdir().unwrap();
+    let key = |number: u32| number.to_be_bytes().to_vec();
+    let value = |number: u32| Some(number.to_string().repeat(100).into_bytes());
+    let node = Node::rocks(dir.path());
+    let (table, _) = node.table();
+    let even = (0..1_000).step_by(2).map(|number| (key(number), value(number)));
+    table.checkpoint(even.collect(), b"one".to_vec()).unwrap();
+    assert_eq!((table.get_cached(&key(2)), table.get_cached(&key(3))), (Ok(value(2)), Ok(None)));
+    node.engine.flush_state().unwrap();
+    // A newer file deletes one row and changes another. The older file must not answer for them, even when only its blocks are cached.
+    assert_eq!(table.get(&key(0)).unwrap(), value(0));
+    table.checkpoint(vec![(key(0), None), (key(2), value(7))], b"two".to_vec()).unwrap();
+    node.engine.flush_state().unwrap();
+    assert_eq!(table.get_cached(&key(0)), Err(NotCached));
+
+    let mut misses = 0;
+    for number in 0..1_000 {
+        let cached = table.get_cached(&key(number));
+        let stored = table.get(&key(number)).unwrap();
+        match cached {
+            Ok(found) => assert_eq!(found, stored, "row {number}"),
+            Err(NotCached) => misses += 1,
+        }
+    }
+    // One for each block.
+    assert!((10..100).contains(&misses), "{misses}");
 }
 
 #[test]
