@@ -66,7 +66,7 @@ mod tests {
         let data = tempfile::tempdir().unwrap();
         let compaction = Compaction { flush_every: Duration::from_millis(200), ..Compaction::default() };
         let node = start_alone(data.path(), compaction).await;
-        let serving = || node.running_of(ShardId(0))?.shard.filter(|shard| shard.serving().is_some());
+        let serving = || node.running_of(ShardId(1))?.shard.filter(|shard| shard.serving().is_some());
         let shard = until("the shard is served", serving).await;
         let text = "m".repeat(10_000);
         for n in 1..=4 {
