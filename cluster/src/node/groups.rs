@@ -213,14 +213,7 @@ impl ClusterNode {
                     core.machine.drop_idle();
                     written
                 };
-                match crate::blocking(work).await {
-                    Ok(Ok(())) => {}
-                    Ok(Err(error)) => {
-                        tracing::error!(%error, "checkpoint failed");
-                        self.writer.heed(&error);
-                    }
-                    Err(error) => tracing::error!(%error, "checkpoint panicked"),
-                }
+                self.maintain("checkpoint", work).await;
             }
             if flushed_at.elapsed() < self.compaction.flush_every {
                 continue;

@@ -47,7 +47,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::{Duration, Instant};
-use storage::{Engine, LogWriter};
+use storage::{Engine, LogWriter, StorageError};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -98,6 +98,8 @@ pub struct ClusterNode {
     /// Snapshots of rows that backups are reading.
     pub(crate) cuts: backup_reads::Cuts,
     pub(crate) tasks: TaskTracker,
+    /// The loops that write checkpoints and flush. [`ClusterNode::stop`] waits for them.
+    maintenance: TaskTracker,
     pub(crate) stop: CancellationToken,
 }
 
@@ -222,6 +224,18 @@ impl ClusterNode {
         self.writer.fsyncs()
     }
 
+    /// Runs a checkpoint or a flush on a thread for blocking work. A failure is logged, and one of the disk ends the process.
+    async fn maintain(&self, what: &str, work: impl FnOnce() -> Result<(), StorageError> + Send + 'static) {
+        match crate::blocking(work).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => {
+                tracing::error!(%error, "{what} failed");
+                self.writer.heed(&error);
+            }
+            Err(error) => tracing::error!(%error, "{what} panicked"),
+        }
+    }
+
     /// Stops replicas, links and storage. Everything acknowledged was already on the disk before.
     pub async fn stop(&self) {
         self.stop.cancel();
@@ -235,6 +249,9 @@ impl ClusterNode {
                 tracing::warn!(%error, "last checkpoint failed, the log will be replayed");
             }
         }
+        // A flush that outlived this call would take the removal of the data directory for a broken disk.
+        self.maintenance.close();
+        self.maintenance.wait().await;
         let engine = self.engine.clone();
         let writer = self.writer.clone();
         let closed = crate::blocking(move || {

@@ -30,14 +30,7 @@ impl ClusterNode {
             replica.group.log.shrink_tail(TAIL_BYTES_KEPT);
         }
         let engine = self.engine.clone();
-        match crate::blocking(move || engine.release_memory()).await {
-            Ok(Ok(())) => {}
-            Ok(Err(error)) => {
-                tracing::error!(%error, "write buffers cannot be flushed");
-                self.writer.heed(&error);
-            }
-            Err(error) => tracing::error!(%error, "flushing the write buffers panicked"),
-        }
+        self.maintain("flushing the write buffers", move || engine.release_memory()).await;
     }
 }
 

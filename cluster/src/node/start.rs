@@ -225,9 +225,8 @@ impl ClusterNode {
                 }
             }
         });
-        let node = self.clone();
-        self.tasks.spawn(async move { node.checkpoint_loop().await });
-        self.tasks.spawn(self.clone().release_memory_when_quiet());
+        self.maintenance.spawn(self.clone().checkpoint_loop());
+        self.maintenance.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().ask_while_alone());
         self.tasks.spawn(self.clone().wake_log_writer());
     }
@@ -345,6 +344,7 @@ fn assemble(
             founded: AtomicBool::new(false),
             cuts: Default::default(),
             tasks: TaskTracker::new(),
+            maintenance: TaskTracker::new(),
             stop,
         }
     }))
