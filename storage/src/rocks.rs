@@ -120,6 +120,13 @@ impl RocksEngine {
     fn handle(&self, family: Family) -> &ColumnFamily {
         Families::of(&self.db).handle(family)
     }
+
+    /// Writes the memtables of `families` to files, and waits for it.
+    fn flush(&self, families: &[&ColumnFamily]) -> Result<(), StorageError> {
+        let mut options = FlushOptions::default();
+        options.set_wait(true);
+        self.db.flush_cfs_opt(families, &options).map_err(|error| from_rocks("flush", &error))
+    }
 }
 
 impl View for RocksEngine {
@@ -173,9 +180,7 @@ impl Engine for RocksEngine {
     }
 
     fn flush_state(&self) -> Result<(), StorageError> {
-        let mut options = FlushOptions::default();
-        options.set_wait(true);
-        self.db.flush_cf_opt(self.handle(Family::State), &options).map_err(|error| from_rocks("flush", &error))
+        self.flush(&[self.handle(Family::State)])
     }
 
     fn release_memory(&self) -> Result<(), StorageError> {
@@ -187,9 +192,7 @@ impl Engine for RocksEngine {
         }
         if buffered >= RELEASED_BYTES_MIN {
             // All families together, so that the write-ahead log is deleted, too, and the next start does not read it.
-            let mut options = FlushOptions::default();
-            options.set_wait(true);
-            self.db.flush_cfs_opt(&handles, &options).map_err(|error| from_rocks("flush", &error))?;
+            self.flush(&handles)?;
         }
         trim_c_heap();
         Ok(())
