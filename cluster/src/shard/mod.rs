@@ -160,12 +160,12 @@ impl Shard {
         self.machine.peek(read)
     }
 
-    /// The version in force for this replica. The reconciler reads it in every round, so it does not use `block_in_place`.
+    /// The version in force for this replica. Unlike [`Shard::peek`] it reads no row, so HTTP threads may call it.
     pub fn version(&self) -> u16 {
         self.machine.with_state(|state, _| state.version())
     }
 
-    /// The number of this replica's last event. It reads no row, so it does not use `block_in_place`.
+    /// The number of this replica's last event. It reads no row either.
     pub fn feed_head(&self) -> u64 {
         self.machine.with_state(|state, _| state.feed_head())
     }

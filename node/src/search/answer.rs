@@ -88,7 +88,7 @@ pub async fn answer(
             Ok(()) => page.done = 0,
         }
     }
-    let head = shard.peek(|state, _| state.feed_head());
+    let head = shard.feed_head();
     let is_cut = page.at.is_some_and(|at| found.last().is_some_and(|last| last.place != at));
     let next = page.at.filter(|_| has_more || is_cut);
     let hits = page.hits;

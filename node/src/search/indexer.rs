@@ -399,7 +399,7 @@ impl Open {
         for brief in &page.sessions {
             self.walk_session(shard, brief.site, brief.session)?;
         }
-        self.head = shard.peek(|state, _| state.feed_head());
+        self.head = shard.feed_head();
         // After a crash the shard may be at an earlier event than when the build began.
         let seen = seen.max(self.head);
         self.progress = match page.next {

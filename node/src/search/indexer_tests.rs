@@ -205,7 +205,7 @@ async fn what_was_read_before_the_archive_failed_is_found_once() {
     for change in [ArchiveChange::Begin { objects: vec![name] }, ArchiveChange::Moved { ranges: vec![range] }] {
         node.propose(Command::Archive { session: archived, change: Box::new(change) }).await;
     }
-    let head = node.shard().peek(|state, _| state.feed_head());
+    let head = node.shard().feed_head();
     left_behind(&node.dir(), Progress::Walk { after: None, from: head, seen: head });
 
     // Without its marker the archive cannot be read.
