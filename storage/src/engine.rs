@@ -88,6 +88,11 @@ pub trait Engine: View + 'static {
     /// `NoSpace`, `Io`.
     fn release_memory(&self) -> Result<(), StorageError>;
 
+    /// Makes small `Synced` writes faster, until the engine begins a new file for them. Call it every few seconds.
+    /// # Errors
+    /// `NoSpace`, `Io`.
+    fn extend_wal(&self) -> Result<(), StorageError>;
+
     /// Returns a view that later writes do not change. It keeps deleted rows on the disk until it is dropped.
     fn view(&self) -> Arc<dyn View>;
 

@@ -25,6 +25,7 @@ mod snapshot;
 mod state_table;
 mod sync_times;
 mod tail;
+mod wal_length;
 mod watermark;
 mod watermark_file;
 mod worker;

@@ -340,6 +340,10 @@ impl Engine for MemEngine {
         Ok(())
     }
 
+    fn extend_wal(&self) -> Result<(), StorageError> {
+        Ok(())
+    }
+
     fn view(&self) -> Arc<dyn View> {
         self.inner.lock().live.clone()
     }

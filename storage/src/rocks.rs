@@ -198,6 +198,10 @@ impl Engine for RocksEngine {
         Ok(())
     }
 
+    fn extend_wal(&self) -> Result<(), StorageError> {
+        crate::wal_length::extend(self.db.path())
+    }
+
     fn view(&self) -> Arc<dyn View> {
         Arc::new(RocksView::new(self.db.clone()))
     }

@@ -42,7 +42,7 @@ pub struct Damage {
     pub offset: u64,
     /// The flipped bit, 0 to 7.
     pub bit: u8,
-    /// The file's length before, in bytes.
+    /// The file's length before, in bytes; that of a write-ahead log without the zeros at its end.
     pub length: u64,
 }
 
@@ -51,7 +51,14 @@ pub struct Damage {
 /// There is no such file, or it cannot be changed.
 pub fn corrupt(data_dir: &Path, kind: Kind, harm: DamageKind, seed: u64) -> anyhow::Result<Damage> {
     let mut files = files_below(data_dir)?;
-    files.retain(|(file, length)| *length > 0 && kind.is(file));
+    files.retain(|(file, _)| kind.is(file));
+    if kind == Kind::Wal {
+        // Damage to the zeros that a node puts at the end would test nothing.
+        for (file, length) in &mut files {
+            *length = std::fs::read(file)?.iter().rposition(|byte| *byte != 0).map_or(0, |at| at as u64 + 1);
+        }
+    }
+    files.retain(|(_, length)| *length > 0);
     files.sort();
     let mut dice = Dice::new(seed);
     let at = usize::try_from(dice.below(files.len() as u64))?;
@@ -145,6 +152,15 @@ mod tests {
             }
         }
         assert!(corrupt(tempfile::tempdir()?.path(), Kind::Sst, DamageKind::Delete, 1).is_err());
+        Ok(())
+    }
+
+    #[test]
+    fn damage_to_a_write_ahead_log_hits_what_was_written() -> anyhow::Result<()> {
+        let dir = tempfile::tempdir()?;
+        std::fs::write(dir.path().join("000004.log"), [vec![7; 10], vec![0; 10_000]].concat())?;
+        let damage = corrupt(dir.path(), Kind::Wal, DamageKind::Truncate, 1)?;
+        assert!(damage.offset < 10, "{damage:?}");
         Ok(())
     }
 }

@@ -201,6 +201,8 @@ impl ClusterNode {
             let running = self.running();
             if turn == 0 {
                 self.cuts.drop_unused();
+                let engine = self.engine.clone();
+                self.maintain("extending the write-ahead log", move || engine.extend_wal()).await;
             }
             for replica in &running {
                 let core = replica.group.core.clone();

@@ -17,4 +17,7 @@ mod state;
 
 mod survey;
 
+#[cfg(target_os = "linux")]
+mod wal_length;
+
 mod writer;

@@ -8,7 +8,7 @@ use storage::{Batch, Durability, Family, NotCached, RocksEngine, RocksOptions, S
 
 use crate::support::{DEADLINE, LogExt, Node, REPLICA, amnesia, entries, intact, rows_of};
 
-fn wal_files(dir: &Path) -> Vec<PathBuf> {
+pub fn wal_files(dir: &Path) -> Vec<PathBuf> {
     let files = std::fs::read_dir(dir.join("db")).unwrap().map(|file| file.unwrap().path());
     files.filter(|path| path.extension().is_some_and(|ending| ending == "log")).collect()
 }
@@ -25,7 +25,7 @@ fn used() -> tempfile::TempDir {
     dir
 }
 
-fn copy(from: &Path, to: &Path) {
+pub fn copy(from: &Path, to: &Path) {
     std::fs::create_dir_all(to.join("db")).unwrap();
     // Copy the marks first: the database may be newer than the marks, as in normal operation.
     std::fs::copy(from.join("watermarks"), to.join("watermarks")).unwrap();
@@ -111,7 +111,7 @@ fn buffered_state_is_lost_unless_flushed_and_the_log_is_not() {
     assert_eq!(intact(copy.open(REPLICA)).all().len(), 6);
 }
 
-fn wal_bytes(dir: &Path) -> u64 {
+pub fn wal_bytes(dir: &Path) -> u64 {
     wal_files(dir).iter().map(|file| file.metadata().unwrap().len()).sum()
 }
 

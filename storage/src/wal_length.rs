@@ -1,0 +1,57 @@
+//! Gives RocksDB's write-ahead log its length in advance, so that a sync need not also store a new length (ADR 0037).
+//! Invariant: no byte of the file changes, and it never gets shorter, so RocksDB may write to it meanwhile.
+
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::error::StorageError;
+
+/// Room for about 80,000 entries of one message each. RocksDB has already reserved twice as much on the disk. A start after a crash reads all of it.
+const WAL_BYTES: u64 = 32 << 20;
+
+/// Extends the newest write-ahead log in `db_dir` with zeros, which RocksDB overwrites and skips when it reads. Does nothing where that is not possible.
+/// # Errors
+/// The new length cannot be synced.
+pub(crate) fn extend(db_dir: &Path) -> Result<(), StorageError> {
+    match allocate(db_dir) {
+        Ok(Some(file)) => file.sync_all().map_err(|error| StorageError::io("sync of the write-ahead log", &error)),
+        Ok(None) => Ok(()),
+        Err(error) => {
+            tracing::debug!(%error, "the write-ahead log is not extended");
+            Ok(())
+        }
+    }
+}
+
+/// Returns the file if it became longer.
+fn allocate(db_dir: &Path) -> io::Result<Option<File>> {
+    let Some(path) = newest_wal(db_dir)? else { return Ok(None) };
+    // RocksDB reserves no space for a file before its first write, and a node that writes nothing gains nothing.
+    if !(1..WAL_BYTES).contains(&path.metadata()?.len()) {
+        return Ok(None);
+    }
+    let file = File::options().write(true).open(path)?;
+    fallocate(&file)?;
+    Ok(Some(file))
+}
+
+/// The file `NUMBER.log` with the highest number.
+fn newest_wal(db_dir: &Path) -> io::Result<Option<PathBuf>> {
+    let numbered = std::fs::read_dir(db_dir)?.flatten().filter_map(|file| {
+        let number: u64 = file.file_name().to_str()?.strip_suffix(".log")?.parse().ok()?;
+        Some((number, file.path()))
+    });
+    Ok(numbered.max().map(|(_, path)| path))
+}
+
+/// The system call itself. `posix_fallocate` may write zeros and `ftruncate` may shorten the file: either could undo a write of RocksDB.
+#[cfg(target_os = "linux")]
+fn fallocate(file: &File) -> io::Result<()> {
+    Ok(rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, WAL_BYTES)?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn fallocate(_: &File) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
+}
