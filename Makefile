@@ -30,7 +30,7 @@ ROCKSDB_DIR = $(if $(COMPILE_ROCKSDB),,$(shell test -e '$(EVERDESK_CACHE)/rocksd
 ROCKSDB_ENV = $(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)')
 CARGO = $(ROCKSDB_ENV) cargo
 
-# PGO=1: profile-guided optimisation, for a faster `everdesk` after two more builds. See docs/adr/0036-profile-guided-optimisation.md.
+# PGO=1: profile-guided optimisation, for a faster `everdesk` after two more builds. See docs/adr/0038-optimise-the-whole-program.md.
 PGO = 0
 compare deb: PGO = 1
 
@@ -63,7 +63,7 @@ define keep_binaries
 endef
 
 .PHONY: build
-build: setup-build ## build the release binaries; with PGO=1 a faster one, which takes a quarter of an hour more
+build: setup-build ## build the release binaries; with PGO=1 a faster one, which takes half an hour more
 	@$(CARGO) build $(CARGO_FLAGS) --bins
 	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
 	$(call keep_binaries,$(BIN_DIR))

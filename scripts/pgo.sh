@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Replaces the `everdesk` that `make build` has just left by one with profile-guided optimisation (docs/adr/0036-profile-guided-optimisation.md):
+# Replaces the `everdesk` that `make build` has just left by one with profile-guided and link-time optimisation (docs/adr/0038-optimise-the-whole-program.md):
 # builds it with counters, lets `everdesk-bench train` use it, and builds it again with what was counted. The result is kept until the plain build changes.
 # The arguments go to `cargo build`.
 set -euo pipefail
@@ -7,6 +7,8 @@ cd "$(dirname "$0")/.."
 
 release=${CARGO_TARGET_DIR:?run this through make build PGO=1}/release
 dir=$CARGO_TARGET_DIR/pgo
+host=$(rustc -vV | sed -n 's/^host: //p')
+built=$dir/target/$host/release
 cargo_args=("$@")
 
 say() { printf 'pgo: %s\n' "$*" >&2; }
@@ -28,9 +30,12 @@ find_profdata() {
   if [ -x "$of_rustup" ]; then echo "$of_rustup"; else echo "$of_conda/bin/llvm-profdata"; fi
 }
 
-# build_with FLAG. Unlike RUSTFLAGS, a wrapper leaves the dependencies as they are.
+# build_with FLAG. With RUSTFLAGS in place of a wrapper, each step would compile the C libraries again.
 build_with() {
-  EVERDESK_PGO_FLAG=$1 RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/pgo-rustc.sh cargo build "${cargo_args[@]}" --bin everdesk
+  # Cargo does not see the flag, but builds again what is missing.
+  rm -rf "$built/deps"
+  EVERDESK_PGO_FLAG=$1 RUSTC_WRAPPER=$PWD/scripts/pgo-rustc.sh cargo build "${cargo_args[@]}" --bin everdesk \
+    --target "$host" --target-dir "$dir/target" --config 'profile.release.lto="thin"'
 }
 
 optimise() {
@@ -42,12 +47,13 @@ optimise() {
   say "1 of 3: builds with counters"
   build_with "-Cprofile-generate=$dir/counts"
   say "2 of 3: runs three nodes under load"
-  EVERDESK_BIN=$release/everdesk "$release/everdesk-bench" train >&2
+  EVERDESK_BIN=$built/everdesk "$release/everdesk-bench" train >&2
   # Sparse: functions that never ran get no profile. With counts of zero they would be made small and slow.
   "$profdata" merge --sparse --output "$dir/merged.profdata" "$dir/counts"
   say "3 of 3: builds with the profile"
   build_with "-Cprofile-use=$dir/merged.profdata"
-  install -m 755 "$release/everdesk" "$1"
+  install -m 755 "$built/everdesk" "$1"
+  rm -rf "$dir/target"
 }
 
 kept=$dir/everdesk-$(cat "$release/everdesk" "$release/everdesk-bench" scripts/pgo.sh scripts/pgo-rustc.sh | sha256sum | cut -c 1-16)

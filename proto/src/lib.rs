@@ -10,6 +10,3 @@ pub mod peer;
 pub mod placement;
 pub mod testing;
 pub mod version;
-
-// Cargo does not see the flag that scripts/pgo-rustc.sh adds. Naming its variable makes it build this crate, and all that use it, again when the flag changes.
-const _: Option<&str> = option_env!("EVERDESK_PGO_FLAG");
