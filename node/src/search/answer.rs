@@ -6,7 +6,7 @@ use super::collect::Candidate;
 use super::index::{IndexError, Search};
 use super::query::Wanted;
 use super::snippet::snippet;
-use crate::search::indexer::Shared;
+use crate::search::shared::Shared;
 use chat::text::is_same;
 use chat::{ApplyError, Rows, SessionView};
 use cluster::shard::Shard;

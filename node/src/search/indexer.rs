@@ -3,18 +3,18 @@
 
 use super::index::{Index, IndexError, Progress, Writer};
 use super::schema::Said;
+use super::shared::Shared;
 use crate::search::background_thread::{BackgroundThread, JobFailed};
 use chat::HistoryRange;
 use chat::limits::ERASE_EVENTS_MAX;
 use cluster::shard::Shard;
-use parking_lot::RwLock;
 use proto::ids::{ReplicaId, SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
 use proto::peer::search::{SaidBy, SearchPlace};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 /// Sessions that are looked up at a time when an index is built from histories.
@@ -38,40 +38,6 @@ const RETRY_AFTER: (Duration, Duration) = (Duration::from_secs(1), Duration::fro
 const AWAY_PAUSE: Duration = Duration::from_secs(10);
 /// After this many failures in a row the index is deleted and rebuilt.
 const FAILURES_MAX: u32 = 3;
-
-/// The part of an index that searches use.
-#[derive(Default)]
-pub struct Shared {
-    index: RwLock<Option<Arc<Index>>>,
-    /// The shard's newest event that the indexer has seen.
-    head: AtomicU64,
-    /// The newest event that searches can find.
-    known: AtomicU64,
-    /// A search found the index damaged.
-    is_harmed: AtomicBool,
-}
-
-impl Shared {
-    /// The index, if it can be searched, and the newest event in it.
-    pub fn index(&self) -> Option<(Arc<Index>, u64)> {
-        Some((self.index.read().clone()?, self.known.load(Ordering::Acquire)))
-    }
-
-    /// Reports that the index is damaged: it will be rebuilt.
-    pub fn harmed(&self) {
-        self.is_harmed.store(true, Ordering::Release);
-    }
-
-    /// The number of the shard's newest event.
-    pub fn head(&self) -> u64 {
-        self.head.load(Ordering::Acquire)
-    }
-
-    /// The number of events that searches cannot find yet.
-    pub fn behind(&self) -> u64 {
-        self.head().saturating_sub(self.known.load(Ordering::Acquire))
-    }
-}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Turn {
@@ -115,6 +81,12 @@ impl Follower {
 
     pub fn shared(&self) -> Arc<Shared> {
         self.shared.clone()
+    }
+
+    /// Whether [`Follower::turn`] would do nothing. Reads no file, so async tasks may ask.
+    pub fn is_idle(&self) -> bool {
+        !self.shared.is_harmed.load(Ordering::Acquire)
+            && self.open.as_ref().is_some_and(|open| open.is_idle(self.shard.feed_head()))
     }
 
     /// Adds some of the new events to the index.
@@ -270,6 +242,12 @@ impl Open {
             Progress::Walk { .. } => 0,
             Progress::Feed { after, .. } => after,
         }
+    }
+
+    /// Whether searches find all events up to `head`, with no writer left to close and nothing to purge.
+    fn is_idle(&self, head: u64) -> bool {
+        let has_all = matches!(self.found, Progress::Feed { after, .. } if after == head) && self.head == head;
+        has_all && self.has_caught_up && self.writer.is_none() && self.holds_gone_since.is_none()
     }
 
     fn turn(&mut self, shard: &Shard, now: Instant) -> Result<Turn, IndexError> {

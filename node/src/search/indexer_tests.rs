@@ -130,6 +130,36 @@ async fn what_is_said_edited_and_recalled_is_followed_from_commit_to_commit() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn follower_is_idle_only_when_nothing_is_left_to_do() {
+    let node = Node::start().await;
+    let mut follower = node.follower();
+    assert!(!follower.is_idle(), "the index is not open");
+    let mut now = Instant::now();
+    // Gives turns as the node does, and returns how many documents can then be found.
+    let mut settle = |follower: &mut Follower| {
+        for _ in 0..100 {
+            if follower.is_idle() {
+                return follower.shared().index().unwrap().0.documents();
+            }
+            now += Duration::from_secs(20);
+            follower.turn(now);
+        }
+        panic!("the follower does not become idle");
+    };
+    node.say(1, 1, "a parcel").await;
+    assert_eq!(settle(&mut follower), 1);
+    node.say(1, 2, "another parcel").await;
+    assert_eq!(settle(&mut follower), 2);
+    node.act(3, Act::Recall { seq: 1 }).await;
+    assert_eq!(settle(&mut follower), 1);
+    assert!(follower.shared().index().unwrap().0.segments_to_purge().unwrap().is_empty());
+    follower.shared().harmed();
+    assert!(!follower.is_idle(), "the index is damaged");
+    drop(follower);
+    node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_small_index_is_ready_as_soon_as_it_was_read() {
     let node = Node::start().await;
     for n in 1..=70 {

@@ -7,6 +7,7 @@ mod background_thread;
 mod indexer;
 #[cfg(test)]
 mod indexer_tests;
+mod shared;
 mod throttle;
 /// Splits texts into words.
 pub mod words;
@@ -38,11 +39,12 @@ pub use schema::Said;
 use crate::push::Hub;
 use background_thread::BackgroundThread;
 use cluster::shard::Shard;
-use indexer::{Follower, Shared, Turn};
+use indexer::{Follower, Turn};
 use parking_lot::RwLock;
 use proto::ids::{ReplicaId, ShardId};
 use proto::peer::ShardReply;
 use proto::peer::search::SearchAsk;
+use shared::Shared;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -54,6 +56,8 @@ use tokio::sync::Semaphore;
 const SEARCHES_MAX: usize = 4;
 /// An index is removed when its replica has been gone for this long.
 const KEEP_GONE: Duration = Duration::from_secs(600);
+/// How often such indexes are looked for.
+const SWEEP_EVERY: Duration = Duration::from_secs(10);
 
 /// The indexes of this node.
 pub struct Indexes {
@@ -86,6 +90,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
     let aside = BackgroundThread::start();
     let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
     let mut gone: BTreeMap<PathBuf, Instant> = BTreeMap::new();
+    let mut swept_at = Instant::now();
     let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now()));
     loop {
         if !is_busy {
@@ -114,6 +119,11 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
                 .remove(&id)
                 .unwrap_or_else(|| Follower::new(shard.clone(), place.clone(), of.clone(), aside.clone()));
             indexes.open.write().insert(id, (replica, follower.shared()));
+            // Threads for blocking work take jobs in turns. With jobs for idle indexes, those of the last peak would never end.
+            if follower.is_idle() {
+                followers.insert(id, follower);
+                continue;
+            }
             let turned = cluster::blocking(move || {
                 let mut follower = follower;
                 let began = Instant::now();
@@ -131,7 +141,8 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
             }
         }
         report_backlog(&indexes);
-        if !is_busy {
+        if !is_busy && swept_at.elapsed() >= SWEEP_EVERY {
+            swept_at = Instant::now();
             let (dir, known) = (dir.clone(), std::mem::take(&mut gone));
             gone = cluster::blocking(move || sweep(&dir, &replicas, known)).await.unwrap_or_default();
         }

@@ -1,0 +1,40 @@
+//! What the indexer and the searches of one replica share.
+
+use super::index::Index;
+use parking_lot::RwLock;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+/// The part of an index that searches use.
+#[derive(Default)]
+pub struct Shared {
+    pub(super) index: RwLock<Option<Arc<Index>>>,
+    /// The shard's newest event that the indexer has seen.
+    pub(super) head: AtomicU64,
+    /// The newest event that searches can find.
+    pub(super) known: AtomicU64,
+    /// A search found the index damaged.
+    pub(super) is_harmed: AtomicBool,
+}
+
+impl Shared {
+    /// The index, if it can be searched, and the newest event in it.
+    pub fn index(&self) -> Option<(Arc<Index>, u64)> {
+        Some((self.index.read().clone()?, self.known.load(Ordering::Acquire)))
+    }
+
+    /// Reports that the index is damaged: it will be rebuilt.
+    pub fn harmed(&self) {
+        self.is_harmed.store(true, Ordering::Release);
+    }
+
+    /// The number of the shard's newest event.
+    pub fn head(&self) -> u64 {
+        self.head.load(Ordering::Acquire)
+    }
+
+    /// The number of events that searches cannot find yet.
+    pub fn behind(&self) -> u64 {
+        self.head().saturating_sub(self.known.load(Ordering::Acquire))
+    }
+}
