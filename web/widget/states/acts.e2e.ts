@@ -41,9 +41,11 @@ it('Enter picks a word while an input method composes, and sends afterwards', as
 
 it('a visitor gets from the first screen to a sent message by keyboard alone', async () => {
   const page = await show('home-bare')
+  // A screen takes the focus only after it was drawn, and keys before that go elsewhere.
+  await page.getByRole('heading').and(page.locator(':focus')).waitFor()
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')
-  await field(page).waitFor()
+  await field(page).and(page.locator(':focus')).waitFor()
   await page.keyboard.type('Hello')
   await page.keyboard.press('Enter')
   expect(await said(page)).toEqual(['Hello'])
