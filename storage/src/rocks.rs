@@ -1,5 +1,5 @@
 //! Opens and configures a node's one RocksDB.
-//! Invariant: there are three column families, whatever the number of shards, and only the log writer's thread syncs the write-ahead log.
+//! Invariant: there are three column families, whatever the number of shards, and all Raft writes reach the write-ahead log through the log writer's thread.
 //!
 //! Settings that are easy to break by mistake:
 //! - No FIFO compaction: it deletes the oldest file, which may hold rows of an idle shard that are still needed.
