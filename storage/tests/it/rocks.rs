@@ -8,9 +8,13 @@ use storage::{Batch, Durability, Family, NotCached, RocksEngine, RocksOptions, S
 
 use crate::support::{DEADLINE, LogExt, Node, REPLICA, amnesia, entries, intact, rows_of};
 
-pub fn wal_files(dir: &Path) -> Vec<PathBuf> {
+pub fn db_files(dir: &Path, extension: &str) -> Vec<PathBuf> {
     let files = std::fs::read_dir(dir.join("db")).unwrap().map(|file| file.unwrap().path());
-    files.filter(|path| path.extension().is_some_and(|ending| ending == "log")).collect()
+    files.filter(|path| path.extension().is_some_and(|found| found == extension)).collect()
+}
+
+pub fn wal_files(dir: &Path) -> Vec<PathBuf> {
+    db_files(dir, "log")
 }
 
 fn used() -> tempfile::TempDir {
@@ -25,7 +29,10 @@ fn used() -> tempfile::TempDir {
     dir
 }
 
-pub fn copy(from: &Path, to: &Path) {
+/// Copies the files of a running node, which is what a crash would leave.
+pub fn crashed(from: &Path) -> tempfile::TempDir {
+    let copied = tempfile::tempdir().unwrap();
+    let to = copied.path();
     std::fs::create_dir_all(to.join("db")).unwrap();
     // Copy the marks first: the database may be newer than the marks, as in normal operation.
     std::fs::copy(from.join("watermarks"), to.join("watermarks")).unwrap();
@@ -33,6 +40,7 @@ pub fn copy(from: &Path, to: &Path) {
         let file = file.unwrap();
         std::fs::copy(file.path(), to.join("db").join(file.file_name())).unwrap();
     }
+    copied
 }
 
 #[test]
@@ -51,8 +59,7 @@ fn a_killed_node_opens_again_with_all_it_acknowledged() {
     log.truncate_wait(Some(19)).unwrap();
     log.append_wait(entries(20..22, 2)).unwrap();
     log.vote_wait(b"vote").unwrap();
-    let copied = tempfile::tempdir().unwrap();
-    copy(dir.path(), copied.path());
+    let copied = crashed(dir.path());
     let found = Node::rocks(copied.path()).log();
     assert_eq!((found.all(), found.vote()), (log.all(), log.vote()));
 }
@@ -103,8 +110,7 @@ fn buffered_state_is_lost_unless_flushed_and_the_log_is_not() {
     node.engine.flush_state().unwrap();
     table.checkpoint(vec![(b"buffered".to_vec(), Some(b"2".to_vec()))], b"two".to_vec()).unwrap();
     log.append_wait(entries(3..6, 1)).unwrap();
-    let copied = tempfile::tempdir().unwrap();
-    copy(dir.path(), copied.path());
+    let copied = crashed(dir.path());
     let copy = Node::rocks(copied.path());
     let (table, header) = StateTable::open(copy.engine.clone(), REPLICA).unwrap();
     assert_eq!((rows_of(&table, b"").len(), header), (1, Some(b"one".to_vec())));
@@ -138,8 +144,7 @@ fn release_memory_flushes_many_rows_but_not_a_few() {
     }
     assert_eq!(wal_bytes(dir.path()), 0);
     log.append_wait(entries(20_000..20_001, 1)).unwrap();
-    let copied = tempfile::tempdir().unwrap();
-    copy(dir.path(), copied.path());
+    let copied = crashed(dir.path());
     let copy = Node::rocks(copied.path());
     assert_eq!(copy.table().1, Some(b"one".to_vec()));
     let log = intact(copy.open(REPLICA));

@@ -2,18 +2,23 @@
 
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use storage::StoppedNode;
+use storage::{RaftLog, StoppedNode};
 
-use crate::rocks::{copy, wal_bytes, wal_files};
+use crate::rocks::{crashed, wal_bytes, wal_files};
 use crate::support::{LogExt, Node, REPLICA, amnesia, entries};
 
 const EXTENDED: u64 = 32 << 20;
 
-fn crashed(dir: &Path) -> tempfile::TempDir {
-    let copied = tempfile::tempdir().unwrap();
-    copy(dir, copied.path());
-    copied
+/// Starts a node with ten entries and extends its write-ahead log. Also returns the length before that.
+fn extended_after_ten(dir: &Path) -> (Node, Arc<RaftLog>, u64) {
+    let node = Node::rocks(dir);
+    let log = node.log();
+    log.append_wait(entries(0..10, 1)).unwrap();
+    let written = wal_bytes(dir);
+    node.engine.extend_wal().unwrap();
+    (node, log, written)
 }
 
 fn newest_wal(dir: &Path) -> PathBuf {
@@ -74,11 +79,7 @@ fn zeros_in_an_older_file_do_not_hide_a_newer_one() {
 #[test]
 fn a_torn_last_write_is_dropped_whichever_part_is_missing() {
     let dir = tempfile::tempdir().unwrap();
-    let node = Node::rocks(dir.path());
-    let log = node.log();
-    log.append_wait(entries(0..10, 1)).unwrap();
-    let start = wal_bytes(dir.path());
-    node.engine.extend_wal().unwrap();
+    let (_node, log, start) = extended_after_ten(dir.path());
     let marks = std::fs::read(dir.path().join("watermarks")).unwrap();
     log.append_wait(entries(10..5_000, 1)).unwrap();
     let end = written_len(&newest_wal(dir.path()));
@@ -101,11 +102,7 @@ fn a_torn_last_write_is_dropped_whichever_part_is_missing() {
 #[test]
 fn acknowledged_entries_that_became_zeros_are_noticed() {
     let dir = tempfile::tempdir().unwrap();
-    let node = Node::rocks(dir.path());
-    let log = node.log();
-    log.append_wait(entries(0..10, 1)).unwrap();
-    let start = wal_bytes(dir.path());
-    node.engine.extend_wal().unwrap();
+    let (node, log, start) = extended_after_ten(dir.path());
     log.append_wait(entries(10..20, 1)).unwrap();
     node.writer.stop();
     let copied = crashed(dir.path());
