@@ -6,7 +6,7 @@ use super::collect::Candidate;
 use super::index::{IndexError, Search};
 use super::query::Wanted;
 use super::snippet::snippet;
-use crate::search::shared::Shared;
+use crate::search::searchable::Searchable;
 use chat::text::is_same;
 use chat::{ApplyError, Rows, SessionView};
 use cluster::shard::Shard;
@@ -38,15 +38,15 @@ const BUSY: ShardReply = ShardReply::Overloaded { retry_after_ms: AGAIN_AFTER_MS
 /// A page of the shard's results for a search.
 pub async fn answer(
     shard: &Arc<Shard>,
-    shared: Option<Arc<Shared>>,
+    searchable: Option<Arc<Searchable>>,
     permits: &Semaphore,
     ask: &SearchAsk,
 ) -> ShardReply {
     if shard.serving().is_none() {
         return shard.not_leader();
     }
-    let Some(shared) = shared else { return BUSY };
-    let Some((index, known)) = shared.index() else { return BUSY };
+    let Some(searchable) = searchable else { return BUSY };
+    let Some((index, known)) = searchable.index() else { return BUSY };
     let limit = ask.limit.clamp(1, HITS_MAX) as usize;
     let looked_at = if asks_for_facts(ask) { LOOKED_AT_MAX } else { limit + SPARE };
     let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
@@ -64,12 +64,12 @@ pub async fn answer(
         Ok(Ok(None)) => return ShardReply::Refused(Refused::ActInvalid),
         Ok(Err(error)) => {
             if matches!(error, IndexError::Damaged(_)) {
-                shared.harmed();
+                searchable.harmed();
             }
             return failed(shard, &error);
         }
         Err(error) => {
-            shared.harmed();
+            searchable.harmed();
             return failed(shard, &error);
         }
     };

@@ -3,7 +3,7 @@
 
 use super::index::{Index, IndexError, Progress, Writer};
 use super::schema::Said;
-use super::shared::Shared;
+use super::searchable::Searchable;
 use crate::search::background_thread::{BackgroundThread, JobFailed};
 use chat::HistoryRange;
 use chat::limits::ERASE_EVENTS_MAX;
@@ -53,7 +53,7 @@ pub struct Follower {
     /// The replica that the index must belong to; see `Payload::of`.
     of: String,
     aside: Arc<BackgroundThread>,
-    shared: Arc<Shared>,
+    searchable: Arc<Searchable>,
     open: Option<Open>,
     /// The index must be deleted before it is opened again.
     is_bad: bool,
@@ -64,8 +64,8 @@ pub struct Follower {
 impl Follower {
     /// `aside`: the thread that writes the index.
     pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
-        let shared = Arc::default();
-        Follower { shard, dir, of, aside, shared, open: None, is_bad: false, failures: 0, retry_at: None }
+        let searchable = Arc::default();
+        Follower { shard, dir, of, aside, searchable, open: None, is_bad: false, failures: 0, retry_at: None }
     }
 
     /// Replaces a follower that panicked, and deletes its index.
@@ -79,13 +79,13 @@ impl Follower {
         self.shard.group.replica
     }
 
-    pub fn shared(&self) -> Arc<Shared> {
-        self.shared.clone()
+    pub fn searchable(&self) -> Arc<Searchable> {
+        self.searchable.clone()
     }
 
     /// Whether [`Follower::turn`] would do nothing. Reads no file, so async tasks may ask.
     pub fn is_idle(&self) -> bool {
-        !self.shared.is_harmed.load(Ordering::Acquire)
+        !self.searchable.is_harmed.load(Ordering::Acquire)
             && self.open.as_ref().is_some_and(|open| open.is_idle(self.shard.feed_head()))
     }
 
@@ -123,12 +123,12 @@ impl Follower {
 
     fn close(&mut self) {
         self.open = None;
-        *self.shared.index.write() = None;
-        self.shared.known.store(0, Ordering::Release);
+        *self.searchable.index.write() = None;
+        self.searchable.known.store(0, Ordering::Release);
     }
 
     fn try_turn(&mut self, now: Instant) -> Result<Turn, IndexError> {
-        if self.shared.is_harmed.swap(false, Ordering::AcqRel) {
+        if self.searchable.is_harmed.swap(false, Ordering::AcqRel) {
             return Err(IndexError::Damaged("a search fell over it".to_owned()));
         }
         if self.is_bad {
@@ -146,13 +146,13 @@ impl Follower {
             None => {
                 let (index, progress) = Index::open(&self.dir, &self.of)?;
                 let open = Open::new((index, progress), self.aside.clone(), &self.shard, now)?;
-                *self.shared.index.write() = Some(open.index.clone());
+                *self.searchable.index.write() = Some(open.index.clone());
                 self.open.insert(open)
             }
         };
         let turn = open.turn(&self.shard, now)?;
-        self.shared.head.store(open.head, Ordering::Release);
-        self.shared.known.store(open.known(), Ordering::Release);
+        self.searchable.head.store(open.head, Ordering::Release);
+        self.searchable.known.store(open.known(), Ordering::Release);
         Ok(turn)
     }
 }

@@ -81,9 +81,9 @@ fn catch_up(follower: &mut Follower) -> Arc<Index> {
         // Simulates time passing, for the next commit and for the next attempt after a failure.
         now += Duration::from_secs(5);
         follower.turn(now);
-        if let Some((index, known)) = follower.shared().index()
+        if let Some((index, known)) = follower.searchable().index()
             && known > 0
-            && follower.shared().behind() == 0
+            && follower.searchable().behind() == 0
         {
             return index;
         }
@@ -139,7 +139,7 @@ async fn follower_is_idle_only_when_nothing_is_left_to_do() {
     let mut settle = |follower: &mut Follower| {
         for _ in 0..100 {
             if follower.is_idle() {
-                return follower.shared().index().unwrap().0.documents();
+                return follower.searchable().index().unwrap().0.documents();
             }
             now += Duration::from_secs(20);
             follower.turn(now);
@@ -152,8 +152,8 @@ async fn follower_is_idle_only_when_nothing_is_left_to_do() {
     assert_eq!(settle(&mut follower), 2);
     node.act(3, Act::Recall { seq: 1 }).await;
     assert_eq!(settle(&mut follower), 1);
-    assert!(follower.shared().index().unwrap().0.segments_to_purge().unwrap().is_empty());
-    follower.shared().harmed();
+    assert!(follower.searchable().index().unwrap().0.segments_to_purge().unwrap().is_empty());
+    follower.searchable().harmed();
     assert!(!follower.is_idle(), "the index is damaged");
     drop(follower);
     node.cluster.stop().await;
@@ -170,8 +170,8 @@ async fn a_small_index_is_ready_as_soon_as_it_was_read() {
     aside.pace.committed(now, DEADLINE);
     let mut follower = Follower::new(node.shard(), node.dir(), "test".into(), aside);
     while follower.turn(now) == Turn::Busy {}
-    let (index, _) = follower.shared().index().unwrap();
-    assert_eq!((index.documents(), follower.shared().behind()), (70, 0));
+    let (index, _) = follower.searchable().index().unwrap();
+    assert_eq!((index.documents(), follower.searchable().behind()), (70, 0));
     drop((follower, index));
     node.cluster.stop().await;
 }
@@ -241,7 +241,7 @@ async fn what_was_read_before_the_archive_failed_is_found_once() {
     // Without its marker the archive cannot be read.
     let (mut follower, now) = (node.follower(), Instant::now());
     assert_eq!(follower.turn(now), Turn::Idle);
-    assert!(follower.shared().index().is_some_and(|(_, known)| known == 0), "it waits for the archive");
+    assert!(follower.searchable().index().is_some_and(|(_, known)| known == 0), "it waits for the archive");
     std::fs::write(place.path().join(MARKER), "").unwrap();
     assert_eq!(found(&catch_up(&mut follower), SITE, "parcel"), [1]);
     drop(follower);
@@ -255,11 +255,11 @@ async fn an_index_that_is_ahead_or_damaged_is_built_anew() {
     left_behind(&node.dir(), Progress::Feed { after: 10_000, again: 0 });
     let mut follower = node.follower();
     follower.turn(Instant::now());
-    assert!(follower.shared().index().is_none(), "nobody searches it meanwhile");
+    assert!(follower.searchable().index().is_none(), "nobody searches it meanwhile");
     assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
-    follower.shared().harmed();
+    follower.searchable().harmed();
     assert_eq!(follower.turn(Instant::now()), Turn::Idle);
-    assert!(follower.shared().index().is_none(), "a search fell over it");
+    assert!(follower.searchable().index().is_none(), "a search fell over it");
     assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
     drop(follower);
     for file in std::fs::read_dir(node.dir()).unwrap().flatten() {

@@ -7,7 +7,7 @@ mod background_thread;
 mod indexer;
 #[cfg(test)]
 mod indexer_tests;
-mod shared;
+mod searchable;
 mod throttle;
 /// Splits texts into words.
 pub mod words;
@@ -44,7 +44,7 @@ use parking_lot::RwLock;
 use proto::ids::{ReplicaId, ShardId};
 use proto::peer::ShardReply;
 use proto::peer::search::SearchAsk;
-use shared::Shared;
+use searchable::Searchable;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
@@ -63,7 +63,7 @@ const SWEEP_EVERY: Duration = Duration::from_secs(10);
 pub struct Indexes {
     /// `None` on a simulated node, which has no indexes.
     dir: Option<PathBuf>,
-    open: RwLock<BTreeMap<ShardId, (ReplicaId, Arc<Shared>)>>,
+    open: RwLock<BTreeMap<ShardId, (ReplicaId, Arc<Searchable>)>>,
     permits: Semaphore,
 }
 
@@ -78,7 +78,7 @@ impl Indexes {
     pub async fn search(&self, shard: &Arc<Shard>, ask: &SearchAsk) -> ShardReply {
         let started = Instant::now();
         let known = self.open.read().get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).cloned();
-        let answer = answer::answer(shard, known.map(|(_, shared)| shared), &self.permits, ask).await;
+        let answer = answer::answer(shard, known.map(|(_, searchable)| searchable), &self.permits, ask).await;
         metrics::histogram!("chat_search_seconds").record(started.elapsed().as_secs_f64());
         answer
     }
@@ -118,7 +118,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
             let follower = followers
                 .remove(&id)
                 .unwrap_or_else(|| Follower::new(shard.clone(), place.clone(), of.clone(), aside.clone()));
-            indexes.open.write().insert(id, (replica, follower.shared()));
+            indexes.open.write().insert(id, (replica, follower.searchable()));
             // Threads for blocking work take jobs in turns. With jobs for idle indexes, those of the last peak would never end.
             if follower.is_idle() {
                 followers.insert(id, follower);
@@ -165,7 +165,7 @@ fn heads_of(shards: &[Arc<Shard>]) -> Heads {
 
 /// Reports the largest backlog of any index as a metric.
 fn report_backlog(indexes: &Indexes) {
-    let behind = indexes.open.read().values().map(|(_, shared)| shared.behind()).max();
+    let behind = indexes.open.read().values().map(|(_, searchable)| searchable.behind()).max();
     metrics::gauge!("chat_search_behind").set(behind.unwrap_or(0) as f64);
 }
 

@@ -1,4 +1,4 @@
-//! What the indexer and the searches of one replica share.
+//! The index of one replica as searches see it, and how far it has come. The indexer keeps this up to date.
 
 use super::index::Index;
 use parking_lot::RwLock;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The part of an index that searches use.
 #[derive(Default)]
-pub struct Shared {
+pub struct Searchable {
     pub(super) index: RwLock<Option<Arc<Index>>>,
     /// The shard's newest event that the indexer has seen.
     pub(super) head: AtomicU64,
@@ -17,7 +17,7 @@ pub struct Shared {
     pub(super) is_harmed: AtomicBool,
 }
 
-impl Shared {
+impl Searchable {
     /// The index, if it can be searched, and the newest event in it.
     pub fn index(&self) -> Option<(Arc<Index>, u64)> {
         Some((self.index.read().clone()?, self.known.load(Ordering::Acquire)))
