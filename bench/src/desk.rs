@@ -13,9 +13,10 @@ use proto::client::{EventKind, Party, SeatState};
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
-use crate::everdesk::{connect, create_visitors};
+use crate::everdesk::{EverdeskWire, connect, create_visitors};
 use crate::figures::round;
 use crate::target::{Target, TargetArgs};
+use crate::texts::{TextKind, Texts};
 use crate::wire::Wire;
 
 #[derive(Debug, Clone, clap::Args)]
@@ -139,7 +140,8 @@ pub async fn come(cluster: &Cluster, count: usize) -> anyhow::Result<()> {
         let mine = count / COMING + usize::from(lane < count % COMING);
         coming.spawn_local(async move {
             for visitor in create_visitors(&nodes[0], mine).await? {
-                let (mut line, mut wire) = connect(&nodes[0], &visitor, 200).await?;
+                let mut line = connect(&nodes[0], &visitor).await?;
+                let mut wire = EverdeskWire::new(visitor.session, Texts::new(TextKind::Letter, 200));
                 wire.put(1, &mut line.out);
                 line.flush().await?;
                 loop {

@@ -15,6 +15,7 @@ use crate::Load;
 use crate::closed_loop::{ClosedLoop, Lane};
 use crate::figures::Level;
 use crate::target::{Target, TargetArgs};
+use crate::texts::Texts;
 use crate::wire::{Answer, Line, Wire, find, put_number, take_number};
 
 const RETRY_AFTER: Duration = Duration::from_millis(50);
@@ -47,11 +48,11 @@ pub async fn open_level(target: &Target, load: &Load, in_flight: usize) -> anyho
     let clients = target.clients();
     let sockets = load.sockets(in_flight);
     let mut lanes = Vec::with_capacity(sockets);
+    let mut texts = load.texts();
     for number in 0..sockets {
         let addr = &clients[number % clients.len()];
         let visitor = create_visitors(addr, 1).await?.pop().context("no visitor")?;
-        let (line, wire) = connect(addr, &visitor, load.size).await?;
-        lanes.push(Lane::new(line, wire));
+        lanes.push(Lane::new(connect(addr, &visitor).await?, EverdeskWire::new(visitor.session, texts.fork())));
     }
     Ok(ClosedLoop::new(in_flight, lanes))
 }
@@ -77,7 +78,7 @@ pub async fn create_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<Vis
 /// Connects, upgrades to a WebSocket and sends the hello.
 /// # Errors
 /// The node refuses.
-pub async fn connect(addr: &str, visitor: &VisitorCreated, size: usize) -> anyhow::Result<(Line, EverdeskWire)> {
+pub async fn connect(addr: &str, visitor: &VisitorCreated) -> anyhow::Result<Line> {
     let mut line = Line::connect(addr).await?;
     let upgrade = format!(
         "GET /v1/ws HTTP/1.1\r\nHost: {addr}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
@@ -100,11 +101,10 @@ pub async fn connect(addr: &str, visitor: &VisitorCreated, size: usize) -> anyho
     );
     put_frame(hello.as_bytes(), &mut line.out);
     line.flush().await?;
-    let wire = EverdeskWire::new(visitor.session, size);
     let answer = next_text(&mut line).await?;
     let answer = String::from_utf8_lossy(&answer);
     ensure!(answer.contains("\"welcome\""), "no welcome: {answer}");
-    Ok((line, wire))
+    Ok(line)
 }
 
 /// Waits for the next text frame, and answers pings meanwhile.
@@ -135,18 +135,16 @@ const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
 
 /// One visitor's session on one socket.
 pub struct EverdeskWire {
-    /// `,"send":{"session":"...","text":"...","cid":"c`, the same for every message.
-    middle: Vec<u8>,
+    /// `,"send":{"session":"...","text":"`, the same for every message.
+    before_text: Vec<u8>,
+    texts: Texts,
     seq_last: u64,
 }
 
 impl EverdeskWire {
-    fn new(session: SessionId, size: usize) -> Self {
-        let text = "m".repeat(size);
-        EverdeskWire {
-            middle: format!(r#","send":{{"session":"{session}","text":"{text}","cid":"c"#).into_bytes(),
-            seq_last: 0,
-        }
+    pub fn new(session: SessionId, texts: Texts) -> Self {
+        let before_text = format!(r#","send":{{"session":"{session}","text":""#).into_bytes();
+        EverdeskWire { before_text, texts, seq_last: 0 }
     }
 
     /// Parses a frame as JSON. Only plain acks take the shortcut of `quick_ack`.
@@ -184,7 +182,9 @@ impl Wire for EverdeskWire {
         out.extend_from_slice(&[0x81, 0x80 | 126, 0, 0, 0, 0, 0, 0]);
         out.extend_from_slice(b"{\"id\":");
         put_number(n, out);
-        out.extend_from_slice(&self.middle);
+        out.extend_from_slice(&self.before_text);
+        out.extend_from_slice(self.texts.draw());
+        out.extend_from_slice(b"\",\"cid\":\"c");
         put_number(n, out);
         out.extend_from_slice(b"\",\"n\":");
         put_number(n, out);
@@ -262,6 +262,7 @@ pub fn put_frame(body: &[u8], out: &mut Vec<u8>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::texts::TextKind;
     use proto::client::Ack;
 
     #[test]
@@ -278,7 +279,7 @@ mod tests {
 
     #[test]
     fn sends_are_frames_of_v1() {
-        let mut wire = EverdeskWire::new(SessionId(7), 200);
+        let mut wire = EverdeskWire::new(SessionId(7), Texts::new(TextKind::Letter, 200));
         let mut out = Vec::new();
         wire.put(12, &mut out);
         let length = usize::from(u16::from_be_bytes([out[2], out[3]]));

@@ -161,10 +161,10 @@ async fn open_sockets(addr: &str, mut visitors: Vec<VisitorCreated>) -> anyhow::
             && let Some(visitor) = visitors.pop()
         {
             let addr = addr.to_owned();
-            openers.spawn_local(async move { connect(&addr, &visitor, 1).await });
+            openers.spawn_local(async move { connect(&addr, &visitor).await });
         }
         let Some(opened) = openers.join_next().await else { break };
-        let (mut line, _) = opened?.with_context(|| format!("socket {}", lines.len() + 1))?;
+        let mut line = opened?.with_context(|| format!("socket {}", lines.len() + 1))?;
         line.shrink();
         lines.push(line);
         if pinged.elapsed() > ROUND {

@@ -31,6 +31,9 @@ mod backup;
 
 mod search;
 
+mod talk;
+mod texts;
+
 mod pushes;
 
 mod train;
@@ -38,6 +41,8 @@ mod train;
 use std::time::Duration;
 
 use clap::Parser;
+
+use crate::texts::{TextKind, Texts};
 
 /// Measures Everdesk over real WebSockets, on three `everdesk` processes that it starts itself.
 #[derive(Debug, Parser)]
@@ -111,6 +116,9 @@ pub struct Load {
     /// Bytes of text per message.
     #[arg(long, default_value_t = 200)]
     size: usize,
+    /// What the messages of the closed loop say.
+    #[arg(long, value_enum, default_value_t = TextKind::Letter)]
+    text: TextKind,
     /// Print one JSON object per level, each on a line of its own.
     #[arg(long)]
     json: bool,
@@ -135,6 +143,10 @@ impl Load {
 
     pub fn sockets(&self, in_flight: usize) -> usize {
         self.sockets.unwrap_or_else(|| in_flight.clamp(SOCKETS_MIN, SOCKETS_MAX)).max(1)
+    }
+
+    pub fn texts(&self) -> Texts {
+        Texts::new(self.text, self.size)
     }
 
     pub fn warmup(&self) -> Duration {

@@ -13,6 +13,7 @@ use crate::Load;
 use crate::closed_loop::{ClosedLoop, Lane};
 use crate::figures::Level;
 use crate::target::Counters;
+use crate::texts::Texts;
 use crate::wire::{Answer, Line, Wire, find, put_number, take_number};
 
 const SERVERS: usize = 3;
@@ -62,12 +63,13 @@ pub async fn measure(load: &Load, options: &NatsOptions) -> anyhow::Result<Vec<L
 pub async fn measure_level(servers: &Servers, load: &Load, in_flight: usize) -> anyhow::Result<Level> {
     let sockets = load.sockets(in_flight);
     let mut lanes = Vec::with_capacity(sockets);
+    let mut texts = load.texts();
     for number in 0..sockets {
         let addr = &servers.clients[number % SERVERS];
         // The stream does not depend on the server, so that every server also publishes to leaders on other servers.
         let stream = number / SERVERS % servers.streams;
         let line = connect(addr, &format!("_INBOX.l{in_flight}c{number}")).await?;
-        lanes.push(Lane::new(line, NatsWire::new(stream, in_flight, number, load.size)));
+        lanes.push(Lane::new(line, NatsWire::new(stream, in_flight, number, texts.fork())));
     }
     let counters = async || Counters {
         cpu: Some(servers.processes.iter().map(|process| cpu_of(process.pid())).sum()),
@@ -185,15 +187,17 @@ async fn ask(addr: &str, subject: &str, body: &Value) -> anyhow::Result<Value> {
 struct NatsWire {
     /// `PUB <subject> <inbox>.`
     head: Vec<u8>,
-    /// ` <size>\r\n<payload>\r\n`
-    tail: Vec<u8>,
+    /// ` <size>\r\n`
+    before_text: Vec<u8>,
+    texts: Texts,
 }
 
 impl NatsWire {
-    fn new(stream: usize, in_flight: usize, number: usize, size: usize) -> Self {
+    fn new(stream: usize, in_flight: usize, number: usize, texts: Texts) -> Self {
         NatsWire {
             head: format!("PUB s{stream}.c{number} _INBOX.l{in_flight}c{number}.").into_bytes(),
-            tail: format!(" {size}\r\n{}\r\n", "m".repeat(size)).into_bytes(),
+            before_text: format!(" {}\r\n", texts.size()).into_bytes(),
+            texts,
         }
     }
 }
@@ -202,7 +206,9 @@ impl Wire for NatsWire {
     fn put(&mut self, n: u64, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.head);
         put_number(n, out);
-        out.extend_from_slice(&self.tail);
+        out.extend_from_slice(&self.before_text);
+        out.extend_from_slice(self.texts.draw());
+        out.extend_from_slice(b"\r\n");
     }
 
     fn take(&mut self, input: &[u8], out: &mut Vec<u8>) -> anyhow::Result<Option<(usize, Option<Answer>)>> {
@@ -263,10 +269,11 @@ fn unit(input: &[u8]) -> anyhow::Result<Option<Unit>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::texts::TextKind;
 
     #[test]
     fn a_pub_ack_is_an_ack_and_an_error_a_refusal() {
-        let mut wire = NatsWire::new(0, 1, 0, 5);
+        let mut wire = NatsWire::new(0, 1, 0, Texts::new(TextKind::Letter, 5));
         let mut out = Vec::new();
         let ack = b"MSG _INBOX.l1c0.7 1 23\r\n{\"stream\":\"S0\",\"seq\":7}\r\nPING\r\n";
         let (len, answer) = wire.take(ack, &mut out).unwrap().unwrap();

@@ -71,8 +71,8 @@ pub async fn measure(target: &Target, per_second: u32, load: &Load) -> anyhow::R
         let visitor = create_visitors(addr, 1).await?.pop().context("no visitor")?;
         // The other socket is at another node, as an agent's is.
         let other = &clients[(number + 1) % clients.len()];
-        let (sender, _) = connect(addr, &visitor, 1).await?;
-        let (listener, _) = connect(other, &visitor, 1).await?;
+        let sender = connect(addr, &visitor).await?;
+        let listener = connect(other, &visitor).await?;
         pairs.push((visitor.session.to_string(), sender, listener));
     }
     let of_each = |time: Duration| (time.as_secs_f64() * f64::from(per_second) / f64::from(SESSIONS)).ceil() as u32;

@@ -7,6 +7,7 @@ use anyhow::{Context, ensure};
 use chaos_tests::cluster::Cluster;
 
 use crate::target::Target;
+use crate::texts::TextKind;
 use crate::{Load, desk, everdesk, pushes};
 
 const CONVERSATIONS: usize = 1_000;
@@ -19,7 +20,16 @@ const ENDED_WITHIN: Duration = Duration::from_secs(30);
 /// # Errors
 /// The cluster does not start, violated the protocol, or a node did not end well.
 pub async fn run() -> anyhow::Result<()> {
-    let load = Load { levels: Vec::new(), in_flight: None, secs: 3, warmup: 0, sockets: None, size: 200, json: false };
+    let load = Load {
+        levels: Vec::new(),
+        in_flight: None,
+        secs: 3,
+        warmup: 0,
+        sockets: None,
+        size: 200,
+        text: TextKind::Words,
+        json: false,
+    };
     let mut cluster = Cluster::start(3).await?;
     desk::serve_visitors(&cluster, CONVERSATIONS).await?;
     let target = Target::External(cluster.clients_from(0));

@@ -1,0 +1,85 @@
+//! The texts that the closed loop sends. They are made in advance, so that the client's share of the CPU stays small.
+//! Invariant: each text has exactly the asked size, and nothing that JSON must escape.
+
+use std::rc::Rc;
+
+use fastrand::Rng;
+
+use crate::talk::Talk;
+
+/// Bytes of different texts: far more than a block of rows or a dictionary holds, so that compression gains nothing from repeats.
+const POOL_BYTES: usize = 8 << 20;
+
+/// What messages say.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub enum TextKind {
+    /// One letter, repeated. It costs almost nothing to compress.
+    Letter,
+    /// Generated Chinese and English words.
+    Words,
+}
+
+/// A pool of texts of one size, from which a socket draws.
+pub struct Texts {
+    pool: Rc<[u8]>,
+    size: usize,
+    dice: Rng,
+}
+
+impl Texts {
+    pub fn new(kind: TextKind, size: usize) -> Texts {
+        let pool = match kind {
+            TextKind::Letter => vec![b'm'; size],
+            TextKind::Words => {
+                let mut talk = Talk::new(1);
+                (0..POOL_BYTES / size).flat_map(|_| words(&mut talk, size).into_bytes()).collect()
+            }
+        };
+        Texts { pool: pool.into(), size, dice: Rng::with_seed(1) }
+    }
+
+    /// The same pool in another order, for one more socket.
+    pub fn fork(&mut self) -> Texts {
+        Texts { pool: self.pool.clone(), size: self.size, dice: self.dice.fork() }
+    }
+
+    pub fn size(&self) -> usize {
+        self.size
+    }
+
+    pub fn draw(&mut self) -> &[u8] {
+        let nth = self.dice.usize(..self.pool.len() / self.size);
+        &self.pool[nth * self.size..][..self.size]
+    }
+}
+
+/// Words of exactly `size` bytes. Dots stand for a last character that does not fit.
+fn words(talk: &mut Talk, size: usize) -> String {
+    let mut text = String::new();
+    while text.len() < size {
+        text.push_str(&talk.message());
+    }
+    text.truncate(text.floor_char_boundary(size));
+    let missing = size - text.len();
+    text + &".".repeat(missing)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::HashSet;
+
+    #[test]
+    fn words_have_the_size_and_differ_between_sockets() {
+        let mut texts = Texts::new(TextKind::Words, 200);
+        let mut seen = HashSet::new();
+        for mut socket in [texts.fork(), texts.fork()] {
+            for _ in 0..100 {
+                let text = String::from_utf8(socket.draw().to_vec()).unwrap();
+                assert_eq!(serde_json::to_string(&text).unwrap().len(), 202, "{text}");
+                seen.insert(text);
+            }
+        }
+        assert!(seen.len() > 190, "{}", seen.len());
+    }
+}
