@@ -101,7 +101,7 @@ impl Core {
     }
 
     /// Lets the next snapshot flush the last checkpoint without writing a new one. Snapshots of several replicas then share one flush. Otherwise each would
-    /// leave a small file, and four files start a compaction.
+    /// leave a small file, and a few files start a compaction.
     pub fn reuse_checkpoint(&self) {
         self.reuses_checkpoint.store(true, Ordering::Release);
     }

@@ -13,6 +13,8 @@ mod amnesia;
 
 mod rocks;
 
+mod compaction;
+
 mod state;
 
 mod survey;
