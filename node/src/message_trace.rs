@@ -46,6 +46,16 @@ struct Ring {
     next: usize,
 }
 
+impl Ring {
+    fn put(&mut self, record: Record) {
+        if self.records.len() < RING_LEN {
+            return self.records.push(record);
+        }
+        self.records[self.next] = record;
+        self.next = (self.next + 1) % RING_LEN;
+    }
+}
+
 /// The steps of the last messages.
 #[derive(Default)]
 pub struct Trace {
@@ -60,14 +70,16 @@ impl Trace {
 
     /// Records a step with its time, so that many steps need the clock only once.
     pub fn note_at(&self, at_ms: u64, session: SessionId, seq: u64, step: Step) {
-        self.put(Record { session, seq, at_ms, step });
+        self.rings[ring_of(session)].lock().put(Record { session, seq, at_ms, step });
     }
 
     /// Records that a message is acked now, and that it was accepted `took` ago.
     pub fn note_acked(&self, session: SessionId, seq: u64, took: Duration) {
         let now_ms = now_ms();
-        self.note_at(now_ms.saturating_sub(took.as_millis() as u64), session, seq, Step::Accepted);
-        self.note_at(now_ms, session, seq, Step::Acked);
+        let accepted_ms = now_ms.saturating_sub(took.as_millis() as u64);
+        let mut ring = self.rings[ring_of(session)].lock();
+        ring.put(Record { session, seq, at_ms: accepted_ms, step: Step::Accepted });
+        ring.put(Record { session, seq, at_ms: now_ms, step: Step::Acked });
     }
 
     /// All remembered steps of a message, oldest first. Of each party's cursors, only the first that reached the message.
@@ -92,16 +104,6 @@ impl Trace {
             !is_cursor || is_first
         });
         found
-    }
-
-    fn put(&self, record: Record) {
-        let mut ring = self.rings[ring_of(record.session)].lock();
-        if ring.records.len() < RING_LEN {
-            return ring.records.push(record);
-        }
-        let at = ring.next;
-        ring.records[at] = record;
-        ring.next = (at + 1) % RING_LEN;
     }
 }
 

@@ -325,7 +325,7 @@ async fn pump(mut stream: WebSocketStream<Stream>, socket: &Arc<Socket>) {
                 let _ = stream.close(None).await;
                 return;
             }
-            Step::Came(Some(Ok(Message::Text(text)))) => take(socket, text.as_bytes()),
+            Step::Came(Some(Ok(Message::Text(text)))) => take(socket, text.as_bytes(), std::time::Instant::now()),
             Step::Came(Some(Ok(Message::Close(_)) | Err(_)) | None) => return,
             Step::Came(Some(Ok(_))) => {}
         }

@@ -110,11 +110,7 @@ macro_rules! wide_id {
         impl FromStr for $name {
             type Err = BadId;
             fn from_str(text: &str) -> Result<Self, BadId> {
-                let canonical = text.len() == 32 && text.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
-                if !canonical {
-                    return Err(BadId { kind: $kind });
-                }
-                u128::from_str_radix(text, 16).map($name).map_err(|_| BadId { kind: $kind })
+                parse_hex(text).map($name).ok_or(BadId { kind: $kind })
             }
         }
         impl serde::Serialize for $name {
@@ -148,6 +144,16 @@ wide_id!(
     ClusterId, "cluster id"
 );
 
+/// Reads exactly 32 lower-case hex digits. Each message names a session, and `u128::from_str_radix` checks for overflow after every digit.
+fn parse_hex(text: &str) -> Option<u128> {
+    let digits: &[u8; 32] = text.as_bytes().try_into().ok()?;
+    if !digits.iter().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f')) {
+        return None;
+    }
+    let value = |digit: u8| if digit <= b'9' { digit - b'0' } else { digit - b'a' + 10 };
+    Some(u128::from_be_bytes(std::array::from_fn(|at| (value(digits[2 * at]) << 4) | value(digits[2 * at + 1]))))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -156,8 +162,17 @@ mod tests {
     fn text_forms_round_trip() {
         assert_eq!("n7".parse(), Ok(NodeId(7)));
         assert_eq!(NodeId(7).to_string(), "n7");
-        let session = SessionId(0xabc);
-        assert_eq!(session.to_string().parse(), Ok(session));
+        for session in [0xabc, 0x0123_4567_89ab_cdef_fedc_ba98_7654_3210, u128::MAX].map(SessionId) {
+            assert_eq!(session.to_string().parse(), Ok(session));
+        }
+    }
+
+    #[test]
+    fn only_lower_case_hex_digits_are_read() {
+        for last in (0..128).map(char::from) {
+            let value = last.to_digit(16).filter(|_| !last.is_ascii_uppercase());
+            assert_eq!(parse_hex(&format!("{last:0>32}")), value.map(u128::from), "{last:?}");
+        }
     }
 
     #[test]

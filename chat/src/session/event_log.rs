@@ -10,6 +10,7 @@ use crate::outcome::ApplyError;
 use crate::session::event_rewrite::ChangedBlocks;
 use crate::state::keys;
 use crate::state::rows::{self, BlockRow, Changes, Rows, corrupt};
+use proto::codec::{self, Frozen};
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody};
 use std::collections::VecDeque;
@@ -48,6 +49,12 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
         EventBody::Assigned { .. } | EventBody::Queued { .. } | EventBody::Gone | EventBody::Erased { .. } => 0,
     };
     size_of::<Event>() + text
+}
+
+/// The bytes of a [`BlockRow`] with these events. To build the row, each `Arc` would be cloned and dropped, which is slow for an event that has left the
+/// processor's cache.
+pub(crate) fn encode_block(events: &[&Arc<Event>]) -> Vec<u8> {
+    codec::encode_bare(&(BlockRow::TAG, events))
 }
 
 impl Log {
@@ -215,9 +222,9 @@ impl Log {
         for (index, first) in self.starts.iter().enumerate() {
             let end = self.starts.get(index + 1).copied().unwrap_or(self.head + 1);
             if end > *first && end > self.written + 1 {
-                let events =
-                    (*first..end).map(|seq| Arc::clone(self.get(seq).expect("unwritten blocks are in memory")));
-                rows::save(out, keys::block(session, *first), &BlockRow { events: events.collect() });
+                let events: Vec<_> =
+                    (*first..end).map(|seq| self.get(seq).expect("unwritten blocks are in memory")).collect();
+                out.push((keys::block(session, *first), Some(encode_block(&events))));
             }
         }
     }

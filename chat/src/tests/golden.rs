@@ -4,6 +4,7 @@
 use super::golden_side::*;
 use super::world::*;
 use crate::Reply;
+use crate::session::event_log::encode_block;
 use crate::state::keys;
 use crate::state::rows::*;
 use proptest::collection::vec;
@@ -291,7 +292,9 @@ proptest! {
     #[test]
     fn block_rows_round_trip(events in vec((any::<(u64, u64)>(), bodies()), 0..65)) {
         let event = |((seq, ts_ms), body)| Arc::new(Event { seq, ts_ms, body });
-        round_trips(&BlockRow { events: events.into_iter().map(event).collect() });
+        let row = BlockRow { events: events.into_iter().map(event).collect() };
+        round_trips(&row);
+        assert_eq!(encode_block(&row.events.iter().collect::<Vec<_>>()), encode(&row));
     }
 
     #[test]

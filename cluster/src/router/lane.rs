@@ -47,7 +47,6 @@ struct State {
 struct Call {
     call: Arc<ShardCall>,
     reply: ReplyTo,
-    until: Instant,
     sent_at: Instant,
 }
 
@@ -79,9 +78,8 @@ impl Lane {
             }
             let id = state.next;
             state.next += 1;
-            let now = Instant::now();
             let call = Arc::new(call);
-            state.calls.insert(id, Call { call: call.clone(), reply, until: now + CALL_WITHIN, sent_at: now });
+            state.calls.insert(id, Call { call: call.clone(), reply, sent_at: Instant::now() });
             if state.blocked_from.is_some() {
                 return;
             }
@@ -172,13 +170,14 @@ impl Lane {
                 }
             }
             reply => {
+                let now = Instant::now();
                 let call = {
                     let mut state = self.state.lock();
-                    state.last_answer = Some(Instant::now());
+                    state.last_answer = Some(now);
                     state.calls.remove(&id)
                 };
                 if let Some(call) = call {
-                    self.call_seconds.record(call.sent_at.elapsed().as_secs_f64());
+                    self.call_seconds.record(now.duration_since(call.sent_at).as_secs_f64());
                     call.reply.send(reply);
                 }
             }
@@ -224,8 +223,12 @@ impl Lane {
                 state.retry_at = None;
                 return;
             }
-            let late: Vec<u64> =
-                state.calls.iter().take_while(|(_, call)| call.until <= now).map(|(id, _)| *id).collect();
+            let late: Vec<u64> = state
+                .calls
+                .iter()
+                .take_while(|(_, call)| call.sent_at + CALL_WITHIN <= now)
+                .map(|(id, _)| *id)
+                .collect();
             overdue.extend(late.into_iter().filter_map(|id| state.calls.remove(&id)));
             let blocked = state.blocked_from.is_some() && state.retry_at.is_none_or(|at| at <= now);
             let oldest = state.calls.values().next().map(|call| call.sent_at);

@@ -149,7 +149,7 @@ impl ActorFuture<Connection> for Pump {
 
 impl Connection {
     fn text(&mut self, bytes: &[u8]) {
-        requests::take(&self.socket, bytes);
+        requests::take(&self.socket, bytes, self.heard);
     }
 
     fn fragment(&mut self, item: actix_http::ws::Item) {

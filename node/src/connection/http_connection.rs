@@ -130,7 +130,7 @@ impl HttpConnections {
                 connection.socket.frame_too_large();
                 break;
             }
-            requests::take(&connection.socket, frame);
+            requests::take(&connection.socket, frame, Instant::now());
         }
         Taken::Done
     }

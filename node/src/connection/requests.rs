@@ -29,15 +29,15 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Handles one text frame, or answers with what is wrong with it.
-pub fn take(socket: &Arc<Socket>, text: &[u8]) {
-    let started = Instant::now();
+/// Handles one text frame, or answers with what is wrong with it. `now` is passed on, because each reading of the clock shows in the cost of a message.
+pub fn take(socket: &Arc<Socket>, text: &[u8], now: Instant) {
     let parsed = proto::client::parse(text);
-    socket.hub.metrics.decode.record(started.elapsed().as_secs_f64());
+    let parsed_at = Instant::now();
+    socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
     match parsed {
         Ok(frame) => {
             socket.with(|state| state.faults_in_a_row = 0);
-            carry_out(socket, frame);
+            carry_out(socket, frame, parsed_at);
         }
         Err(error) => fault(socket, error),
     }
@@ -54,7 +54,7 @@ fn fault(socket: &Socket, error: FrameError) {
     }
 }
 
-fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>) {
+fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
     let id = frame.id;
     let (who, hello_said) = socket.with(|state| (state.who, state.hello_said));
     if let Verb::Hello(ask) = frame.verb {
@@ -74,7 +74,7 @@ fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>) {
     }
     match frame.verb {
         Verb::Hello(_) => {}
-        Verb::Send(ask) => send(socket, who, id, ask),
+        Verb::Send(ask) => send(socket, who, id, ask, now),
         Verb::History(ask) => history(socket, who, id, ask),
         Verb::Cursor(ask) => cursor(socket, who, id, ask),
         Verb::Typing(ask) => {
@@ -157,8 +157,7 @@ pub(super) fn forbidden() -> ErrorInfo<'static> {
     ErrorInfo::new(ErrorCode::Forbidden, "this session is not yours")
 }
 
-fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>) {
-    let started = Instant::now();
+fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant) {
     if !may_ask(who, ask.session) {
         return socket.error(Some(id), forbidden());
     }
