@@ -106,6 +106,9 @@ async fn idle_sockets(
     let at_start = Memory::of(cluster)?;
     let visitors = make_visitors(&addr, count).await?;
     tokio::time::sleep(SETTLE).await;
+    let with_new_visitors = Memory::of(cluster)?;
+    // New sessions give most of their memory back. Counted from before that, sockets would seem to cost less than they do.
+    tokio::time::sleep(PASSIVATED).await;
     let with_visitors = Memory::of(cluster)?;
     let mut lines = open_sockets(&addr, visitors).await?;
     keep_alive(&mut lines, SETTLE).await?;
@@ -121,7 +124,7 @@ async fn idle_sockets(
     object["connections"] = json!(lines.len());
     object["rss_start_mib"] = json!(at_start.resident >> 20);
     object["rss_with_connections_mib"] = json!(with_sockets.resident >> 20);
-    object["kib_per_new_visitor"] = json!(kib(with_visitors, at_start));
+    object["kib_per_new_visitor"] = json!(kib(with_new_visitors, at_start));
     object["kib_per_fresh_connection"] = json!(kib(with_fresh_sockets, with_visitors));
     object["kib_per_connection"] = json!(kib(with_sockets, with_visitors));
     object["kib_per_connection_and_visitor"] = json!(kib(with_sockets, at_start));
