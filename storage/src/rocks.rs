@@ -27,11 +27,11 @@ use crate::rocks_view::RocksView;
 const MIB: usize = 1 << 20;
 
 /// So many flushed files start a compaction, in place of RocksDB's 4. Each compaction rewrites the level below them, so it should have much to add.
-const L0_FILES_COMPACTED: i32 = 8;
+const L0_COMPACTION_TRIGGER: i32 = 8;
 /// With so many flushed files RocksDB slows down all writes, the Raft log's too, in place of its 20. Up to there a burst leaves compactions for later.
-const L0_FILES_SLOWED: i32 = 32;
+const L0_SLOWDOWN_TRIGGER: i32 = 32;
 /// With so many, writes wait for a compaction.
-const L0_FILES_STOPPED: i32 = 48;
+const L0_STOP_TRIGGER: i32 = 48;
 
 /// Fewer buffered bytes are not worth a file: each brings the next compaction nearer.
 const RELEASED_BYTES_MIN: u64 = 512 << 10;
@@ -333,9 +333,9 @@ fn family_options(family: Family, options: &RocksOptions, cache: &Cache) -> Opti
     let mut family_options = Options::default();
     family_options.set_level_compaction_dynamic_level_bytes(true);
     family_options.set_max_write_buffer_number(3);
-    family_options.set_level_zero_file_num_compaction_trigger(L0_FILES_COMPACTED);
-    family_options.set_level_zero_slowdown_writes_trigger(L0_FILES_SLOWED);
-    family_options.set_level_zero_stop_writes_trigger(L0_FILES_STOPPED);
+    family_options.set_level_zero_file_num_compaction_trigger(L0_COMPACTION_TRIGGER);
+    family_options.set_level_zero_slowdown_writes_trigger(L0_SLOWDOWN_TRIGGER);
+    family_options.set_level_zero_stop_writes_trigger(L0_STOP_TRIGGER);
     match family {
         Family::Log => {
             // Log rows are written once and mostly purged before a compaction. Their bodies may already be compressed. Rows are only scanned, never read with
@@ -343,7 +343,7 @@ fn family_options(family: Family, options: &RocksOptions, cache: &Cache) -> Opti
             table.set_block_size(32 << 10);
             family_options.set_write_buffer_size(options.log_buffer_bytes);
             // Flushed files also start a compaction when they are larger than this together.
-            family_options.set_max_bytes_for_level_base(options.log_buffer_bytes as u64 * L0_FILES_COMPACTED as u64);
+            family_options.set_max_bytes_for_level_base(options.log_buffer_bytes as u64 * L0_COMPACTION_TRIGGER as u64);
             family_options.set_compression_type(DBCompressionType::None);
         }
         Family::State => {
