@@ -59,6 +59,8 @@ pub struct Core {
     /// The first index that the last written checkpoint does not include; 0 before the first checkpoint, because index 0 is an entry too.
     checkpointed: AtomicU64,
     checkpointing: Mutex<()>,
+    /// An entry failed, perhaps after some of its commands had changed the state. Set and read under `applied`.
+    has_halted: AtomicBool,
     /// See [`Core::reuse_checkpoint`].
     reuses_checkpoint: AtomicBool,
     /// The term of the newest blank entry that was applied. A leader serves once its own blank entry is applied.
@@ -85,6 +87,7 @@ impl Core {
             applied_index: AtomicU64::new(index),
             checkpointed: AtomicU64::new(checkpointed),
             checkpointing: Mutex::new(()),
+            has_halted: AtomicBool::new(false),
             reuses_checkpoint: AtomicBool::new(false),
             blank_term: watch::channel(0).0,
         }))
@@ -119,7 +122,7 @@ impl Core {
 
     /// Writes the changes since the last checkpoint. It waits for the disk: never call it on an async thread.
     /// # Errors
-    /// `StorageError` from the table; the next checkpoint includes the changes again.
+    /// `StorageError` from the table; the next checkpoint includes the changes again. `Invalid` once the replica has halted.
     pub fn checkpoint(&self) -> Result<(), storage::StorageError> {
         let _one_at_a_time = self.checkpointing.lock();
         let (rows, row, next) = {
@@ -127,6 +130,10 @@ impl Core {
             let next = next_index(applied.0.as_ref());
             if next == self.checkpointed.load(Ordering::Acquire) {
                 return Ok(());
+            }
+            if self.has_halted.load(Ordering::Relaxed) {
+                // The next start applies that entry again, so no part of it may be in the rows.
+                return Err(storage::StorageError::Invalid { what: "the replica has halted within an entry".into() });
             }
             (self.machine.begin_checkpoint(), applied_row(applied.0.as_ref(), &applied.1), next)
         };
@@ -185,7 +192,8 @@ impl StateMachine {
                 Applied::Nothing
             }
             openraft::EntryPayload::Normal(data) => {
-                self.core.machine.apply(at, &data.0, proposed_here).map_err(io::Error::other)?
+                let result = self.core.machine.apply(at, &data.0, proposed_here);
+                result.inspect_err(|_| self.core.has_halted.store(true, Ordering::Relaxed)).map_err(io::Error::other)?
             }
         };
         applied.0 = Some(entry.log_id);
@@ -284,5 +292,44 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
             Ok(snapshot)
         };
         crate::blocking(build).await.map_err(io::Error::other)?
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::raft::types::{Data, log_id};
+    use crate::shard::ShardMachine;
+    use proto::ids::{ReplicaId, SessionId, ShardId, SiteId, VisitorId};
+    use proto::log::command::{Batch, Command};
+
+    fn entry(index: u64, commands: Vec<Command>) -> Entry {
+        let body = Bytes::from(codec::encode(&Batch { now_ms: 1_000, commands }));
+        Entry { log_id: log_id(LogPoint { term: 1, index }), payload: openraft::EntryPayload::Normal(Data(body)) }
+    }
+
+    fn open(id: u128) -> Command {
+        Command::OpenSession { session: SessionId(id), site: SiteId(1), visitor: VisitorId(id), token: [7; 32] }
+    }
+
+    #[test]
+    fn half_an_entry_is_never_written_to_a_checkpoint() {
+        let engine = storage::MemEngine::new();
+        let (table, _) = StateTable::open(engine.clone(), ReplicaId(1)).unwrap();
+        let machine = ShardMachine::open(ShardId(1), 1, table.clone()).unwrap();
+        let core = Core::new(machine, engine, table.clone(), None).unwrap();
+        let applier = StateMachine::new(core.clone());
+        applier.apply_one(entry(1, vec![open(1)]), false).unwrap();
+        core.checkpoint().unwrap();
+        applier.apply_one(entry(2, vec![open(2)]), false).unwrap();
+        let unknown = Command::SetShardVersion { version: u16::MAX };
+        assert!(applier.apply_one(entry(3, vec![open(3), unknown]), false).is_err());
+
+        // A node that ends asks for a last checkpoint.
+        assert!(core.checkpoint().is_err());
+        let rows = crate::shard::TableRows(&table);
+        let stored = chat::Shard::open(ShardId(1), 1, &rows).unwrap();
+        assert_eq!([1, 3].map(|id| stored.session(&rows, SessionId(id)).unwrap().is_some()), [true, false]);
+        assert_eq!(core.checkpoint_index(), 1);
     }
 }
