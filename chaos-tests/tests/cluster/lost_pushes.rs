@@ -27,7 +27,7 @@ const NEVER: Duration = Duration::from_secs(600);
 /// Further conversations, whose pushes fill the lane between two nodes.
 const OTHERS: usize = 24;
 const LONG_BYTES: usize = 15 << 10;
-/// Long texts that each conversation sends at once. Together they are more than the lane holds, but fewer than a socket may have waiting.
+/// Long texts that each conversation sends at once. Together they are more than the lane holds. Twice as many still fit what a socket may have waiting.
 const LONG_COUNT: usize = 24;
 /// Time within which a full lane drops a push again. The link is given up later than that.
 const REFUSED_WITHIN: Duration = Duration::from_secs(2);
@@ -190,8 +190,15 @@ async fn full_lane(cluster: &mut Cluster, leader: u64, at: u64, talks: &mut [Tal
     let begun = Instant::now();
     cluster.process(at).context("not running")?.signal("STOP")?;
     let (first, others) = talks.split_first_mut().context("no conversation")?;
-    try_join_all(others.iter_mut().map(Talk::say_many)).await?;
-    let is_full = cluster.figure(leader, DROPPED).await? > before;
+    let mut is_full = false;
+    // The frame that the link is writing and the buffers of the kernel may take much of the first round.
+    for _ in 0..2 {
+        try_join_all(others.iter_mut().map(Talk::say_many)).await?;
+        is_full = cluster.figure(leader, DROPPED).await? > before;
+        if is_full {
+            break;
+        }
+    }
     first.say("lost in the middle".to_owned()).await?;
     first.say("lost, and the last".to_owned()).await?;
     // Nobody sends any more. If the counter still rises, the dropped pushes were sent again and dropped again.
