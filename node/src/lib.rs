@@ -37,6 +37,7 @@ mod leader_history;
 mod listener;
 pub mod message_trace;
 mod metric_aliases;
+pub mod metric_recorder;
 pub mod metrics;
 mod notices;
 mod peer_watch;

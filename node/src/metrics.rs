@@ -1,9 +1,10 @@
 //! Declares all metrics, with units and buckets.
 //! Invariant: every name that the workspace emits is declared here, and every label has few values.
 
+use crate::metric_recorder::{Buckets, Recorder};
 use metrics::Unit;
-use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, PrometheusHandle};
 use proto::client::ErrorCode;
+use std::sync::Arc;
 
 /// Upper bounds of the buckets of histograms in seconds: 50 us to 10 s.
 const SECONDS: [f64; 18] = [
@@ -189,17 +190,21 @@ impl Default for StageMetrics {
     }
 }
 
-/// Installs the recorder for the whole process. The caller must run `run_upkeep` every few seconds, or histograms keep growing.
+/// Installs the recorder for the whole process.
 /// # Errors
 /// A recorder is installed already.
-pub fn install() -> Result<PrometheusHandle, BuildError> {
-    let handle = PrometheusBuilder::new()
-        .set_buckets_for_metric(Matcher::Suffix("_seconds".into()), &SECONDS)?
-        .set_buckets_for_metric(Matcher::Full(WITH_COUNTS[0].into()), &COUNTS)?
-        .set_buckets_for_metric(Matcher::Full(WITH_COUNTS[1].into()), &COUNTS)?
-        .install_recorder()?;
+pub fn install() -> anyhow::Result<Arc<Recorder>> {
+    let recorder = Arc::new(recorder());
+    metrics::set_global_recorder(recorder.clone())?;
     register();
-    Ok(handle)
+    Ok(recorder)
+}
+
+fn recorder() -> Recorder {
+    let histograms = METRICS.iter().filter(|(kind, ..)| matches!(kind, Histogram));
+    Recorder::new(histograms.map(|(_, name, _, help)| {
+        Buckets::new(name, help, if WITH_COUNTS.contains(name) { &COUNTS } else { &SECONDS })
+    }))
 }
 
 /// Describes every metric, and sets it to zero so that it is shown.
@@ -214,10 +219,8 @@ fn register() {
                 metrics::describe_gauge!(*name, *unit, *help);
                 metrics::gauge!(*name).set(0.0);
             }
-            Histogram => {
-                metrics::describe_histogram!(*name, *unit, *help);
-                drop(metrics::histogram!(*name));
-            }
+            // The recorder has them from the start.
+            Histogram => {}
         }
     }
     for (name, label, values) in labelled() {

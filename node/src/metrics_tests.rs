@@ -84,10 +84,9 @@ fn names_tell_part_and_unit() {
 
 #[test]
 fn figures_with_a_label_are_shown_before_the_first_fault() {
-    let recorder = PrometheusBuilder::new().build_recorder();
-    let handle = recorder.handle();
+    let recorder = recorder();
     metrics::with_local_recorder(&recorder, register);
-    let text = handle.render();
+    let text = recorder.render();
     for series in [
         r#"chat_email_sent_total{result="sent"} 0"#,
         r#"chat_email_sent_total{result="failed"} 0"#,

@@ -22,7 +22,6 @@ use actix_web::web::Data;
 use actix_web::{App as HttpApp, HttpServer};
 use anyhow::Context;
 use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
-use metrics_exporter_prometheus::PrometheusHandle;
 use parking_lot::Mutex;
 use proto::log::command::{NodeAddress, NodeState, TokenHash};
 use std::net::TcpListener;
@@ -55,7 +54,7 @@ pub struct App {
     pub logins: LoginLimit,
     /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
     pub password_seen: Mutex<Option<TokenHash>>,
-    pub metrics: PrometheusHandle,
+    pub metrics: Arc<crate::metric_recorder::Recorder>,
     /// Networks that may read the metrics at the clients' listener. Empty: everybody may.
     pub metrics_allow: Vec<ipnet::IpNet>,
     pub figures: crate::gauges::Figures,
@@ -309,7 +308,7 @@ fn serve(
                 tracing::warn!("the replicas did not stop in time; the next start replays their logs");
             }
         };
-        actix_web::rt::spawn(keep_up(app.metrics.clone()));
+        actix_web::rt::spawn(report_repeated_lines());
         actix_web::rt::spawn(crate::recent_figures::follow(app.clone()));
         let (clients, admin, ()) = futures_util::future::join3(server, admin, stopping).await;
         clients?;
@@ -318,11 +317,10 @@ fn serve(
     })
 }
 
-/// Keeps the histograms from growing, and tells of log lines that were held back.
-async fn keep_up(metrics: PrometheusHandle) {
+/// Tells of log lines that were held back.
+async fn report_repeated_lines() {
     loop {
         actix_web::rt::time::sleep(Duration::from_secs(5)).await;
-        metrics.run_upkeep();
         crate::repeated_lines::report();
     }
 }

@@ -92,7 +92,7 @@ impl Node {
 }
 
 /// Waits until the counter of panics has this value.
-async fn panics_are(figures: &metrics_exporter_prometheus::PrometheusHandle, count: u64) {
+async fn panics_are(figures: &crate::metric_recorder::Recorder, count: u64) {
     let wanted = format!("\nchat_session_panics_total {count}\n");
     let counted = async {
         while !figures.render().contains(&wanted) {
