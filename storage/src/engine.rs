@@ -3,6 +3,7 @@
 
 use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::batch::Batch;
 use crate::error::StorageError;
@@ -92,6 +93,11 @@ pub trait Engine: View + 'static {
     /// # Errors
     /// `NoSpace`, `Io`.
     fn extend_wal(&self) -> Result<(), StorageError>;
+
+    /// Lets compactions compress less while very much state is written. Call it every few seconds; `elapsed` is the time since the last call.
+    /// # Errors
+    /// `NoSpace`, `Io`.
+    fn adapt_compression(&self, elapsed: Duration) -> Result<(), StorageError>;
 
     /// Returns a view that later writes do not change. It keeps deleted rows on the disk until it is dropped.
     fn view(&self) -> Arc<dyn View>;

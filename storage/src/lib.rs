@@ -7,6 +7,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod batch;
+mod compression;
 mod engine;
 mod error;
 #[doc(hidden)]

@@ -340,6 +340,10 @@ impl Engine for MemEngine {
         Ok(())
     }
 
+    fn adapt_compression(&self, _: std::time::Duration) -> Result<(), StorageError> {
+        Ok(())
+    }
+
     fn extend_wal(&self) -> Result<(), StorageError> {
         Ok(())
     }

@@ -11,6 +11,7 @@
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES;
 use rocksdb::{
@@ -19,6 +20,7 @@ use rocksdb::{
 };
 
 use crate::batch::{Batch, Op};
+use crate::compression::{Compression, WriteLoad};
 use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::mem::check_families;
@@ -35,14 +37,6 @@ const L0_STOP_TRIGGER: i32 = 48;
 
 /// Fewer buffered bytes are not worth a file: each brings the next compaction nearer.
 const RELEASED_BYTES_MIN: u64 = 512 << 10;
-
-/// This value selects zstd's default window.
-const ZSTD_WINDOW_DEFAULT: i32 = -14;
-const ZSTD_LEVEL: i32 = 3;
-/// Size of the compression dictionary that each file of the last level contains, in bytes.
-const DICTIONARY_BYTES: i32 = 16 << 10;
-/// Size of the rows on which the dictionary is trained, in bytes. A compaction holds them in memory.
-const DICTIONARY_SAMPLE_BYTES: i32 = 100 * DICTIONARY_BYTES;
 
 /// Memory and file limits of a node's database. The defaults fit a node with 2 GiB of memory: buffers and cache use at most about 400 MiB.
 #[derive(Debug, Clone)]
@@ -81,6 +75,7 @@ pub struct RocksEngine {
     logged: WriteOptions,
     buffered: WriteOptions,
     cached: ReadOptions,
+    load: WriteLoad,
 }
 
 impl RocksEngine {
@@ -121,7 +116,14 @@ impl RocksEngine {
         buffered.disable_wal(true);
         let mut cached = ReadOptions::default();
         cached.set_read_tier(ReadTier::BlockCache);
-        RocksEngine { db: Arc::new(db), synced, logged: WriteOptions::default(), buffered, cached }
+        RocksEngine {
+            db: Arc::new(db),
+            synced,
+            logged: WriteOptions::default(),
+            buffered,
+            cached,
+            load: WriteLoad::new(),
+        }
     }
 
     fn handle(&self, family: Family) -> &ColumnFamily {
@@ -167,6 +169,10 @@ impl Engine for RocksEngine {
 
     fn write_ref(&self, batch: &Batch, durability: Durability) -> Result<(), StorageError> {
         check_families(batch, durability)?;
+        // Checkpoints and snapshots write state in this way.
+        if durability == Durability::Buffered {
+            self.load.count(batch.bytes());
+        }
         // Look up the three families once per batch instead of once per row.
         let handles = Family::ALL.map(|family| self.handle(family));
         // Each record has a tag, a family number and two lengths before its bytes.
@@ -207,6 +213,12 @@ impl Engine for RocksEngine {
 
     fn extend_wal(&self) -> Result<(), StorageError> {
         crate::wal_length::extend(self.db.path())
+    }
+
+    fn adapt_compression(&self, elapsed: Duration) -> Result<(), StorageError> {
+        let Some((name, value)) = self.load.choose(elapsed).map(Compression::as_option) else { return Ok(()) };
+        let changed = self.db.set_options_cf(self.handle(Family::State), &[(name, &value)]);
+        changed.map_err(|error| from_rocks("change the compression", &error))
     }
 
     fn view(&self) -> Arc<dyn View> {
@@ -353,16 +365,7 @@ fn family_options(family: Family, options: &RocksOptions, cache: &Cache) -> Opti
             family_options.set_write_buffer_size(options.state_buffer_bytes);
             // Flushes do not compress: writes wait for them, and the next compaction reads their files again.
             family_options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
-            family_options.set_bottommost_compression_type(DBCompressionType::Zstd);
-            // Rows in the last level are old. Each file there has its own dictionary, trained on its rows. See docs/MEASUREMENTS.md.
-            family_options.set_bottommost_compression_options(
-                ZSTD_WINDOW_DEFAULT,
-                ZSTD_LEVEL,
-                0,
-                DICTIONARY_BYTES,
-                true,
-            );
-            family_options.set_bottommost_zstd_max_train_bytes(DICTIONARY_SAMPLE_BYTES, true);
+            Compression::DENSE.set_in(&mut family_options);
         }
         Family::Meta => family_options.set_write_buffer_size(2 * MIB),
     }

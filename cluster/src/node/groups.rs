@@ -190,7 +190,7 @@ impl ClusterNode {
 
     /// Writes checkpoints regularly, and flushes them less often so that the log below them can be purged.
     pub(crate) async fn checkpoint_loop(self: Arc<Self>) {
-        let mut flushed_at = Instant::now();
+        let (mut flushed_at, mut adapted_at) = (Instant::now(), Instant::now());
         let mut flushed_index = std::collections::BTreeMap::<ReplicaId, u64>::new();
         for turn in (0..CHECKPOINT_TURNS).cycle() {
             let pause = tokio::time::sleep(self.compaction.checkpoint_every / CHECKPOINT_TURNS);
@@ -203,6 +203,9 @@ impl ClusterNode {
                 self.cuts.drop_unused();
                 let engine = self.engine.clone();
                 self.maintain("extending the write-ahead log", move || engine.extend_wal()).await;
+                let (engine, elapsed) = (self.engine.clone(), adapted_at.elapsed());
+                adapted_at += elapsed;
+                self.maintain("adapting the compression", move || engine.adapt_compression(elapsed)).await;
             }
             for replica in &running {
                 let core = replica.group.core.clone();

@@ -1,7 +1,7 @@
 //! Tests of when RocksDB merges and compresses state rows.
 
 use std::path::Path;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use storage::{Batch, Durability, Family};
 
@@ -44,6 +44,35 @@ fn flushed_rows_are_compressed_from_the_eighth_file_on() {
         std::thread::yield_now();
     }
     for flush in 0..8 {
+        assert_eq!(node.engine.get(Family::State, &key(flush, 0)).unwrap().as_deref(), Some(&VALUE[..]));
+    }
+}
+
+/// Flushes eight files from `first` on, and waits until they are merged with all before them. Returns whether the result has a dictionary.
+fn compacts_with_dictionary(node: &Node, dir: &Path, first: usize) -> bool {
+    (first..first + 8).for_each(|flush| flush_rows(node, flush));
+    let deadline = Instant::now() + DEADLINE;
+    loop {
+        if let [merged] = &db_files(dir, "sst")[..] {
+            let name = b"rocksdb.compression_dict";
+            return std::fs::read(merged).unwrap().windows(name.len()).any(|bytes| bytes == name);
+        }
+        assert!(Instant::now() < deadline, "the files are not merged");
+        std::thread::yield_now();
+    }
+}
+
+#[test]
+fn the_dictionary_is_left_out_while_much_is_written() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::rocks(dir.path());
+    assert!(compacts_with_dictionary(&node, dir.path(), 0));
+    // 800 KB in 10 ms.
+    node.engine.adapt_compression(Duration::from_millis(10)).unwrap();
+    assert!(!compacts_with_dictionary(&node, dir.path(), 8));
+    node.engine.adapt_compression(Duration::from_secs(2)).unwrap();
+    assert!(compacts_with_dictionary(&node, dir.path(), 16));
+    for flush in 0..24 {
         assert_eq!(node.engine.get(Family::State, &key(flush, 0)).unwrap().as_deref(), Some(&VALUE[..]));
     }
 }

@@ -1,0 +1,92 @@
+//! How the last level of the state is compressed: densely as a rule, quickly while more is written than that could keep up with.
+//! Invariant: each file says how it was compressed, so files of both kinds lie side by side, and any release reads them.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rocksdb::{DBCompressionType, Options};
+
+/// This value selects zstd's default window.
+const ZSTD_WINDOW_DEFAULT: i32 = -14;
+
+/// Above this, compactions compress quickly, in bytes of state a second. It is about 60,000 messages.
+const QUICK_ABOVE: u64 = 16 << 20;
+/// Below this they compress densely again. In between nothing changes, because each change writes a file.
+const DENSE_BELOW: u64 = QUICK_ABOVE / 2;
+
+/// Settings of zstd. See docs/MEASUREMENTS.md.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Compression {
+    level: i32,
+    /// Size of the dictionary that each file contains, in bytes.
+    dictionary_bytes: i32,
+}
+
+impl Compression {
+    pub(crate) const DENSE: Compression = Compression { level: 3, dictionary_bytes: 16 << 10 };
+    /// Takes less than half the CPU. Its files are a fifth larger, until a later compaction rewrites them.
+    const QUICK: Compression = Compression { level: 1, dictionary_bytes: 0 };
+
+    /// Size of the rows on which the dictionary is trained, in bytes. A compaction holds them in memory.
+    fn sample_bytes(self) -> i32 {
+        100 * self.dictionary_bytes
+    }
+
+    pub(crate) fn set_in(self, options: &mut Options) {
+        options.set_bottommost_compression_type(DBCompressionType::Zstd);
+        options.set_bottommost_compression_options(ZSTD_WINDOW_DEFAULT, self.level, 0, self.dictionary_bytes, true);
+        options.set_bottommost_zstd_max_train_bytes(self.sample_bytes(), true);
+    }
+
+    /// The same for an open database: the name and the value of RocksDB's option.
+    pub(crate) fn as_option(self) -> (&'static str, String) {
+        let (level, dictionary, sample) = (self.level, self.dictionary_bytes, self.sample_bytes());
+        let value = format!("{{level={level};max_dict_bytes={dictionary};zstd_max_train_bytes={sample};enabled=true}}");
+        ("bottommost_compression_opts", value)
+    }
+}
+
+/// Counts what is written to the state, and chooses the compression by it.
+pub(crate) struct WriteLoad {
+    /// Bytes since the last choice.
+    written: AtomicU64,
+    chosen: Mutex<Compression>,
+}
+
+impl WriteLoad {
+    pub(crate) fn new() -> WriteLoad {
+        WriteLoad { written: AtomicU64::new(0), chosen: Mutex::new(Compression::DENSE) }
+    }
+
+    pub(crate) fn count(&self, bytes: usize) {
+        self.written.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+
+    /// The compression to change to, if any. `elapsed`: the time since the last call.
+    pub(crate) fn choose(&self, elapsed: Duration) -> Option<Compression> {
+        let per_second = self.written.swap(0, Ordering::Relaxed) as f64 / elapsed.as_secs_f64().max(0.001);
+        let wanted = match per_second as u64 {
+            QUICK_ABOVE.. => Compression::QUICK,
+            ..DENSE_BELOW => Compression::DENSE,
+            _ => return None,
+        };
+        (std::mem::replace(&mut *self.chosen.lock(), wanted) != wanted).then_some(wanted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_load_near_the_limit_does_not_switch_back_and_forth() {
+        let load = WriteLoad::new();
+        let choices = [1, 15, 17, 15, 17, 9, 7, 9, 7].map(|mib_per_second: usize| {
+            load.count((2 * mib_per_second) << 20);
+            load.choose(Duration::from_secs(2))
+        });
+        let (quick, dense) = (Some(Compression::QUICK), Some(Compression::DENSE));
+        assert_eq!(choices, [None, None, quick, None, None, None, dense, None, None]);
+    }
+}
