@@ -1,5 +1,5 @@
 //! Collects changes that are written to the disk together.
-//! Invariant: one buffer holds all keys and values, so a batch of thousands of rows needs only two allocations.
+//! Invariant: one buffer holds all keys and all copied values, so a batch of thousands of rows needs only three allocations.
 
 use crate::engine::Family;
 
@@ -26,6 +26,8 @@ pub enum Op<'a> {
 #[derive(Debug, Clone, Copy)]
 enum Kind {
     Put,
+    /// The value is the next one of `Batch::owned`.
+    PutOwned,
     Delete,
     DeleteRange,
 }
@@ -43,6 +45,7 @@ struct Header {
 pub struct Batch {
     headers: Vec<Header>,
     buffer: Vec<u8>,
+    owned: Vec<Vec<u8>>,
 }
 
 impl Batch {
@@ -52,15 +55,26 @@ impl Batch {
         Batch::default()
     }
 
-    /// An empty batch with room for `changes` whose keys and values have so many bytes.
+    /// An empty batch with room for `changes` with owned values, whose keys have so many bytes.
     #[must_use]
-    pub fn with_capacity(changes: usize, bytes: usize) -> Batch {
-        Batch { headers: Vec::with_capacity(changes), buffer: Vec::with_capacity(bytes) }
+    pub fn with_capacity(changes: usize, key_bytes: usize) -> Batch {
+        Batch {
+            headers: Vec::with_capacity(changes),
+            buffer: Vec::with_capacity(key_bytes),
+            owned: Vec::with_capacity(changes),
+        }
     }
 
     /// Sets `key` to `value`.
     pub fn put(&mut self, family: Family, key: &[u8], value: &[u8]) {
         self.put_parts(family, key, &[value]);
+    }
+
+    /// Sets `key` to `value` without copying the value.
+    pub fn put_owned(&mut self, family: Family, key: &[u8], value: Vec<u8>) {
+        self.buffer.extend_from_slice(key);
+        self.owned.push(value);
+        self.push(Kind::PutOwned, family, key.len(), 0);
     }
 
     /// Sets `key` to the concatenation of `parts`, so that the caller need not join them first.
@@ -100,7 +114,7 @@ impl Batch {
     /// Bytes of all keys and values.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.buffer.len()
+        self.buffer.len() + self.owned.iter().map(Vec::len).sum::<usize>()
     }
 
     /// True when the batch contains no changes.
@@ -113,6 +127,7 @@ impl Batch {
     pub fn clear(&mut self) {
         self.headers.clear();
         self.buffer.clear();
+        self.owned.clear();
     }
 
     /// Frees memory when a large round has grown the buffer beyond `bytes`.
@@ -125,6 +140,7 @@ impl Batch {
     /// The changes, in the order in which they were added.
     pub fn ops(&self) -> impl Iterator<Item = Op<'_>> {
         let mut rest = self.buffer.as_slice();
+        let mut owned = self.owned.iter();
         self.headers.iter().map(move |header| {
             let (first, tail) = rest.split_at(header.first_len as usize);
             let (second, tail) = tail.split_at(header.second_len as usize);
@@ -132,6 +148,7 @@ impl Batch {
             let family = header.family;
             match header.kind {
                 Kind::Put => Op::Put { family, key: first, value: second },
+                Kind::PutOwned => Op::Put { family, key: first, value: owned.next().expect("one for each header") },
                 Kind::Delete => Op::Delete { family, key: first },
                 Kind::DeleteRange => Op::DeleteRange { family, from: first, to: second },
             }
@@ -154,7 +171,9 @@ mod tests {
     fn ops_come_back_as_they_were_added() {
         let mut batch = Batch::new();
         batch.put(Family::Log, b"k", b"value");
+        batch.put_owned(Family::State, b"o", b"first".to_vec());
         batch.put_parts(Family::State, b"p", &[b"a", b"", b"bc"]);
+        batch.put_owned(Family::State, b"q", b"second".to_vec());
         batch.delete(Family::Meta, b"d");
         batch.delete_range(Family::Log, b"b", b"a");
         batch.delete_range(Family::Log, b"a", b"b");
@@ -163,13 +182,15 @@ mod tests {
             ops,
             [
                 Op::Put { family: Family::Log, key: b"k", value: b"value" },
+                Op::Put { family: Family::State, key: b"o", value: b"first" },
                 Op::Put { family: Family::State, key: b"p", value: b"abc" },
+                Op::Put { family: Family::State, key: b"q", value: b"second" },
                 Op::Delete { family: Family::Meta, key: b"d" },
                 Op::DeleteRange { family: Family::Log, from: b"a", to: b"b" },
             ]
         );
-        assert_eq!((batch.len(), batch.bytes()), (4, 13));
+        assert_eq!((batch.len(), batch.bytes()), (6, 26));
         batch.clear();
-        assert!(batch.is_empty() && batch.ops().next().is_none());
+        assert!(batch.is_empty() && batch.bytes() == 0 && batch.ops().next().is_none());
     }
 }

@@ -137,13 +137,10 @@ impl StateTable {
     /// `Invalid` for a key or value beyond its limit; `NoSpace`, `Io`.
     pub fn checkpoint(&self, rows: Vec<(Vec<u8>, Option<Vec<u8>>)>, header: Vec<u8>) -> Result<(), StorageError> {
         let generation = self.generation.read();
-        let row_bytes = |(key, value): &(Vec<u8>, Option<Vec<u8>>)| {
-            STATE_PREFIX_LEN + key.len() + value.as_ref().map_or(0, Vec::len)
-        };
-        let bytes: usize = rows.iter().map(row_bytes).sum();
-        let mut batch = Batch::with_capacity(rows.len() + 1, bytes + STATE_PREFIX_LEN + header.len());
+        let key_bytes: usize = rows.iter().map(|(key, _)| STATE_PREFIX_LEN + key.len()).sum();
+        let mut batch = Batch::with_capacity(rows.len() + 1, STATE_PREFIX_LEN + key_bytes);
         let mut key = state_prefix(self.replica, *generation).to_vec();
-        batch.put(Family::State, &key, &header);
+        batch.put_owned(Family::State, &key, header);
         if Mutant::IndexApartFromState.is_on() {
             self.engine.write(std::mem::take(&mut batch), Durability::Buffered)?;
         }
@@ -152,7 +149,7 @@ impl StateTable {
             key.truncate(STATE_PREFIX_LEN);
             key.extend_from_slice(&row_key);
             match value {
-                Some(value) => batch.put(Family::State, &key, &value),
+                Some(value) => batch.put_owned(Family::State, &key, value),
                 None => batch.delete(Family::State, &key),
             }
         }
