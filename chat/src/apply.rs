@@ -179,6 +179,21 @@ impl Shard {
     /// `ApplyError` if this replica cannot apply the command. It must stop, and its state must not be used any more. A command that is merely not
     /// allowed gets `Reply::Rejected`.
     pub fn apply(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<Outcome, ApplyError> {
+        let reply = self.run(rows, now_ms, command)?;
+        Ok(Outcome { reply, effects: std::mem::take(&mut self.work.effects) })
+    }
+
+    /// As [`Shard::apply`] for a follower, which tells nobody of the outcome and so needs no memory for it.
+    /// # Errors
+    /// Those of [`Shard::apply`].
+    pub fn apply_as_follower(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<(), ApplyError> {
+        self.run(rows, now_ms, command)?;
+        self.work.effects.clear();
+        Ok(())
+    }
+
+    /// Changes the state, and leaves the effects in [`Work`].
+    fn run(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<Reply, ApplyError> {
         self.check_target(&command)?;
         self.begin(now_ms);
         let reply = match command {
@@ -250,7 +265,7 @@ impl Shard {
         self.roll_up(rows)?;
         self.work.note_refusal(&reply);
         self.work.journal.end();
-        Ok(Outcome { reply, effects: std::mem::take(&mut self.work.effects) })
+        Ok(reply)
     }
 
     /// Begins a command. The clock never goes back, even if a new leader's clock is behind.

@@ -63,8 +63,7 @@ pub trait Frozen: Encode + Decode<()> {
 /// Appends the tag and the body to `out`.
 pub fn encode_into<T: Frozen>(value: &T, out: &mut Vec<u8>) {
     out.push(T::TAG);
-    bincode::encode_into_std_write(value, out, CONFIG)
-        .expect("a Vec takes every byte and derived encoders do not fail");
+    encode_bare_into(value, out);
 }
 
 /// The tag and the body as new bytes.
@@ -74,10 +73,13 @@ pub fn encode<T: Frozen>(value: &T) -> Vec<u8> {
 
 /// The body without a tag, for a part of a larger frozen value.
 pub fn encode_bare<T: Encode>(value: &T) -> Vec<u8> {
-    written(|out| {
-        bincode::encode_into_std_write(value, out, CONFIG)
-            .expect("a Vec takes every byte and derived encoders do not fail");
-    })
+    written(|out| encode_bare_into(value, out))
+}
+
+/// Appends the body without a tag to `out`.
+pub fn encode_bare_into<T: Encode>(value: &T, out: &mut Vec<u8>) {
+    bincode::encode_into_std_write(value, out, CONFIG)
+        .expect("a Vec takes every byte and derived encoders do not fail");
 }
 
 /// What `write` appends, in an allocation of just that size. A growing one would be copied several times.

@@ -9,4 +9,5 @@ pub mod model;
 pub mod peer;
 pub mod placement;
 pub mod testing;
+pub mod text;
 pub mod version;

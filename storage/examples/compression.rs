@@ -80,13 +80,13 @@ fn events(talk: &Talk, number: u64) -> Vec<Event> {
         let side = usize::from(!is_visitor);
         counts[side] += 1;
         let from = if *is_visitor { Party::Visitor } else { Party::Agent(agent) };
-        let cid = format!("{:016x}", random(number * 1_000 + at as u64));
+        let cid = format!("{:016x}", random(number * 1_000 + at as u64)).into();
         bodies.push(EventBody::Message {
             from,
-            device: devices[side].clone(),
+            device: devices[side].clone().into(),
             n: counts[side],
             cid,
-            text: text.clone(),
+            text: text.clone().into(),
             reply_to: None,
             attachments: Vec::new(),
         });

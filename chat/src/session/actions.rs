@@ -287,7 +287,7 @@ impl Session {
                     device: device.clone(),
                     n: *n,
                     cid: cid.clone(),
-                    text: String::new(),
+                    text: "".into(),
                     reply_to: None,
                     attachments: Vec::new(),
                 },

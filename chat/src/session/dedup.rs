@@ -114,7 +114,7 @@ impl Devices {
         device.last_n += 1;
         device.page.push(sent);
         if device.last_n.is_multiple_of(PAGE_SENDS) {
-            let page = std::mem::take(&mut device.page);
+            let page = std::mem::replace(&mut device.page, Vec::with_capacity(PAGE_SENDS as usize));
             device.full.insert(device.last_n / PAGE_SENDS - 1, (page, Mark::Dirty));
             self.bytes += PAGE_BYTES;
         }

@@ -121,7 +121,7 @@ impl Session {
             self.about = carried.about;
         }
         let act = Act::Merge { session: from, upto };
-        let (device, cid) = (DEVICE.to_owned(), String::new());
+        let (device, cid) = (DEVICE.into(), "".into());
         let event = self.log.append(work.clock_ms, EventBody::Act { from: Party::System, device, n: 0, cid, act });
         let seq = event.seq;
         work.event(self.site, id, event);

@@ -15,6 +15,7 @@ use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::attachment::Attachment;
 use proto::testing::mutants::Mutant;
+use proto::text::Text;
 
 /// Stands in place of a seq when the send was refused. Seqs begin at 1.
 pub(crate) const REFUSED_SEQ: u64 = 0;
@@ -24,15 +25,15 @@ pub(crate) struct Sender {
     pub from: Party,
     /// The site of an agent or a system; only acts need it.
     pub site: Option<SiteId>,
-    pub device: String,
+    pub device: Text,
     pub n: u64,
-    pub cid: String,
+    pub cid: Text,
 }
 
 /// The content of a send.
 pub(crate) enum SendContent {
     Message {
-        text: String,
+        text: Text,
         reply_to: Option<u64>,
         attachments: Vec<AttachmentId>,
     },

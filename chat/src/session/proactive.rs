@@ -227,8 +227,8 @@ impl Shard {
         let Prompt { trigger, name, text, .. } = prompt;
         work.mail(Mail::Prompted { site, trigger: trigger.clone(), answered: false });
         let act = Act::Prompt { trigger, name, text };
-        let (from, device) = (Party::System, DEVICE.to_owned());
-        let body = EventBody::Act { from, device, n: 0, cid: String::new(), act };
+        let (from, device) = (Party::System, DEVICE.into());
+        let body = EventBody::Act { from, device, n: 0, cid: "".into(), act };
         let event = session.log.append(work.clock_ms, body);
         work.event(site, id, event);
         Ok(Reply::Done)

@@ -129,7 +129,7 @@ impl Shard {
             return Ok(());
         }
         let act = Act::Note { text: BARRED_NOTE.to_owned(), mentions: Vec::new() };
-        let (device, cid) = (BARRED_DEVICE.to_owned(), String::new());
+        let (device, cid) = (BARRED_DEVICE.into(), "".into());
         let body = EventBody::Act { from: Party::System, device, n: 0, cid, act };
         let event = session.change().log.append(work.clock_ms, body);
         let site = session.site;

@@ -26,8 +26,8 @@ fn with_talk() -> World {
 }
 
 fn command(from: Party, cid: &str, act: Act) -> Command {
-    let (session, site, device) = (session(1), Some(SITE), "d".to_owned());
-    Command::Act { session, site, from, device, n: 0, cid: cid.to_owned(), act }
+    let (session, site, device) = (session(1), Some(SITE), "d".into());
+    Command::Act { session, site, from, device, n: 0, cid: cid.into(), act }
 }
 
 impl World {
@@ -57,7 +57,8 @@ impl World {
 
     fn texts(&self) -> Vec<String> {
         let text = |event: &Arc<Event>| match &event.body {
-            EventBody::Message { text, .. } | EventBody::Act { act: Act::Edit { text, .. }, .. } => Some(text.clone()),
+            EventBody::Message { text, .. } => Some(text.to_string()),
+            EventBody::Act { act: Act::Edit { text, .. }, .. } => Some(text.clone()),
             _ => None,
         };
         self.events().iter().filter_map(text).collect()
@@ -130,7 +131,7 @@ fn notes_are_for_agents_of_the_site_and_tell_whom_they_mention() {
     world.apply(close(1, ADA));
     assert!(matches!(world.act(BOB, note("done", &[])).reply, Reply::Sent { .. }));
     let by_system = |device: &str, site, act| {
-        let (session, device, cid) = (session(1), device.to_owned(), "c".to_owned());
+        let (session, device, cid) = (session(1), device.into(), "c".into());
         Command::Act { session, site: Some(site), from: Party::System, device, n: 0, cid, act }
     };
     assert!(matches!(world.reply(by_system("a", SITE, note("paid", &[]))), Reply::Sent { .. }));
@@ -478,7 +479,7 @@ fn systems_ask_with_choices_and_visitors_answer_the_question() {
         from: Party::Visitor,
         device: "d".into(),
         n: 0,
-        cid: format!("answer to {reply_to}"),
+        cid: format!("answer to {reply_to}").into(),
         text: "b".into(),
         reply_to: Some(reply_to),
         attachments: Vec::new(),

@@ -137,7 +137,7 @@ fn who_laid_a_conversation_aside_goes_on_with_it_when_they_want() {
         from,
         device: "d".into(),
         n,
-        cid: format!("a{n}"),
+        cid: format!("a{n}").into(),
         act,
     };
     let snooze = Act::Snooze { conversation: 1, until_ms: 3_600_000 };

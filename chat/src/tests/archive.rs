@@ -148,7 +148,7 @@ fn a_conversation_goes_on_behind_what_was_moved_without_its_objects() {
         from: Party::Visitor,
         device: "d".into(),
         n: 0,
-        cid: format!("{act:?}"),
+        cid: format!("{act:?}").into(),
         act,
     };
     for late in [Act::Edit { seq: 3, text: "other".into() }, Act::Recall { seq: 3 }] {

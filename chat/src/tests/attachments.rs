@@ -251,7 +251,7 @@ fn a_recalled_message_takes_its_attachments_along() {
         world.apply(send(1, Party::Visitor, "b", "kept", &[8]));
         chill(&mut world, 1);
         let act = Act::Recall { seq: 1 };
-        let (device, cid) = ("d".to_owned(), "recall".to_owned());
+        let (device, cid) = ("d".into(), "recall".into());
         let recall = Command::Act { session: session(1), site: None, from: Party::Visitor, device, n: 0, cid, act };
         assert!(matches!(world.reply(recall.clone()), Reply::Sent { seq: 3, .. }));
         chill(&mut world, 2);
@@ -363,7 +363,7 @@ fn the_bytes_leave_memory_with_the_checkpoint_and_count_towards_it() {
     // One attachment is deleted during the checkpoint. The next checkpoint must delete its rows.
     world.apply(send(1, Party::Visitor, "a", "", &[5]));
     let act = Act::Recall { seq: 1 };
-    let (device, cid) = ("d".to_owned(), "recall".to_owned());
+    let (device, cid) = ("d".into(), "recall".into());
     world.apply(Command::Act { session: session(1), site: None, from: Party::Visitor, device, n: 0, cid, act });
     world.rows.write(changes);
     world.shard.end_checkpoint(true);

@@ -271,12 +271,12 @@ impl Pair {
                 let (from, device) = (party(from), format!("d{device}"));
                 let next = self.next_n(session, from, &device);
                 let n = if back == 79 { next + 1 } else { next.saturating_sub(back).max(1) };
-                let (session, cid, text) = (SessionId(session), format!("n{n}"), "x".repeat(text));
+                let (session, cid, text) = (SessionId(session), format!("n{n}").into(), "x".repeat(text).into());
                 let (reply_to, attachments) = (None, Vec::new());
-                self.apply(Command::Send { session, from, device, n, cid, text, reply_to, attachments });
+                self.apply(Command::Send { session, from, device: device.into(), n, cid, text, reply_to, attachments });
             }
             Step::SendCid { session, party: from, device, cid } => {
-                let (device, cid) = (format!("d{device}"), format!("cid {cid}"));
+                let (device, cid) = (format!("d{device}").into(), format!("cid {cid}").into());
                 let (session, from, n, text) = (SessionId(session), party(from), 0, "y".into());
                 let (reply_to, attachments) = (None, Vec::new());
                 self.apply(Command::Send { session, from, device, n, cid, text, reply_to, attachments });
@@ -298,9 +298,9 @@ impl Pair {
             Step::Presence(id, online) => drop(self.apply(presence(id, online))),
             Step::Foreign(id, conversation) => self.foreign(id, conversation),
             Step::Act(session, who, cid, act) => {
-                let (session, from, device) = (SessionId(session), party(who), "d0".to_owned());
+                let (session, from, device) = (SessionId(session), party(who), "d0".into());
                 let site = matches!(from, Party::Agent(_)).then_some(SITE);
-                self.apply(Command::Act { session, site, from, device, n: 0, cid: format!("act {cid}"), act });
+                self.apply(Command::Act { session, site, from, device, n: 0, cid: format!("act {cid}").into(), act });
             }
             Step::Desk(command) => drop(self.apply(command)),
             Step::Wait(ms) => {

@@ -30,7 +30,7 @@ fn bodies(world: &World) -> Vec<EventBody> {
 }
 
 fn act(world: &mut World, from: Party, act: Act) -> Reply {
-    let (device, cid) = ("d".to_owned(), format!("act {}", world.now_ms));
+    let (device, cid) = ("d".into(), format!("act {}", world.now_ms).into());
     world.reply(Command::Act { session: session(1), site: Some(SITE), from, device, n: 0, cid, act })
 }
 
@@ -130,7 +130,7 @@ fn nothing_is_taken_from_a_blocked_visitor_until_the_time_is_over() {
 fn a_send_that_is_not_let_through_uses_its_number_and_stays_refused() {
     let mut world = with_talk();
     let bar = |n: u64| {
-        let (device, cid) = ("d".to_owned(), format!("c{n}"));
+        let (device, cid) = ("d".into(), format!("c{n}").into());
         Command::Bar { session: session(1), from: Party::Visitor, device, n, cid }
     };
     let refused = Reply::Rejected(Rejection::Blocked);

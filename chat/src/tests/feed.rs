@@ -19,7 +19,7 @@ fn page(world: &World, site: SiteId, after: u64) -> FeedPage {
 }
 
 fn act(id: u128, n: u64, act: Act) -> Command {
-    let (device, cid) = ("d".into(), format!("c{n}"));
+    let (device, cid) = ("d".into(), format!("c{n}").into());
     Command::Act { session: SessionId(id), site: None, from: Party::Visitor, device, n, cid, act }
 }
 
@@ -121,7 +121,7 @@ fn who_keeps_something_beside_the_state_reads_the_events_of_all_sites_as_they_ar
             EventBody::Message { text, .. } => text.clone(),
             other => panic!("{other:?}"),
         };
-        assert_eq!((text(0), text(1)), (String::new(), "secret".to_owned()), "what was recalled since is gone");
+        assert_eq!((text(0), text(1)), ("".into(), "secret".into()), "what was recalled since is gone");
         world.chill();
     }
     assert_eq!(world.shard.event(&world.rows, SessionId(1), 9).unwrap(), None);

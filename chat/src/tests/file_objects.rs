@@ -53,7 +53,7 @@ fn gone(names: &[&str]) -> Vec<(String, bool)> {
 }
 
 fn recall(seq: u64) -> Command {
-    let (device, cid) = ("d".to_owned(), format!("recall {seq}"));
+    let (device, cid) = ("d".into(), format!("recall {seq}").into());
     Command::Act { session: session(1), site: None, from: Party::Visitor, device, n: 0, cid, act: Act::Recall { seq } }
 }
 

@@ -211,7 +211,7 @@ fn the_state_hash_of_a_known_history_stays_the_same() {
         world.apply(command);
     }
     let act = Act::Note { text: "calls back".into(), mentions: vec![AgentId(4)] };
-    let (device, cid) = ("d".to_owned(), "note".to_owned());
+    let (device, cid) = ("d".into(), "note".into());
     let site = Some(SITE);
     world.apply(Command::Act { session: session(1), site, from: agent, device, n: 0, cid, act });
     world.apply(presence(4, false));
@@ -251,10 +251,10 @@ fn bodies() -> impl Strategy<Value = EventBody> {
     prop_oneof![
         message.prop_map(|(from, device, n, cid, text)| EventBody::Message {
             from,
-            device,
+            device: device.into(),
             n,
-            cid,
-            text,
+            cid: cid.into(),
+            text: text.into(),
             reply_to: n.checked_sub(9),
             attachments: vec![attachment(); n as usize % 3]
         }),

@@ -135,7 +135,7 @@ fn who_never_wrote_is_in_no_list_and_a_recalled_text_shows_nowhere() {
     assert_eq!(asked(SiteId(SITE.0 + 1)), None);
     talk(&mut world, 2, &["my password is hunter2"]);
     let recall = Act::Recall { seq: 1 };
-    let (session, from, cid) = (SessionId(2), Party::Visitor, "r".to_owned());
+    let (session, from, cid) = (SessionId(2), Party::Visitor, "r".into());
     world.apply(Command::Act { session, site: None, from, device: "d".into(), n: 0, cid, act: recall });
     assert_eq!(line(&world, 2).unwrap().text, "");
     world.chill();
@@ -164,7 +164,7 @@ fn customers_are_found_by_part_of_a_name_an_address_or_an_attribute() {
     for (id, name, value) in [(1, "name", "Lin Wei"), (2, "email", "ada@example.com"), (3, "plan", "Gold")] {
         talk(&mut world, id, &["hello"]);
         let act = Act::Attribute { whose: Whose::Visitor, name: name.into(), value: Some(value.into()) };
-        let (session, cid) = (SessionId(id), "a".to_owned());
+        let (session, cid) = (SessionId(id), "a".into());
         world.apply(Command::Act {
             session,
             site: Some(SITE),

@@ -183,7 +183,7 @@ impl Cluster {
     fn act(&mut self, session: SessionId, agent: AgentId, act: Act) {
         let (site, from) = (Some(site_of(agent.0)), Party::Agent(agent));
         self.acts += 1;
-        let (device, n, cid) = ("a".to_owned(), 0, format!("a{}", self.acts));
+        let (device, n, cid) = ("a".into(), 0, format!("a{}", self.acts).into());
         let command = Command::Act { session, site, from, device, n, cid, act };
         let first = self.apply(command.clone());
         let again = self.apply(command);

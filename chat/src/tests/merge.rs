@@ -49,7 +49,7 @@ fn what_was_open_goes_on_in_the_session_of_the_name_with_the_agent_who_had_it() 
     let mut world = with_talk();
     let attribute = |world: &mut World, id, name: &str, value: &str| {
         let act = Act::Attribute { whose: Whose::Visitor, name: name.into(), value: Some(value.into()) };
-        let (device, cid) = ("d".to_owned(), format!("{name} {id}"));
+        let (device, cid) = ("d".into(), format!("{name} {id}").into());
         world.apply(Command::Act { session: session(id), site: Some(SITE), from: ADA, device, n: 0, cid, act });
     };
     attribute(&mut world, 1, "plan", "free");
@@ -101,7 +101,7 @@ fn only_who_holds_the_token_of_a_session_without_a_name_merges_it_and_once() {
     // In version 1, a tab that did not learn of the merge can still write in the old session.
     assert!(matches!(world.reply(say(1, Party::Visitor, 2, "still here")), Reply::Sent { .. }));
     let by_hand = Act::Merge { session: other, upto: 1 };
-    let (device, cid) = ("d".to_owned(), "c".to_owned());
+    let (device, cid) = ("d".into(), "c".into());
     let act = Command::Act { session: OWN, site: Some(SITE), from: ADA, device, n: 0, cid, act: by_hand };
     assert_eq!(world.reply(act), Reply::Rejected(Rejection::NotYours));
 }

@@ -105,7 +105,7 @@ fn what_is_malformed_is_refused_by_name() {
         device: device.into(),
         n: 0,
         cid: cid.into(),
-        text,
+        text: text.into(),
         reply_to: None,
         attachments: Vec::new(),
     };
@@ -251,4 +251,18 @@ fn a_refusal_is_the_answer_for_ever_and_uses_its_number() {
         let found = |n, cid| world.shard.find_sent(&world.rows, session(1), agent, "d", n, cid).unwrap();
         assert_eq!((found(1, ""), found(0, "c")), (None, None));
     }
+}
+
+#[test]
+fn a_follower_has_the_same_state_and_keeps_no_effects() {
+    let (mut leader, mut follower) = (World::alone(), World::alone());
+    for command in [open(1), say(1, VISITOR, 1, "hello"), say(1, VISITOR, 1, "hello"), say(1, VISITOR, 5, "gap")] {
+        leader.apply(command.clone());
+        follower.now_ms += 1;
+        follower.shard.apply_as_follower(&follower.rows, follower.now_ms, command).unwrap();
+        assert_eq!(follower.shard.state_hash(), leader.shard.state_hash());
+    }
+    // Once it leads, it tells only of what it applies from then on.
+    let next = say(1, VISITOR, 2, "anybody there?");
+    assert_eq!(follower.apply(next.clone()).effects, leader.apply(next).effects);
 }

@@ -19,7 +19,7 @@ fn says(trigger: &str, again: Again, visit: u64) -> Command {
 }
 
 fn act(party: Party, cid: &str, act: Act) -> Command {
-    let (device, cid) = ("d".to_owned(), cid.to_owned());
+    let (device, cid) = ("d".into(), cid.into());
     Command::Act { session: session(1), site: Some(SITE), from: party, device, n: 0, cid, act }
 }
 

@@ -19,7 +19,7 @@ pub(crate) fn agent(id: u64) -> Party {
 }
 
 pub(crate) fn act(id: u128, from: Party, cid: &str, act: Act) -> Command {
-    let (device, cid) = ("d".to_owned(), format!("act {cid}"));
+    let (device, cid) = ("d".into(), format!("act {cid}").into());
     Command::Act { session: session(id), site: Some(SITE), from, device, n: 0, cid, act }
 }
 

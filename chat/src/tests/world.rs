@@ -121,7 +121,7 @@ pub(crate) fn say(id: u128, from: Party, n: u64, text: &str) -> Command {
         from,
         device: "d".into(),
         n,
-        cid,
+        cid: cid.into(),
         text: text.into(),
         reply_to: None,
         attachments: Vec::new(),

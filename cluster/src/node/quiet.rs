@@ -67,10 +67,10 @@ mod tests {
             let send = Command::Send {
                 session: SessionId(1),
                 from: Party::System,
-                device: String::new(),
+                device: "".into(),
                 n,
-                cid: n.to_string(),
-                text: text.clone(),
+                cid: n.to_string().into(),
+                text: text.clone().into(),
                 reply_to: None,
                 attachments: Vec::new(),
             };

@@ -2,14 +2,13 @@
 //! Invariant: after a change of leader or an open outcome, all unanswered calls are sent again in order (go-back-N) before any new call. Deduplication in
 //! `chat` makes the repeats harmless.
 
-use super::{ReplyTo, Router};
+use super::{Pending, ReplyTo, Router};
 use crate::config::OVERLOADED_RETRY_MS;
 use crate::transport::{Lane as LinkLane, MessageKind};
 use parking_lot::{Mutex, ReentrantMutex};
 use proto::codec;
 use proto::ids::{Epoch, NodeId, ShardId};
 use proto::peer::{ShardCall, ShardReply};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -35,8 +34,7 @@ pub struct Lane {
 #[derive(Default)]
 struct State {
     leader: Option<NodeId>,
-    next: u64,
-    calls: BTreeMap<u64, Call>,
+    calls: Pending<Call>,
     /// The first call that was not yet sent to the current leader. Set while sending is stopped.
     blocked_from: Option<u64>,
     /// While sending is stopped: the earliest time of the next try.
@@ -55,7 +53,7 @@ impl Lane {
         Lane {
             shard,
             order: ReentrantMutex::new(()),
-            state: Mutex::new(State { next: 1, ..State::default() }),
+            state: Mutex::default(),
             call_seconds: metrics::histogram!("chat_router_call_seconds"),
         }
     }
@@ -68,7 +66,7 @@ impl Lane {
         self.state.lock().leader
     }
 
-    pub(super) fn submit(self: &Arc<Self>, router: &Arc<Router>, call: ShardCall, reply: ReplyTo) {
+    pub(super) fn submit(self: &Arc<Self>, router: &Arc<Router>, call: Arc<ShardCall>, reply: ReplyTo) {
         let _order = self.order.lock();
         let local = {
             let mut state = self.state.lock();
@@ -76,10 +74,7 @@ impl Lane {
                 drop(state);
                 return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
             }
-            let id = state.next;
-            state.next += 1;
-            let call = Arc::new(call);
-            state.calls.insert(id, Call { call: call.clone(), reply, sent_at: Instant::now() });
+            let id = state.calls.push(Call { call: call.clone(), reply, sent_at: Instant::now() });
             if state.blocked_from.is_some() {
                 return;
             }
@@ -130,7 +125,7 @@ impl Lane {
             state.retry_at = None;
             state.last_answer = Some(Instant::now());
             let waiting: Vec<(u64, Arc<ShardCall>)> =
-                state.calls.iter().map(|(id, call)| (*id, call.call.clone())).collect();
+                state.calls.iter().map(|(id, call)| (id, call.call.clone())).collect();
             for (id, call) in waiting {
                 if state.blocked_from.is_some() {
                     break;
@@ -165,7 +160,7 @@ impl Lane {
             ShardReply::NotLeader { hint } => self.not_leader(router, from, hint),
             ShardReply::Unknown => {
                 let mut state = self.state.lock();
-                if state.calls.contains_key(&id) {
+                if state.calls.contains(id) {
                     self.block_all(&mut state);
                 }
             }
@@ -174,7 +169,7 @@ impl Lane {
                 let call = {
                     let mut state = self.state.lock();
                     state.last_answer = Some(now);
-                    state.calls.remove(&id)
+                    state.calls.remove(id)
                 };
                 if let Some(call) = call {
                     self.call_seconds.record(now.duration_since(call.sent_at).as_secs_f64());
@@ -186,7 +181,7 @@ impl Lane {
 
     /// Stops sending until the next tick has repeated all unanswered calls.
     fn block_all(&self, state: &mut State) {
-        state.blocked_from = state.calls.keys().next().copied().or(Some(state.next));
+        state.blocked_from = Some(state.calls.first_number());
         if state.retry_at.is_none() {
             state.retry_at = Some(Instant::now() + RETRY_AFTER);
         }
@@ -221,17 +216,18 @@ impl Lane {
             if state.calls.is_empty() {
                 state.blocked_from = None;
                 state.retry_at = None;
+                state.calls.shrink_to_fit();
                 return;
             }
             let late: Vec<u64> = state
                 .calls
                 .iter()
                 .take_while(|(_, call)| call.sent_at + CALL_WITHIN <= now)
-                .map(|(id, _)| *id)
+                .map(|(id, _)| id)
                 .collect();
-            overdue.extend(late.into_iter().filter_map(|id| state.calls.remove(&id)));
+            overdue.extend(late.into_iter().filter_map(|id| state.calls.remove(id)));
             let blocked = state.blocked_from.is_some() && state.retry_at.is_none_or(|at| at <= now);
-            let oldest = state.calls.values().next().map(|call| call.sent_at);
+            let oldest = state.calls.iter().next().map(|(_, call)| call.sent_at);
             let heard = state.last_answer.max(oldest);
             let silent = heard.is_some_and(|heard| now.duration_since(heard) > REPEAT_AFTER);
             !state.calls.is_empty() && state.leader.is_some() && (blocked || silent)

@@ -3,9 +3,11 @@
 
 mod lane;
 mod leader_notices;
+mod pending;
 mod reply;
 
 pub use lane::Lane;
+pub use pending::Pending;
 pub use reply::{Guarded, ReplySink, ReplyTo};
 
 use crate::hooks::Hooks;
@@ -103,9 +105,9 @@ impl Router {
 
     /// Sends `call` to the shard's leader and repeats it until it is answered or overdue. The call is queued when this function returns, and `reply` is
     /// answered exactly once.
-    pub fn send(self: &Arc<Self>, shard: ShardId, call: ShardCall, reply: ReplyTo) {
+    pub fn send(self: &Arc<Self>, shard: ShardId, call: impl Into<Arc<ShardCall>>, reply: ReplyTo) {
         match self.lane(shard) {
-            Some(lane) => lane.submit(self, call, reply),
+            Some(lane) => lane.submit(self, call.into(), reply),
             None => reply.send(ShardReply::Unknown),
         }
         if self.resting.load(Ordering::Relaxed) && self.resting.swap(false, Ordering::AcqRel) {

@@ -143,12 +143,15 @@ impl ShardMachine {
         let rows = InPlaceRows(TableRows(&self.table));
         let leading = self.leading.load(Ordering::Acquire);
         let mut outcomes = Vec::with_capacity(if proposed_here { batch.commands.len() } else { 0 });
+        let halt = |error: chat::ApplyError| Halt(error.to_string());
         for command in batch.commands {
-            let outcome = state.apply(&rows, batch.now_ms, command).map_err(|error| Halt(error.to_string()))?;
             if proposed_here {
-                outcomes.push(outcome);
+                outcomes.push(state.apply(&rows, batch.now_ms, command).map_err(halt)?);
             } else if leading {
+                let outcome = state.apply(&rows, batch.now_ms, command).map_err(halt)?;
                 self.effects.lock().extend(outcome.effects);
+            } else {
+                state.apply_as_follower(&rows, batch.now_ms, command).map_err(halt)?;
             }
         }
         drop(state);

@@ -1,10 +1,9 @@
 //! Batches waiting commands and proposes each batch as one log entry.
 //! Invariant: commands are logged in the order in which they were pushed, only in the epoch in which they were pushed, and each is answered once.
 
-use super::super::config::{
-    BATCH_BYTES_MAX, BATCH_COMMANDS_MAX, ENTRIES_IN_FLIGHT_MAX, OVERLOADED_RETRY_MS, PROPOSALS_WAITING_MAX,
-};
+use super::super::config::{ENTRIES_IN_FLIGHT_MAX, OVERLOADED_RETRY_MS, PROPOSALS_WAITING_MAX};
 use super::Shard;
+use super::command_queue::{CommandQueue, Waiting};
 use super::pace::Pace;
 use super::round::Round;
 use crate::raft::Group;
@@ -15,27 +14,20 @@ use bytes::Bytes;
 use chat::Effect;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, NodeId};
-use proto::log::command::{Command, encode_command, join_commands};
+use proto::log::command::Command;
 use proto::peer::ShardReply;
 use proto::testing::failpoints::FailPoint;
 use proto::testing::mutants::Mutant;
-use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::task::TaskTracker;
 
-struct Waiting {
-    command: Vec<u8>,
-    reply: ReplyTo,
-    since: Instant,
-}
-
 #[derive(Default)]
 struct Queue {
     /// Everything in `waiting` was pushed in this epoch.
     epoch: Option<Epoch>,
-    waiting: VecDeque<Waiting>,
+    waiting: CommandQueue,
 }
 
 /// Queues the commands of one shard. Commands that arrive while entries are in flight go into the next entry.
@@ -63,8 +55,7 @@ impl Proposer {
             } else if queue.waiting.len() >= PROPOSALS_WAITING_MAX {
                 ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS }
             } else {
-                let command = encode_command(command);
-                queue.waiting.push_back(Waiting { command, reply, since: Instant::now() });
+                queue.waiting.push(command, reply);
                 self.wake.notify_one();
                 self.round.command_queued();
                 return true;
@@ -88,8 +79,8 @@ impl Proposer {
             std::mem::take(&mut queue.waiting)
         };
         let reply = self.not_leader();
-        for waiting in dropped {
-            waiting.reply.send(reply.clone());
+        for caller in dropped.into_callers() {
+            caller.send(reply.clone());
         }
     }
 
@@ -104,20 +95,12 @@ impl Proposer {
         }
     }
 
-    /// Takes the commands of the next entry, at most `BATCH_COMMANDS_MAX` and `BATCH_BYTES_MAX`.
-    fn take(&self) -> Option<(Epoch, Vec<Waiting>)> {
+    /// Takes the body of the next entry, and who waits for it.
+    fn take(&self) -> Option<(Epoch, Vec<u8>, Vec<Waiting>)> {
         let mut queue = self.queue.lock();
         let epoch = queue.epoch?;
-        let mut bytes = 0;
-        let mut count = 0;
-        for waiting in queue.waiting.iter().take(BATCH_COMMANDS_MAX) {
-            bytes += waiting.command.len();
-            if count > 0 && bytes > BATCH_BYTES_MAX {
-                break;
-            }
-            count += 1;
-        }
-        (count > 0).then(|| (epoch, queue.waiting.drain(..count).collect()))
+        let (body, waiting) = queue.waiting.take_entry(now_ms())?;
+        Some((epoch, body, waiting))
     }
 }
 
@@ -136,12 +119,11 @@ async fn run(proposer: Arc<Proposer>) {
         let place = free.expect("this semaphore is never closed").split(1).expect("there is at least one");
         pace.next_entry().await;
         // The epoch may have ended meanwhile, and then these commands were answered.
-        let Some((epoch, taken)) = proposer.take() else { continue };
+        let Some((epoch, body, taken)) = proposer.take() else { continue };
         let in_round = pace.proposed(taken.len());
         let started = Instant::now();
         let mut replies = Vec::with_capacity(taken.len());
         batched.record(taken.len() as f64);
-        let body = join_commands(now_ms(), taken.iter().map(|waiting| waiting.command.as_slice()));
         for waiting in taken {
             proposed.record(started.duration_since(waiting.since).as_secs_f64());
             replies.push(waiting.reply);

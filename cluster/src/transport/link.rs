@@ -368,7 +368,8 @@ async fn read_loop(inbound: &Arc<dyn Inbound>, caller: Caller, mut reader: ReadH
                 inbound.messages(&caller, found);
             }
         }
-        if buffer.capacity() - buffer.len() < 4 << 10 {
+        // A frame whose length is known has its room. More would copy what has arrived of it.
+        if buffer.len() < 4 && buffer.capacity() < 4 << 10 {
             buffer.reserve(64 << 10);
         }
         match tokio::time::timeout(SILENT_MAX, reader.read_buf(&mut buffer)).await {

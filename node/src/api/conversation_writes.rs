@@ -241,11 +241,11 @@ impl<'a> Deeds<'a> {
     /// # Errors
     /// The rules forbid it.
     pub async fn say(&mut self, part: &str, what: What) -> Result<SentView, Problem> {
-        let (from, n, session, cid) = (self.caller.party(), 0, self.view.session, self.cid(part));
+        let (from, n, session, cid) = (self.caller.party(), 0, self.view.session, self.cid(part).into());
         let device = match &self.caller.who {
-            Who::Agent { .. } => DEVICE.to_owned(),
+            Who::Agent { .. } => DEVICE.into(),
             // Each key has a device of its own.
-            Who::Key { .. } => format!("{DEVICE}:{}", hex(&self.caller.hash[..8])),
+            Who::Key { .. } => format!("{DEVICE}:{}", hex(&self.caller.hash[..8])).into(),
         };
         let command = match what {
             What::Act(Act::Label { label, on }) => {
@@ -254,7 +254,7 @@ impl<'a> Deeds<'a> {
                 Command::Act { session, site, from, device, n, cid, act }
             }
             What::Text { text, reply_to, attachments } => {
-                Command::Send { session, from, device, n, cid, text, reply_to, attachments }
+                Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
             }
             What::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
         };

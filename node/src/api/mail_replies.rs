@@ -183,10 +183,10 @@ async fn store(app: &Data<App>, session: SessionId, reply: Reply) -> Result<Rece
         let send = Command::Send {
             session,
             from: Party::Visitor,
-            device: DEVICE.to_owned(),
+            device: DEVICE.into(),
             n: 0,
-            cid: hex(&hash_token(&format!("{id}\n{number}"))),
-            text: std::mem::take(&mut text),
+            cid: hex(&hash_token(&format!("{id}\n{number}"))).into(),
+            text: std::mem::take(&mut text).into(),
             reply_to: None,
             attachments: std::mem::replace(&mut attachments, rest),
         };

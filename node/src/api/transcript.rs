@@ -91,7 +91,7 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         })
         .collect();
     let line = |event: &Event| {
-        let (from, text, files, note) = match &event.body {
+        let (from, text, files, note): (_, &str, _, _) = match &event.body {
             EventBody::Message { from, text, attachments, .. } => (*from, text, attachments.as_slice(), false),
             EventBody::Act {
                 from,
@@ -104,7 +104,7 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
         let files: Vec<String> = files.iter().map(|file| file.name.clone()).collect();
         // A recalled message has an empty text. Its edits no longer count.
         let text = (!text.is_empty() || !files.is_empty())
-            .then(|| edits.get(&event.seq).map_or(text.as_str(), |edited| *edited).to_owned());
+            .then(|| edits.get(&event.seq).map_or(text, |edited| *edited).to_owned());
         let at = i64::try_from(event.ts_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
         let at = at.map(|at| at.to_string()).unwrap_or_default();
         Some(Line { seq: event.seq, at, from: name(from), text, files, note })
@@ -254,7 +254,7 @@ mod tests {
     }
 
     fn message(seq: u64, from: Party, text: &str) -> Event {
-        let (device, cid) = (String::new(), String::new());
+        let (device, cid) = ("".into(), "".into());
         said(
             seq,
             EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() },
@@ -262,7 +262,7 @@ mod tests {
     }
 
     fn act(seq: u64, act: Act) -> Event {
-        let (from, device, cid) = (Party::Agent(AgentId(4)), String::new(), String::new());
+        let (from, device, cid) = (Party::Agent(AgentId(4)), "".into(), "".into());
         said(seq, EventBody::Act { from, device, n: 0, cid, act })
     }
 

@@ -97,8 +97,8 @@ mod tests {
             from: Party::Visitor,
             device: "d".into(),
             n: seq,
-            cid: format!("c{seq}"),
-            text: "你好 ".repeat(text_bytes / 7),
+            cid: format!("c{seq}").into(),
+            text: "你好 ".repeat(text_bytes / 7).into(),
             reply_to: None,
             attachments: Vec::new(),
         };

@@ -54,8 +54,8 @@ impl Node {
     }
 
     async fn say(&self, text: &str, attachments: Vec<AttachmentId>) {
-        let (session, from, device, cid) = (SESSION, Party::Visitor, "d".to_owned(), text.to_owned());
-        let text = text.to_owned();
+        let (session, from, device, cid) = (SESSION, Party::Visitor, "d".into(), text.into());
+        let text = text.into();
         self.propose(Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments }).await;
     }
 

@@ -22,7 +22,7 @@ pub fn client_event(
     event: &proto::log::command::Event,
     for_agents: bool,
 ) -> Event<'_> {
-    let some = |text: &'_ String| (!text.is_empty()).then(|| text.clone());
+    let some = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let kind = match &event.body {
         body if body.is_internal() && !for_agents => EventKind::Hidden,
         EventBody::Message { from, cid, text, reply_to, attachments, .. } => EventKind::Message {

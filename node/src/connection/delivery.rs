@@ -237,6 +237,15 @@ impl Subscription {
                 Item::Event { .. } => true,
             };
         }
+        // The usual case needs no place among those that wait.
+        if self.cursor.is_some_and(|cursor| seq == cursor + 1)
+            && self.waiting.is_empty()
+            && self.until.is_none()
+            && let Item::Ack { frame, .. } = item
+        {
+            self.cursor = Some(seq);
+            return frames.push(frame);
+        }
         let is_ack = matches!(item, Item::Ack { .. });
         // The event that all others wait for is always accepted.
         let is_next = self.cursor.or(self.start).is_some_and(|cursor| seq == cursor + 1);

@@ -15,6 +15,7 @@ mod requests;
 mod watch;
 
 mod hello;
+mod sent;
 mod socket;
 #[cfg(test)]
 mod socket_tests;

@@ -6,7 +6,8 @@ mod agent;
 mod visitor;
 
 use super::hello::{HelloAsk, hello};
-use super::socket::{REQUESTS_MAX, Sent, Socket, Who, error_of};
+use super::sent::Sent;
+use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
 use crate::admin::ask::{Ask, ask_node};
 use crate::admin::sessions::SessionView;
 use crate::auth;
@@ -35,10 +36,7 @@ pub fn take(socket: &Arc<Socket>, text: &[u8], now: Instant) {
     let parsed_at = Instant::now();
     socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
     match parsed {
-        Ok(frame) => {
-            socket.with(|state| state.faults_in_a_row = 0);
-            carry_out(socket, frame, parsed_at);
-        }
+        Ok(frame) => carry_out(socket, frame, parsed_at),
         Err(error) => fault(socket, error),
     }
 }
@@ -56,7 +54,10 @@ fn fault(socket: &Socket, error: FrameError) {
 
 fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
     let id = frame.id;
-    let (who, hello_said) = socket.with(|state| (state.who, state.hello_said));
+    let (who, hello_said) = socket.with(|state| {
+        state.faults_in_a_row = 0;
+        (state.who, state.hello_said)
+    });
     if let Verb::Hello(ask) = frame.verb {
         return say_hello(socket, id, ask, hello_said);
     }
@@ -137,7 +138,7 @@ fn say_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
     };
     socket.with(|state| {
         state.hello_said = true;
-        state.device = ask.device.into_owned();
+        state.device = ask.device.into();
     });
     let resume = ask.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
     let hub = socket.hub.clone();
@@ -164,22 +165,13 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
     let Some(router) = socket.hub.router() else {
         return socket.error(Some(id), error_of(&ShardReply::Unknown));
     };
-    let session = ask.session;
-    let cid = ask.cid.into_owned();
-    let content = ask.content.into_owned();
-    let sent = Sent { id, session, cid: cid.clone(), content: content.clone(), started };
-    let Some(key) = socket.start_send(sent) else {
-        let wait = Duration::from_millis(200);
-        return socket
-            .error(Some(id), ErrorInfo::retry(ErrorCode::Overloaded, "too many requests on this socket", wait));
-    };
-    FailPoint::SendTaken.pass();
     let device = socket.with(|state| state.device.clone());
-    let (from, n) = (who.party(), ask.n.unwrap_or(0));
-    let command = match content {
+    let (session, from, n, cid) = (ask.session, who.party(), ask.n.unwrap_or(0), ask.cid.into());
+    let is_message = matches!(ask.content, Content::Text { .. });
+    let command = match ask.content {
         ref content if !is_heard(socket, who, content) => Command::Bar { session, from, device, n, cid },
         Content::Text { text, reply_to, attachments } => {
-            Command::Send { session, from, device, n, cid, text: text.into_owned(), reply_to, attachments }
+            Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
         }
         Content::Act(act) => {
             let (site, act) = match who {
@@ -189,8 +181,15 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
             Command::Act { session, site, from, device, n, cid, act }
         }
     };
+    let call = Arc::new(ShardCall::Propose(command));
+    let Some(key) = socket.start_send(Sent { id, session, call: call.clone(), is_message, started }) else {
+        let wait = Duration::from_millis(200);
+        return socket
+            .error(Some(id), ErrorInfo::retry(ErrorCode::Overloaded, "too many requests on this socket", wait));
+    };
+    FailPoint::SendTaken.pass();
     let shard = router.shard_of(Target::Session(session));
-    router.send(shard, ShardCall::Propose(command), ReplyTo::Sink { sink: socket.clone(), key });
+    router.send(shard, call, ReplyTo::Sink { sink: socket.clone(), key });
     socket.hub.metrics.route.record(started.elapsed().as_secs_f64());
 }
 

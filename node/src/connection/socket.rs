@@ -5,27 +5,27 @@ use crate::auth::IdentityKey;
 use crate::connection::client_view::{client_event, client_party, with_names};
 use crate::connection::delivery::{Frames, Item, Pumped, Subscription, WAITING_BYTES_MAX};
 use crate::connection::page_visit::Visited;
+use crate::connection::sent::Sent;
 use crate::geo::Place;
 use crate::message_trace::Step;
 use crate::push::Hub;
 use crate::site_lists::Hold;
 use crate::triggers::Told;
-use cluster::router::ReplySink;
+use cluster::router::{Pending, ReplySink};
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
 use proto::client::encode::{encode_ack, encode_event};
 use proto::client::limits::FRAME_BYTES_MAX;
-use proto::client::{Ack, CloseCode, Content, CursorState, ErrorCode, ErrorInfo, Reply, ServerFrame, TypingNotice};
+use proto::client::{Ack, CloseCode, CursorState, ErrorCode, ErrorInfo, Reply, ServerFrame, TypingNotice};
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
-use proto::log::command::{EventBody, Party, TokenHash};
-use proto::model::action::Act;
+use proto::log::command::{Event, EventBody, Party, TokenHash};
 use proto::peer::{Refused, SessionState, ShardReply};
 use proto::testing::failpoints::FailPoint;
+use proto::text::Text;
 use std::borrow::Cow;
-use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Weak};
-use std::time::{Duration, Instant, SystemTime};
+use std::time::{Duration, SystemTime};
 
 /// Requests of one socket that may be under way. Further ones are answered with `overloaded`.
 pub const REQUESTS_MAX: usize = 256;
@@ -46,36 +46,6 @@ impl Who {
     }
 }
 
-/// A send that waits for its ack.
-pub struct Sent {
-    pub id: u64,
-    pub session: SessionId,
-    pub cid: String,
-    pub content: Content<'static>,
-    pub started: Instant,
-}
-
-impl Sent {
-    /// The event that this send created, for the other sockets of this node. `n` is 0, because only the leader knows it.
-    /// `None` for a message with attachments and for a label: only the leader knows their details and how the conversation spells it.
-    fn into_body(self, from: Party, device: String) -> Option<EventBody> {
-        let cid = self.cid;
-        match self.content {
-            Content::Text { text, reply_to, attachments } if attachments.is_empty() => Some(EventBody::Message {
-                from,
-                device,
-                n: 0,
-                cid,
-                text: text.into_owned(),
-                reply_to,
-                attachments: Vec::new(),
-            }),
-            Content::Text { .. } | Content::Act(Act::Label { .. }) => None,
-            Content::Act(act) => Some(EventBody::Act { from, device, n: 0, cid, act }),
-        }
-    }
-}
-
 #[derive(Default)]
 pub struct State {
     pub who: Option<Who>,
@@ -90,7 +60,7 @@ pub struct State {
     pub site_list: Option<Hold>,
     /// The agent under whom the hub lists this socket.
     pub listed: Option<AgentId>,
-    pub device: String,
+    pub device: Text,
     pub sessions: Vec<Subscription>,
     pub frames: Frames,
     pub close: Option<CloseCode>,
@@ -100,8 +70,7 @@ pub struct State {
     /// The client was told that it reads too slowly.
     too_slow: bool,
     pub faults_in_a_row: u32,
-    sends: HashMap<u64, Sent>,
-    next_key: u64,
+    sends: Pending<Sent>,
     /// Requests other than sends that are under way.
     pub asking: usize,
     /// The pages of the visitor's visit, as the page reports them.
@@ -274,19 +243,11 @@ impl Socket {
 
     /// Registers a send. `None`: too many requests are under way.
     pub fn start_send(&self, sent: Sent) -> Option<u64> {
-        self.with(|state| {
-            if state.sends.len() + state.asking >= REQUESTS_MAX {
-                return None;
-            }
-            let key = state.next_key;
-            state.next_key += 1;
-            state.sends.insert(key, sent);
-            Some(key)
-        })
+        self.with(|state| (state.under_way() < REQUESTS_MAX).then(|| state.sends.push(sent)))
     }
 
     /// Queues an event of a session for this client.
-    pub fn deliver(&self, session: SessionId, event: &proto::log::command::Event) {
+    pub fn deliver(&self, session: SessionId, event: &Event) {
         let pumped = self.with(|state| {
             let own = state.own_send(session, &event.body);
             let who = state.who;
@@ -335,28 +296,26 @@ impl Socket {
         FailPoint::BeforeAck.pass();
         // Remove the send and queue its ack under one lock: in between, the event would not be recognized as the socket's own.
         let acked = self.with(|state| {
-            let sent = state.sends.remove(&key)?;
+            let sent = state.sends.remove(key)?;
             let mut frame = Vec::with_capacity(192);
-            let ack = Ack { session: sent.session, cid: Cow::Borrowed(&sent.cid), seq, ts, dup };
+            let ack = Ack { session: sent.session, cid: Cow::Borrowed(sent.cid()), seq, ts, dup };
             encode_ack(sent.id, &ack, &mut frame);
             let frame = String::from_utf8(frame).expect("our JSON is UTF-8");
-            let author = state.who.map(|who| (who.party(), state.device.clone()));
             let index = state.sessions.iter().position(|sub| sub.session == sent.session);
             let pumped = match index {
                 Some(index) => {
-                    match &sent.content {
-                        Content::Text { .. } => state.sessions[index].heard_own(seq),
-                        // The event itself, or the next one, tells what the act changed.
-                        Content::Act(_) => {}
+                    // What an act changed is told by the event itself, or by the next one.
+                    if sent.is_message {
+                        state.sessions[index].heard_own(seq);
                     }
                     state.put(index, seq, Item::Ack { frame, again: Vec::new() })
                 }
                 // The socket no longer follows the session: the ack is only an answer.
                 None => Pumped { overflow: !state.frames.push(frame), ..Pumped::default() },
             };
-            Some((sent, pumped, author))
+            Some((sent, pumped))
         });
-        let Some((sent, pumped, author)) = acked else { return };
+        let Some((sent, pumped)) = acked else { return };
         let session = sent.session;
         self.after(session, pumped);
         self.hub.watch_place(self, session);
@@ -364,10 +323,13 @@ impl Socket {
         let took = sent.started.elapsed();
         self.hub.metrics.process.record(took.as_secs_f64());
         self.hub.trace.note_acked(session, seq, took);
-        let body = author.filter(|_| !dup).and_then(|(from, device)| sent.into_body(from, device));
-        match body {
+        let others = self.hub.other_sockets_of(session, self);
+        if others.is_empty() {
+            return;
+        }
+        match sent.body().filter(|_| !dup).map(|body| Event { seq, ts_ms: ts, body }) {
             // The leader does not push to this node, so its other sockets get the message from here.
-            Some(body) => self.hub.deliver_from(self, session, &proto::log::command::Event { seq, ts_ms: ts, body }),
+            Some(event) => others.iter().for_each(|socket| socket.deliver(session, &event)),
             // For a repeated send, the first answer may have been lost, and with it the event for the others. Or only the history has the
             // whole event. So the other sockets read the history.
             None => self.hub.heard_of(self, session, seq),
@@ -380,7 +342,7 @@ impl ReplySink for Socket {
         match reply {
             ShardReply::Sent { seq, ts_ms, dup } => self.acked(key, seq, ts_ms, dup),
             other => {
-                let Some(sent) = self.with(|state| state.sends.remove(&key)) else { return };
+                let Some(sent) = self.with(|state| state.sends.remove(key)) else { return };
                 let session = sent.session;
                 self.error(Some(sent.id), error_of(&other));
                 // If the event waited for this ack, it is written now instead.
@@ -418,7 +380,7 @@ impl State {
         let State { sessions, frames, sends, .. } = self;
         let sub = &mut sessions[index];
         let fits = sub.put(seq, item, frames);
-        let pumped = sub.pump(frames, |key| sends.contains_key(&key));
+        let pumped = sub.pump(frames, |key| sends.contains(key));
         if pumped.ended {
             // Removed under this lock: an event that comes a moment later must find no subscription, or the next one.
             sessions.remove(index);
@@ -429,7 +391,7 @@ impl State {
     pub fn pump(&mut self, session: SessionId) -> Pumped {
         let State { sessions, frames, sends, .. } = self;
         let Some(index) = sessions.iter().position(|sub| sub.session == session) else { return Pumped::default() };
-        let pumped = sessions[index].pump(frames, |key| sends.contains_key(&key));
+        let pumped = sessions[index].pump(frames, |key| sends.contains(key));
         if pumped.ended {
             sessions.remove(index);
         }
@@ -440,17 +402,17 @@ impl State {
     /// may open a conversation. `u64::MAX` if nothing was written yet.
     pub fn known(&self, session: SessionId) -> u64 {
         let Some(sub) = self.sessions.iter().find(|sub| sub.session == session) else { return u64::MAX };
-        let own = sub.holds_ack() || self.sends.values().any(|sent| sent.session == session);
+        let own = sub.holds_ack() || self.sends.iter().any(|(_, sent)| sent.session == session);
         sub.cursor.map_or(u64::MAX, |told| told + u64::from(own))
     }
 
     /// The key of this socket's send that created the event, while its ack is under way.
     fn own_send(&self, session: SessionId, body: &EventBody) -> Option<u64> {
         let (from, device, cid) = body.sent_by()?;
-        if self.sends.is_empty() || Some(from) != self.who.map(Who::party) || device != self.device {
+        if self.sends.is_empty() || Some(from) != self.who.map(Who::party) || self.device != device {
             return None;
         }
-        self.sends.iter().find(|(_, sent)| sent.session == session && sent.cid == cid).map(|(key, _)| *key)
+        self.sends.iter().find(|(_, sent)| sent.session == session && sent.cid() == cid).map(|(key, _)| key)
     }
 }
 

@@ -59,7 +59,7 @@ fn email(kind: EmailKind) -> Email {
 }
 
 fn said(seq: u64, from: Party, text: &str) -> Event {
-    let (device, cid) = (String::new(), String::new());
+    let (device, cid) = ("".into(), "".into());
     let body =
         EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() };
     Event { seq, ts_ms: 1_795_420_800_000 + seq, body }
@@ -191,7 +191,7 @@ fn a_form_comes_with_what_is_known_and_is_answered_to_the_visitor() {
 #[test]
 fn a_visitor_gets_no_notes_and_reads_the_site_where_an_agent_wrote() {
     let act = proto::model::action::Act::Note { text: "difficult".into(), mentions: Vec::new() };
-    let (device, cid) = (String::new(), String::new());
+    let (device, cid) = ("".into(), "".into());
     let note = Event { seq: 2, ts_ms: 5, body: EventBody::Act { from: AGENT, device, n: 0, cid, act } };
     let events = [said(1, Party::Visitor, "hello"), note, said(3, AGENT, "good day")];
     let rules = EmailRules { sender: "The shop".into(), ..rules() };

@@ -333,8 +333,8 @@ async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>)
     let change = EmailChange::Confirm { session, address: to.clone(), proof };
     let site = Some(of(&app, session).await.map_err(|_| wrong())?.site);
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
-    let (device, from) = ("confirm".to_owned(), Party::System);
-    let known = Command::Act { session, site, from, device, n: 0, cid: key, act };
+    let (device, from) = ("confirm".into(), Party::System);
+    let known = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
     for command in [Command::Email { change }, known] {
         match call_session(&app, session, ShardCall::Propose(command)).await {
             Ok(_) => {}

@@ -152,8 +152,8 @@ async fn known_visitor(
         if value.is_none() || known.get(name) == value.as_ref() {
             continue;
         }
-        let (device, n, from) = ("identity".to_owned(), 0, Party::System);
-        let cid = format!("{}{name}", hex(&proof[..16]));
+        let (device, n, from) = ("identity".into(), 0, Party::System);
+        let cid = format!("{}{name}", hex(&proof[..16])).into();
         let act = Act::Attribute { whose: Whose::Visitor, name: name.to_owned(), value };
         call_shard(
             app,

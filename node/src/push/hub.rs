@@ -23,7 +23,7 @@ use cluster::router::{ReplyTo, Router};
 use parking_lot::{Mutex, RwLock};
 use proto::client::{CloseCode, ErrorCode, ErrorInfo, Presence, Reply, Seat, ServerFrame};
 use proto::ids::{AgentId, NodeId, SessionId, ShardId};
-use proto::log::command::{Event, Party, Target, TokenHash};
+use proto::log::command::{Party, Target, TokenHash};
 use proto::peer::{Push, Pushes, ShardCall};
 use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
@@ -355,6 +355,13 @@ impl Hub {
         self.maps.lock().sessions.get(&session).cloned().unwrap_or_default()
     }
 
+    /// The sockets of this node that follow the session, without the author's. Mostly there are none, and nothing is allocated.
+    pub fn other_sockets_of(&self, session: SessionId, author: &Socket) -> Sockets {
+        let maps = self.maps.lock();
+        let sockets = maps.sessions.get(&session).into_iter().flatten();
+        sockets.filter(|socket| socket.number != author.number).cloned().collect()
+    }
+
     /// Hands the pushes of a leader to the sockets that follow their session or agent.
     pub fn pushed(self: &Arc<Self>, _from: NodeId, pushes: Pushes) {
         for push in pushes.items {
@@ -410,15 +417,6 @@ impl Hub {
     fn to_others(&self, session: SessionId, party: Party, frame: impl Fn(proto::client::Party) -> Reply<'static>) {
         for socket in self.sockets_of(session) {
             socket.tell_other(session, party, |_, from| Some(frame(from)));
-        }
-    }
-
-    /// Delivers an event that this node got as the answer to a call, to all its sockets except the author's.
-    pub fn deliver_from(&self, author: &Socket, session: SessionId, event: &Event) {
-        for socket in self.sockets_of(session) {
-            if !std::ptr::eq(Arc::as_ptr(&socket), author) {
-                socket.deliver(session, event);
-            }
         }
     }
 }

@@ -17,10 +17,8 @@ const READ_ON_AFTER: Duration = Duration::from_millis(20);
 impl Hub {
     /// The session has reached `seq`: all sockets here read up to it, except the author's, which got the ack.
     pub fn heard_of(self: &Arc<Self>, author: &Socket, session: SessionId, seq: u64) {
-        for socket in self.sockets_of(session) {
-            if !std::ptr::eq(Arc::as_ptr(&socket), author) {
-                self.read_on(socket, session, seq);
-            }
+        for socket in self.other_sockets_of(session, author) {
+            self.read_on(socket, session, seq);
         }
     }
 

@@ -195,7 +195,7 @@ impl Look<'_> {
 
 /// The author, kind and text of a candidate, if the event still has them.
 fn said<'a>(event: &'a Event, found: &Candidate) -> Option<(Party, SaidBy, &'a str)> {
-    let (from, text) = match &event.body {
+    let (from, text): (_, &str) = match &event.body {
         EventBody::Message { from, text, .. } => (*from, text),
         EventBody::Act { from, act: Act::Note { text, .. } | Act::Ask { text, .. }, .. } => (*from, text),
         EventBody::Act { from, act: Act::Edit { seq, text }, .. } if *seq == found.place.seq => (*from, text),

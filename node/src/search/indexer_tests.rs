@@ -50,14 +50,14 @@ impl Node {
     }
 
     async fn say(&self, session: u128, n: u64, text: &str) {
-        let (device, cid, text) = ("d".into(), format!("c{n}"), text.into());
+        let (device, cid, text) = ("d".into(), format!("c{n}").into(), text.into());
         let (session, from) = (SessionId(session), Party::Visitor);
         self.propose(Command::Send { session, from, device, n, cid, text, reply_to: None, attachments: Vec::new() })
             .await;
     }
 
     async fn act(&self, n: u64, act: Act) {
-        let (session, device, cid) = (SessionId(1), "d".into(), format!("c{n}"));
+        let (session, device, cid) = (SessionId(1), "d".into(), format!("c{n}").into());
         self.propose(Command::Act { session, site: None, from: Party::Visitor, device, n, cid, act }).await;
     }
 

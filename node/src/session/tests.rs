@@ -42,7 +42,7 @@ pub(super) fn history(session: SessionId, limit: u32) -> ShardCall {
 }
 
 pub(super) fn send(session: SessionId, n: u64) -> ShardCall {
-    let (device, cid, text) = ("d".into(), format!("c{n}"), "hello".into());
+    let (device, cid, text) = ("d".into(), format!("c{n}").into(), "hello".into());
     ShardCall::Propose(Command::Send {
         session,
         from: Party::Visitor,

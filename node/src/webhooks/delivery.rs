@@ -314,8 +314,8 @@ mod tests {
         let shown: serde_json::Value = serde_json::from_str(body).unwrap();
         let session: SessionId = shown["event"]["session"].as_str().unwrap().parse().unwrap();
         let visitor: VisitorId = shown["visitor"].as_str().unwrap().parse().unwrap();
-        let (cid, text, attachments) = ("c1".to_owned(), "Hello".to_owned(), Vec::new());
-        let (from, device, n, reply_to) = (Party::Visitor, "d1".to_owned(), 1, None);
+        let (cid, text, attachments) = ("c1".into(), "Hello".into(), Vec::new());
+        let (from, device, n, reply_to) = (Party::Visitor, "d1".into(), 1, None);
         let body = EventBody::Message { from, device, n, cid, text, reply_to, attachments };
         let event = Event { seq: 15, ts_ms: 1_795_420_799_512, body };
         let id = proto::peer::feed::event_id(session, event.seq);

@@ -43,7 +43,7 @@ pub fn parse(bytes: &[u8]) -> Result<ClientFrame<'_>, FrameError> {
         let message = Cow::Borrowed("the frame is larger than 65536 bytes");
         return Err(FrameError { id: None, code: ErrorCode::FrameTooLarge, message });
     }
-    let Ok(text) = std::str::from_utf8(bytes) else {
+    let Ok(text) = simdutf8::basic::from_utf8(bytes) else {
         let message = Cow::Borrowed("the frame is not UTF-8");
         return Err(FrameError { id: None, code: ErrorCode::Malformed, message });
     };

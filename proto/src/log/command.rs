@@ -11,6 +11,7 @@ use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules}
 use crate::model::email::EmailChange;
 use crate::model::resources::ItemKind;
 use crate::model::webhook::WebhookChange;
+use crate::text::Text;
 use crate::version::VERSION_FIRST;
 use bincode::{Decode, Encode};
 
@@ -59,10 +60,10 @@ pub enum Command {
     Send {
         session: SessionId,
         from: Party,
-        device: String,
+        device: Text,
         n: u64,
-        cid: String,
-        text: String,
+        cid: Text,
+        text: Text,
         reply_to: Option<u64>,
         attachments: Vec<AttachmentId>,
     },
@@ -112,7 +113,7 @@ pub enum Command {
     /// `part`: the session's count of transfers when the agent looked at it.
     Hand { site: SiteId, agent: AgentId, session: SessionId, conversation: u64, part: u64, to: AgentId },
     /// As `Send`, for acts that are not messages. Acts and messages share the device's count. `site`: the site of the agent who acts.
-    Act { session: SessionId, site: Option<SiteId>, from: Party, device: String, n: u64, cid: String, act: Act },
+    Act { session: SessionId, site: Option<SiteId>, from: Party, device: Text, n: u64, cid: Text, act: Act },
     /// Whether the site is open now, by the leader's calendar. `None`: open. Otherwise the time of its next opening in milliseconds since 1970; 0:
     /// unknown.
     Hours { site: SiteId, closed: Option<u64> },
@@ -125,7 +126,7 @@ pub enum Command {
     /// Blocks the visitor until then, in milliseconds since 1970: everything that they send is refused. `None` unblocks them. Idempotent.
     Block { session: SessionId, until_ms: Option<u64> },
     /// Records a send that the visitor's node blocked. The send uses up its number, and every repetition gets the same refusal.
-    Bar { session: SessionId, from: Party, device: String, n: u64, cid: String },
+    Bar { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Erases the contents of all events up to `upto`; their seqs stay. `forget`: also erases all that is known of the visitor. Refused while a
     /// conversation is open. Idempotent.
     Erase { session: SessionId, upto: u64, forget: bool },
@@ -242,11 +243,11 @@ pub struct Event {
 pub enum EventBody {
     Message {
         from: Party,
-        device: String,
+        device: Text,
         n: u64,
-        cid: String,
+        cid: Text,
         /// Both the text and the attachments are empty when the message was recalled.
-        text: String,
+        text: Text,
         reply_to: Option<u64>,
         attachments: Vec<Attachment>,
     },
@@ -268,9 +269,9 @@ pub enum EventBody {
     /// Something other than a message, such as a note or a reaction.
     Act {
         from: Party,
-        device: String,
+        device: Text,
         n: u64,
-        cid: String,
+        cid: Text,
         act: Act,
     },
     /// The content of this event was erased.
@@ -396,21 +397,16 @@ impl Mail {
     }
 }
 
-/// The bytes of one command, for [`join_commands`].
-pub fn encode_command(command: &Command) -> Vec<u8> {
-    crate::codec::encode_bare(command)
+/// Appends the bytes of one command, for [`join_commands`].
+pub fn encode_command(command: &Command, out: &mut Vec<u8>) {
+    crate::codec::encode_bare_into(command, out);
 }
 
-/// The bytes of a [`Batch`] that is made of commands that are already encoded.
-pub fn join_commands<'a>(now_ms: u64, commands: impl ExactSizeIterator<Item = &'a [u8]> + Clone) -> Vec<u8> {
-    let bytes: usize = commands.clone().map(<[u8]>::len).sum();
-    let mut out = Vec::with_capacity(bytes + 24);
-    out.push(<Batch as crate::codec::Frozen>::TAG);
-    out.extend_from_slice(&crate::codec::encode_bare(&now_ms));
-    out.extend_from_slice(&crate::codec::encode_bare(&(commands.len() as u64)));
-    for command in commands {
-        out.extend_from_slice(command);
-    }
+/// The bytes of a [`Batch`] of `count` commands that are already encoded.
+pub fn join_commands(now_ms: u64, count: usize, commands: &[u8]) -> Vec<u8> {
+    let mut out = Vec::with_capacity(commands.len() + 24);
+    crate::codec::encode_bare_into(&(<Batch as crate::codec::Frozen>::TAG, now_ms, count as u64), &mut out);
+    out.extend_from_slice(commands);
     out
 }
 
@@ -424,8 +420,9 @@ mod tests {
             Command::Close { session: SessionId(7), by: Party::Visitor },
             Command::OutboxAcked { to: ShardId(3), upto: 90_000 },
         ];
-        let parts: Vec<Vec<u8>> = commands.iter().map(encode_command).collect();
-        let joined = join_commands(1_763_700_000_000, parts.iter().map(Vec::as_slice));
+        let mut bytes = Vec::new();
+        commands.iter().for_each(|command| encode_command(command, &mut bytes));
+        let joined = join_commands(1_763_700_000_000, commands.len(), &bytes);
         let batch = Batch { now_ms: 1_763_700_000_000, commands };
         assert_eq!(joined, crate::codec::encode(&batch));
         assert_eq!(crate::codec::decode(&joined), Ok(batch));

@@ -65,10 +65,10 @@ pub fn command() -> impl Strategy<Value = Command> {
         send.prop_map(|(session, from, device, n, cid, (text, reply_to, attachments))| Command::Send {
             session,
             from,
-            device,
+            device: device.into(),
             n,
-            cid,
-            text,
+            cid: cid.into(),
+            text: text.into(),
             reply_to,
             attachments
         }),
@@ -155,14 +155,14 @@ pub fn mail() -> impl Strategy<Value = Mail> {
 pub fn event() -> impl Strategy<Value = Event> {
     let files = vec(attachments::attachment(), 0..3);
     let message = (party(), word(), any::<u64>(), word(), text(), option::of(any::<u64>()), files);
-    let done = (party(), word(), any::<u64>(), word(), desk::act());
+    let done = (party(), word().prop_map_into(), any::<u64>(), word().prop_map_into(), desk::act());
     let body = prop_oneof![
         message.prop_map(|(from, device, n, cid, text, reply_to, attachments)| EventBody::Message {
             from,
-            device,
+            device: device.into(),
             n,
-            cid,
-            text,
+            cid: cid.into(),
+            text: text.into(),
             reply_to,
             attachments
         }),

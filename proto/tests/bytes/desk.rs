@@ -40,7 +40,15 @@ pub fn command() -> impl Strategy<Value = Command> {
             }
         ),
         (session(), option::of(site()), party(), (word(), any::<u64>(), word()), act()).prop_map(
-            |(session, site, from, (device, n, cid), act)| Command::Act { session, site, from, device, n, cid, act }
+            |(session, site, from, (device, n, cid), act)| Command::Act {
+                session,
+                site,
+                from,
+                device: device.into(),
+                n,
+                cid: cid.into(),
+                act
+            }
         ),
         (agent(), session(), any::<u64>()).prop_map(|(agent, session, seq)| Command::Dismiss { agent, session, seq }),
         (site(), option::of(any::<u64>())).prop_map(|(site, closed)| Command::Hours { site, closed }),

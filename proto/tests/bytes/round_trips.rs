@@ -71,8 +71,9 @@ proptest! {
 
     #[test]
     fn commands_joined_by_the_proposer_are_a_batch(batch in any_of::batch()) {
-        let parts: Vec<Vec<u8>> = batch.commands.iter().map(encode_command).collect();
-        let joined = join_commands(batch.now_ms, parts.iter().map(Vec::as_slice));
+        let mut bytes = Vec::new();
+        batch.commands.iter().for_each(|command| encode_command(command, &mut bytes));
+        let joined = join_commands(batch.now_ms, batch.commands.len(), &bytes);
         prop_assert_eq!(&joined, &encode(&batch));
         prop_assert_eq!(decode::<Batch>(&joined), Ok(batch));
     }

@@ -51,8 +51,9 @@ pub fn merged() -> Mail {
 pub fn command() -> impl Strategy<Value = Command> {
     prop_oneof![
         (session(), option::of(any::<u64>())).prop_map(|(session, until_ms)| Command::Block { session, until_ms }),
-        (session(), party(), (word(), any::<u64>(), word()))
-            .prop_map(|(session, from, (device, n, cid))| { Command::Bar { session, from, device, n, cid } }),
+        (session(), party(), (word(), any::<u64>(), word())).prop_map(|(session, from, (device, n, cid))| {
+            Command::Bar { session, from, device: device.into(), n, cid: cid.into() }
+        }),
         (session(), site(), any::<u128>(), any::<([u8; 32], [u8; 32], u64)>()).prop_map(
             |(session, site, visitor, (token, proof, until_ms))| {
                 let visitor = VisitorId(visitor);

@@ -197,7 +197,7 @@ fn talk() -> Vec<Command> {
         from,
         device: "d".into(),
         n,
-        cid: if n == 0 { "c".into() } else { format!("c{n}") },
+        cid: if n == 0 { "c".into() } else { format!("c{n}").into() },
         text: "hello".into(),
         reply_to: None,
         attachments: Vec::new(),
@@ -219,7 +219,7 @@ fn talk() -> Vec<Command> {
         from: Party::Agent(agent),
         device: "d".into(),
         n,
-        cid: format!("c{n}"),
+        cid: format!("c{n}").into(),
         act,
     };
     let note = Act::Note { text: "asked before".into(), mentions: vec![agent] };
