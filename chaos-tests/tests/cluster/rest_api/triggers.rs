@@ -7,6 +7,7 @@ use everdesk_client::ClientError;
 use proto::client::{ErrorCode, Event, EventKind, HistoryFrom, PageSeen, Visit};
 use proto::ids::SessionId;
 use proto::model::action::Act;
+use proto::model::desk::SeatState;
 
 fn visit(session: SessionId, url: &str, visits: u64) -> Visit<'static> {
     let page = PageSeen { url: url.to_owned().into(), title: "Shoes".into(), at: 1_000 };
@@ -144,8 +145,9 @@ async fn of_two_agents_who_invite_at_once_one_does_and_the_answer_is_theirs() ->
             again.text()
         );
         ensure!(invite(up[1], losers, session, "k-2").await?.status == 409);
-        visitor.client.send(session, "yes, please").await?;
         let winner = if is_bobs { &at_bobs } else { &desk.ann };
+        wait_reachable(&desk, winner).await?;
+        visitor.client.send(session, "yes, please").await?;
         let holder = winner.wait("the inviter has it", |told| told.holder(session)).await?;
         ensure!((holder == bob) == is_bobs);
         let talking = invite(up[1], losers, session, "k-3").await?;
@@ -155,6 +157,19 @@ async fn of_two_agents_who_invite_at_once_one_does_and_the_answer_is_theirs() ->
         desk.cluster.restart(&[leader]).await?;
     }
     who_declines_or_is_not_there_is_left_alone(&desk, &addrs, &bobs).await
+}
+
+/// After a kill an agent may be unreachable for a moment. The desk shows that as online, but gives the conversation to somebody else.
+/// It shows an agent as busy only while they can be reached.
+async fn wait_reachable(desk: &Desk, agent: &Person) -> anyhow::Result<()> {
+    agent.client.seat(SeatState::Busy).await?;
+    let is_busy = async || {
+        let shown = desk.done(&desk.owner, "GET", "/v1/desk", None).await.ok()?;
+        shown["seats"].as_array()?.iter().any(|seat| seat["state"] == "busy").then_some(())
+    };
+    wait::until("the agent is busy", SOON, is_busy).await?;
+    agent.client.seat(SeatState::Online).await?;
+    desk.wait_online(2).await
 }
 
 async fn who_declines_or_is_not_there_is_left_alone(desk: &Desk, addrs: &[String], bobs: &str) -> anyhow::Result<()> {
