@@ -11,7 +11,7 @@ use std::path::Path;
 const BLOCK_EVENTS: usize = 16;
 /// The block size of the state family, in which rows are compressed.
 const BLOCK_BYTES: usize = 8 << 10;
-/// The same level everywhere, so that the results can be compared.
+/// The level of zstd for conversations that are packed alone.
 const LEVEL: i32 = 9;
 
 type Talk = Vec<(bool, String)>;
@@ -47,9 +47,10 @@ fn report(name: &str, dir: &Path, talks: &[Vec<Event>]) {
         ("RocksDB, zstd, 16 KiB dictionary a file", DBCompressionType::Zstd, 16 << 10),
         ("RocksDB, zstd, 64 KiB dictionary a file", DBCompressionType::Zstd, 64 << 10),
     ] {
-        told(how, rocks(talks, kind, dict, BLOCK_BYTES));
+        told(how, rocks(talks, kind, 3, dict, BLOCK_BYTES));
     }
-    told("RocksDB, zstd, 64 KiB, blocks of 32 KiB", rocks(talks, DBCompressionType::Zstd, 64 << 10, 32 << 10));
+    told("RocksDB, zstd, level 1", rocks(talks, DBCompressionType::Zstd, 1, 0, BLOCK_BYTES));
+    told("RocksDB, zstd, 64 KiB, blocks of 32 KiB", rocks(talks, DBCompressionType::Zstd, 3, 64 << 10, 32 << 10));
     told("zstd, each conversation alone", packed(talks, &[]));
     let dictionary = std::fs::read(dir.join("dictionary")).unwrap_or_default();
     if !dictionary.is_empty() {
@@ -113,16 +114,16 @@ fn packed(talks: &[Vec<Event>], dictionary: &[u8]) -> usize {
     talks.iter().map(pack).sum()
 }
 
-fn rocks(talks: &[Vec<Event>], kind: DBCompressionType, dictionary: i32, block: usize) -> usize {
+fn rocks(talks: &[Vec<Event>], kind: DBCompressionType, zstd_level: i32, dictionary: i32, block: usize) -> usize {
     let dir = tempfile::tempdir().expect("a directory");
     let mut options = Options::default();
     options.create_if_missing(true);
     options.set_compression_type(kind);
     options.set_bottommost_compression_type(kind);
-    if dictionary > 0 {
-        options.set_compression_options(-14, 3, 0, dictionary);
+    if kind == DBCompressionType::Zstd {
+        options.set_compression_options(-14, zstd_level, 0, dictionary);
         options.set_zstd_max_train_bytes(100 * dictionary);
-        options.set_bottommost_compression_options(-14, 3, 0, dictionary, true);
+        options.set_bottommost_compression_options(-14, zstd_level, 0, dictionary, true);
         options.set_bottommost_zstd_max_train_bytes(100 * dictionary, true);
     }
     let mut table = BlockBasedOptions::default();
