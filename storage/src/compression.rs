@@ -1,4 +1,4 @@
-//! How the last level of the state is compressed: densely as a rule, quickly while more is written than that could keep up with.
+//! How the last level of the state is compressed: strongly as a rule, and fast while so much is written that compactions would fall behind.
 //! Invariant: each file says how it was compressed, so files of both kinds lie side by side, and any release reads them.
 
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,10 +10,10 @@ use rocksdb::{DBCompressionType, Options};
 /// This value selects zstd's default window.
 const ZSTD_WINDOW_DEFAULT: i32 = -14;
 
-/// Above this, compactions compress quickly, in bytes of state a second. It is about 60,000 messages.
-const QUICK_ABOVE: u64 = 16 << 20;
-/// Below this they compress densely again. In between nothing changes, because each change writes a file.
-const DENSE_BELOW: u64 = QUICK_ABOVE / 2;
+/// Above this, compactions use the fast compression, in bytes of state a second. It is about 60,000 messages.
+const FAST_ABOVE: u64 = 16 << 20;
+/// Below this they use the strong one again. In between nothing changes, because each change writes a file.
+const STRONG_BELOW: u64 = FAST_ABOVE / 2;
 
 /// Settings of zstd. See docs/MEASUREMENTS.md.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,9 +24,9 @@ pub(crate) struct Compression {
 }
 
 impl Compression {
-    pub(crate) const DENSE: Compression = Compression { level: 3, dictionary_bytes: 16 << 10 };
-    /// Takes less than half the CPU. Its files are a fifth larger, until a later compaction rewrites them.
-    const QUICK: Compression = Compression { level: 1, dictionary_bytes: 0 };
+    pub(crate) const STRONG: Compression = Compression { level: 3, dictionary_bytes: 16 << 10 };
+    /// Takes less than half the CPU. Its files are 17 to 28 % larger, until a later compaction rewrites them.
+    const FAST: Compression = Compression { level: 1, dictionary_bytes: 0 };
 
     /// Size of the rows on which the dictionary is trained, in bytes. A compaction holds them in memory.
     fn sample_bytes(self) -> i32 {
@@ -56,7 +56,7 @@ pub(crate) struct WriteLoad {
 
 impl WriteLoad {
     pub(crate) fn new() -> WriteLoad {
-        WriteLoad { written: AtomicU64::new(0), chosen: Mutex::new(Compression::DENSE) }
+        WriteLoad { written: AtomicU64::new(0), chosen: Mutex::new(Compression::STRONG) }
     }
 
     pub(crate) fn count(&self, bytes: usize) {
@@ -67,8 +67,8 @@ impl WriteLoad {
     pub(crate) fn choose(&self, elapsed: Duration) -> Option<Compression> {
         let per_second = self.written.swap(0, Ordering::Relaxed) as f64 / elapsed.as_secs_f64().max(0.001);
         let wanted = match per_second as u64 {
-            QUICK_ABOVE.. => Compression::QUICK,
-            ..DENSE_BELOW => Compression::DENSE,
+            FAST_ABOVE.. => Compression::FAST,
+            ..STRONG_BELOW => Compression::STRONG,
             _ => return None,
         };
         (std::mem::replace(&mut *self.chosen.lock(), wanted) != wanted).then_some(wanted)
@@ -86,7 +86,7 @@ mod tests {
             load.count((2 * mib_per_second) << 20);
             load.choose(Duration::from_secs(2))
         });
-        let (quick, dense) = (Some(Compression::QUICK), Some(Compression::DENSE));
-        assert_eq!(choices, [None, None, quick, None, None, None, dense, None, None]);
+        let (fast, strong) = (Some(Compression::FAST), Some(Compression::STRONG));
+        assert_eq!(choices, [None, None, fast, None, None, None, strong, None, None]);
     }
 }

@@ -365,7 +365,7 @@ fn family_options(family: Family, options: &RocksOptions, cache: &Cache) -> Opti
             family_options.set_write_buffer_size(options.state_buffer_bytes);
             // Flushes do not compress: writes wait for them, and the next compaction reads their files again.
             family_options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
-            Compression::DENSE.set_in(&mut family_options);
+            Compression::STRONG.set_in(&mut family_options);
         }
         Family::Meta => family_options.set_write_buffer_size(2 * MIB),
     }
