@@ -11,6 +11,8 @@ export interface Act {
   icon: string
   /** As `event.key` has it, in lower case; `g m` is one after the other. */
   key?: string
+  /** The shortcut waits a moment, in case its letter is the start of a word. */
+  isDelayed?: boolean
   group: 'talk' | 'list' | 'go' | 'other'
   /** Left out: always. */
   can?(screen: Screen): boolean
@@ -30,6 +32,7 @@ export const acts: readonly Act[] = [
     name: 'offer.accept',
     icon: check,
     key: 'a',
+    isDelayed: true,
     group: 'list',
     can: ({ desk }) => desk.state.offers.length > 0,
     run: screen => void screen.accept(),
@@ -38,13 +41,22 @@ export const acts: readonly Act[] = [
     name: 'offer.pass',
     icon: clock,
     key: 'd',
+    isDelayed: true,
     group: 'list',
     can: ({ desk }) => desk.state.offers.length > 0,
     run: screen => screen.decline(),
   },
   { name: 'write.reply', icon: pen, key: 'r', group: 'talk', can: s => s.can('write'), run: s => s.write('reply') },
   { name: 'write.note', icon: note, key: 'n', group: 'talk', can: s => s.can('note'), run: s => s.write('note') },
-  { name: 'do.resolve', icon: check, key: 'e', group: 'talk', can: s => s.can('resolve'), run: s => s.resolve() },
+  {
+    name: 'do.resolve',
+    icon: check,
+    key: 'e',
+    isDelayed: true,
+    group: 'talk',
+    can: s => s.can('resolve'),
+    run: s => s.resolve(),
+  },
   { name: 'do.snooze', icon: moon, key: 's', group: 'talk', can: s => s.can('snooze'), run: s => s.open('snooze') },
   {
     name: 'do.transfer',
@@ -71,6 +83,7 @@ export const acts: readonly Act[] = [
     name: 'do.undo',
     icon: undoIcon,
     key: 'z',
+    isDelayed: true,
     group: 'list',
     can: ({ state }) => state.undo !== null,
     run: screen => screen.undo(),

@@ -41,13 +41,14 @@ test('an agent writes first to a customer who is away', async () => {
   site.add('s1', { name: 'Lin' })
   await show('s1')
   const focus = vi.fn()
-  screen.writing = { focus, answer: () => {}, edit: () => {} }
+  screen.writing = { focus, answer: () => {}, edit: () => {}, acceptFiles: () => true }
   expect((['begin', 'reopen', 'write'] as const).map(what => screen.can(what))).toEqual([true, false, false])
   void screen.begin()
   await vi.advanceTimersByTimeAsync(200)
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(200)
-  expect(focus).toHaveBeenCalledWith('reply')
+  expect(focus).toHaveBeenCalledOnce()
+  expect(screen.state.claimed).toBe('s1')
   expect([screen.can('write'), screen.can('begin')]).toEqual([true, false])
   expect(site.sessions.get('s1')?.events[0]).toMatchObject({ kind: 'reopened', conversation: 0 })
 })

@@ -1,16 +1,18 @@
 // What is open on the page, and what the agent does there. Everything by which the next conversation opens is decided here.
 import type { WaitingView } from './desk/api-types.ts'
 import type { Desk } from './desk/desk.ts'
+import type { Mode } from './desk/drafts.ts'
 import type { Lists } from './desk/lists.ts'
 import type { Said } from './desk/story.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
 
 export type Dialog = 'palette' | 'keys' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'view' | 'you'
-export type Mode = 'reply' | 'note'
 
 export interface ScreenState {
   /** The session that is open. */
   chosen: string | null
+  /** The session that the agent has asked to get. Its composer shows the reply field even before they have it. */
+  claimed: string | null
   dialog: Dialog | null
   /** What can be taken back just now. */
   undo: Undo | null
@@ -34,11 +36,13 @@ export interface Undo {
 const UNDO_MS = 6000
 
 /** What the composer of the open conversation can be asked for. */
-export interface Writing {
+export interface ComposerHandle {
   focus(mode?: Mode): void
   /** Writes the answer to this message, or this one anew. */
   answer(item: Said): void
   edit(item: Said): void
+  /** Returns whether files can be attached now, and shows the reason if not. */
+  acceptFiles(): boolean
 }
 
 /** What may be done with the open conversation. `begin`: write to somebody who is away. */
@@ -48,8 +52,18 @@ export type Doable =
 export class Screen {
   readonly desk: Desk
   readonly lists: Lists
-  writing: Writing | null = null
-  #state: ScreenState = { chosen: null, dialog: null, undo: null, cover: null, hasVisitor: true, refused: null }
+  writing: ComposerHandle | null = null
+  /** The composer that is about to appear should take the focus. */
+  wantsFocus = false
+  #state: ScreenState = {
+    chosen: null,
+    claimed: null,
+    dialog: null,
+    undo: null,
+    cover: null,
+    hasVisitor: true,
+    refused: null,
+  }
   #listeners = new Set<(state: ScreenState) => void>()
   #undoTimer: ReturnType<typeof setTimeout> | undefined
 
@@ -105,7 +119,17 @@ export class Screen {
   }
 
   choose(session: string | null): void {
-    this.#set({ chosen: session, cover: null, dialog: null, refused: null })
+    const claimed = this.#state.claimed === session ? session : null
+    this.wantsFocus = false
+    this.#set({ chosen: session, claimed, cover: null, dialog: null, refused: null })
+  }
+
+  /** Opens a conversation and, if the agent can reply to it, focuses its composer. */
+  chooseToWrite(session: string): void {
+    const isOpen = this.#state.chosen === session && this.writing !== null
+    this.choose(session)
+    if (!isOpen) this.wantsFocus = true
+    else if (this.can('write') || this.can('invite')) this.write()
   }
 
   /** The next or previous conversation of the list; the first when none is open. */
@@ -238,6 +262,7 @@ export class Screen {
     if (!last) return this.#set({ refused: 'failed' })
     void this.desk.reopen(session, last)
     this.lists.reopened(session)
+    this.#set({ claimed: session })
     this.choose(session)
   }
 
@@ -245,19 +270,27 @@ export class Screen {
   async begin(): Promise<void> {
     const { chosen } = this.#state
     if (!chosen || !this.can('begin')) return
-    const talk = this.desk.talk(chosen)
-    this.#set({ refused: null })
-    await this.desk.reopen(chosen, (await talk.lastConversation()) ?? 0)
+    // No mode is named: the agent may have started a note meanwhile.
+    if ((await this.reclaim(chosen)) && this.#state.chosen === chosen) this.write()
+  }
+
+  /** Reopens a resolved or snoozed conversation. Returns whether it is now this agent's, and shows the reason if not. */
+  async reclaim(session: string): Promise<boolean> {
+    const talk = this.desk.talk(session)
+    this.#set({ refused: null, claimed: session })
+    await this.desk.reopen(session, (await talk.lastConversation()) ?? 0)
     const isMine = talk.state.view?.state !== 'closed' && (await talk.whenMine())
-    if (this.#state.chosen !== chosen) return
-    if (isMine) this.write('reply')
-    else this.#set({ refused: talk.state.view?.state === 'closed' ? 'failed' : 'full' })
+    if (!isMine && this.#state.chosen === session) {
+      this.#set({ refused: talk.state.view?.state === 'closed' ? 'failed' : 'full' })
+    }
+    return isMine
   }
 
   // --- what comes to the agent
 
   async accept(offer = this.desk.state.offers[0]): Promise<void> {
     if (!offer) return
+    this.#set({ claimed: offer.session })
     const isTaken = await this.desk.accept(offer)
     this.choose(offer.session)
     if (!isTaken) this.#set({ refused: 'gone' })
@@ -272,6 +305,7 @@ export class Screen {
   async take(session = this.#state.chosen): Promise<void> {
     const offer = this.desk.state.offers.find(each => each.session === session)
     if (offer) return this.accept(offer)
+    this.#set({ claimed: session })
     const conversation = session && (await this.desk.talk(session).lastConversation())
     if (!session || !conversation) return
     const isTaken = await this.desk.take(session, conversation)
@@ -290,6 +324,7 @@ export class Screen {
   takeOver(): void {
     const { chosen } = this.#state
     if (chosen && this.can('takeOver')) {
+      this.#set({ claimed: chosen })
       this.desk.transfer(chosen, { agent: this.desk.state.me.agent }).catch(() => this.#set({ refused: 'failed' }))
     }
   }

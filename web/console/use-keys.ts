@@ -1,6 +1,7 @@
 import { useEffect } from 'preact/hooks'
-import { acts } from './acts.ts'
+import { type Act, acts } from './acts.ts'
 import type { Screen } from './screen.ts'
+import { ShortcutGuard } from './shortcut-guard.ts'
 
 const CHORD_WITHIN_MS = 1500
 const SINGLE = 'everdesk.console.keys'
@@ -23,24 +24,38 @@ export function setSingleKeys(isOn: boolean): void {
 const isWriting = (target: EventTarget | null) =>
   target instanceof HTMLElement && target.closest('input, textarea, select, [contenteditable]') !== null
 
-/** Hears the keys of the whole page. Dialogs and menus hear theirs first. */
+/** Handles the page's shortcuts. Dialogs and menus handle their keys first. */
 export function useKeys(screen: Screen): void {
   useEffect(() => {
+    const guard = new ShortcutGuard()
     let begun = { key: '', at: 0 }
-    const hear = (event: KeyboardEvent) => {
+    const run = (act: Act) => {
+      if (!act.isDelayed) return act.run(screen)
+      const { chosen } = screen.state
+      const offer = screen.desk.state.offers[0]?.offer
+      guard.delay(() => {
+        const isSameOffer = act.group === 'talk' || screen.desk.state.offers[0]?.offer === offer
+        if (screen.state.chosen === chosen && isSameOffer) act.run(screen)
+      })
+    }
+    const onKeyDown = (event: KeyboardEvent) => {
       if (event.defaultPrevented || event.isComposing || event.altKey) return
       const key = event.key.toLowerCase()
       const isPalette = (event.ctrlKey || event.metaKey) && key === 'k'
       if (isPalette) {
+        guard.endRun()
         screen.open(screen.state.dialog === 'palette' ? null : 'palette')
         return event.preventDefault()
       }
       if (event.ctrlKey || event.metaKey || screen.state.dialog) return
+      if (event.key === 'Escape' || event.key === 'Tab') guard.endRun()
       if (event.key === 'Escape') return leave(screen, event)
-      if (isWriting(event.target)) return
-      const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined
       const isLetter = key.length === 1
-      if (isLetter && !hasSingleKeys()) return
+      const isCapital = event.shiftKey && key !== key.toUpperCase()
+      // Text in a field counts, too: the field can disappear in the middle of a sentence.
+      if (isLetter && (isWriting(event.target) || isCapital || guard.isTyping)) return guard.typed()
+      if (isWriting(event.target) || (isLetter && !hasSingleKeys())) return
+      const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined
       const isInPlace = (event.target as Element | null)?.closest?.('[role=menu], [role=log], select')
       if (step && !(key.startsWith('arrow') && isInPlace)) {
         screen.step(step)
@@ -49,15 +64,26 @@ export function useKeys(screen: Screen): void {
       // Enter presses whatever has the focus; only where that is nothing it writes.
       const isOnList = !(event.target as Element | null)?.closest?.('button, a, summary')
       const chord = Date.now() - begun.at < CHORD_WITHIN_MS ? `${begun.key} ${key}` : key
-      const wanted = key === 'enter' && isOnList ? 'r' : chord
-      const act = acts.find(each => each.key === wanted) ?? acts.find(each => each.key === key)
+      const isAfterPrefix = chord !== key
       begun = key === 'g' ? { key, at: Date.now() } : { key: '', at: 0 }
-      if (!act || (act.can && !act.can(screen))) return
-      act.run(screen)
-      event.preventDefault()
+      if (key === 'enter' && isOnList && !guard.isTyping && screen.can('write')) {
+        screen.write()
+        return event.preventDefault()
+      }
+      const act = acts.find(each => each.key === chord)
+      if (act && (!act.can || act.can(screen))) {
+        run(act)
+        event.preventDefault()
+      } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.typed()
     }
-    document.addEventListener('keydown', hear)
-    return () => document.removeEventListener('keydown', hear)
+    const onPointerDown = () => guard.endRun()
+    document.addEventListener('keydown', onKeyDown)
+    document.addEventListener('pointerdown', onPointerDown)
+    return () => {
+      guard.cancel()
+      document.removeEventListener('keydown', onKeyDown)
+      document.removeEventListener('pointerdown', onPointerDown)
+    }
   }, [screen])
 }
 

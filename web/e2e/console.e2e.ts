@@ -101,6 +101,7 @@ test('a picture arrives', async () => {
     'base64',
   )
   const choosing = page.waitForEvent('filechooser')
+  await page.getByRole('button', { name: 'Reply', exact: true }).click()
   await page.getByRole('button', { name: 'Attach a file' }).click()
   await (await choosing).setFiles({ name: 'seam.png', mimeType: 'image/png', buffer: picture })
   await page.getByRole('button', { name: 'Remove seam.png' }).waitFor()
@@ -135,6 +136,7 @@ test('a colleague gets the conversation with a note, and gives it back', async (
   await composer(alder).press('Enter')
   await shop.getByRole('log').getByText('Alder here').waitFor()
   await desks.expectTrue(alder)
+  await alder.keyboard.press('Escape')
   await alder.keyboard.press('t')
   await alder.getByRole('combobox', { name: 'Give this to' }).fill('fern')
   await alder.getByRole('option', { name: 'fern', disabled: false }).waitFor()
@@ -164,6 +166,7 @@ test('a supervisor follows a colleague, tells them something unheard, and takes 
   // On a busy node the conversation is theirs a moment after the click, and until then the field takes notes.
   await page.route('**/transfer', route => setTimeout(() => void route.continue(), 500), { times: 1 })
   await page.getByRole('button', { name: 'Take over' }).click()
+  await page.getByRole('button', { name: 'Reply', exact: true }).click()
   await composer().fill('Fern again')
   await composer().press('Enter')
   await shop.getByRole('log').getByText('Fern again').waitFor()

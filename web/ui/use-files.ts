@@ -7,8 +7,8 @@ const PICTURES = new Set(['image/png', 'image/jpeg', 'image/gif', 'image/webp'])
 
 export type Files = ReturnType<typeof useFiles>
 
-/** Files on their way into a message: chosen, taken with the camera, pasted or dropped. */
-export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Upload[]) {
+/** Files on their way into a message: chosen, taken with the camera, pasted or dropped. `accept` can refuse them. */
+export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Upload[], accept = () => true) {
   const [isOver, setOver] = useState(false)
   const [isTooMany, setTooMany] = useState(false)
   const input = useRef<HTMLInputElement | null>(null)
@@ -32,9 +32,9 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
       if (PICTURES.has(file.type)) previews.current.set(key, URL.createObjectURL(file))
     }
   }
-  const pick = (accept = '', isCamera = false) => {
+  const pick = (types = '', isCamera = false) => {
     const element = document.createElement('input')
-    Object.assign(element, { type: 'file', multiple: !isCamera, accept })
+    Object.assign(element, { type: 'file', multiple: !isCamera, accept: types })
     if (isCamera) element.capture = 'environment'
     element.addEventListener('change', () => add(element.files))
     // Kept, or some browsers forget it before the file is chosen.
@@ -58,11 +58,11 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
       setOver(false)
       if (!hasFiles(event)) return
       event.preventDefault()
-      add(event.dataTransfer?.files)
+      if (accept()) add(event.dataTransfer?.files)
     },
   }
   const paste = (event: ClipboardEvent) => {
-    if (!event.clipboardData?.files.length) return
+    if (!event.clipboardData?.files.length || !accept()) return
     event.preventDefault()
     add(event.clipboardData.files)
   }

@@ -159,7 +159,7 @@ export class Desk {
     this.#connection.close()
     this.api.stop()
     clearTimeout(this.#look)
-    this.drafts.flush()
+    this.drafts.stop()
     for (const talk of this.#talks.values()) talk.stop()
   }
 

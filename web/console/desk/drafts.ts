@@ -1,11 +1,17 @@
-// What an agent has begun to write, for each conversation, kept on the device.
+// An agent's unsent text for each conversation. It is stored on the device and shared by all tabs.
+// Invariant: a reply and a note are separate texts, and nothing here copies one into the other.
 import type { Store } from '../../protocol/store.ts'
+
+export type Mode = 'reply' | 'note'
 
 export interface Draft {
   reply: string
   note: string
+  /** The agent chose the note field or wrote in it. Tabs do not share this, so one tab cannot switch another's field. */
   isNote: boolean
 }
+
+type Change = [session: string, mode: Mode, text: string]
 
 const EMPTY: Draft = { reply: '', note: '', isNote: false }
 const WRITE_AFTER_MS = 300
@@ -16,29 +22,68 @@ export class Drafts {
   #drafts = new Map<string, Draft>()
   #timer: ReturnType<typeof setTimeout> | undefined
   #changed = new Set<string>()
+  #listeners = new Set<() => void>()
+  #tabs: BroadcastChannel | null = null
 
   constructor(store: Store, account: string) {
     this.#store = store
     this.#account = account
   }
 
+  /** Loads the stored drafts, and follows the other tabs until `stop`. */
   async load(): Promise<void> {
-    const rows = await this.#store.list<[string, Draft]>(['console draft', this.#account]).catch(() => [])
-    for (const [session, draft] of rows) if (!this.#drafts.has(session)) this.#drafts.set(session, draft)
+    const loading = this.#read()
+    this.#tabs = new BroadcastChannel(`everdesk.drafts.${this.#account}`)
+    this.#tabs.onmessage = async ({ data: [session, mode, text] }: MessageEvent<Change>) => {
+      await loading
+      this.#apply(session, { [mode]: text })
+    }
+    await loading
+  }
+
+  stop(): void {
+    this.#flush()
+    this.#tabs?.close()
+    this.#tabs = null
+  }
+
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
   }
 
   get(session: string): Draft {
     return this.#drafts.get(session) ?? EMPTY
   }
 
-  set(session: string, draft: Draft): void {
-    this.#drafts.set(session, draft)
-    this.#changed.add(session)
-    this.#timer ??= setTimeout(() => this.flush(), WRITE_AFTER_MS)
+  setText(session: string, mode: Mode, text: string): void {
+    this.#save(session, { [mode]: text })
+    this.#tabs?.postMessage([session, mode, text] satisfies Change)
+    // Text that was just sent must not come back after a quick reload.
+    if (!text) this.#flush()
   }
 
-  /** Writes down what changed. Call it when the page goes, too. */
-  flush(): void {
+  setMode(session: string, mode: Mode): void {
+    this.#save(session, { isNote: mode === 'note' })
+  }
+
+  async #read() {
+    const rows = await this.#store.list<[string, Draft]>(['console draft', this.#account]).catch(() => [])
+    for (const [session, draft] of rows) if (!this.#drafts.has(session)) this.#apply(session, draft)
+  }
+
+  #apply(session: string, change: Partial<Draft>) {
+    this.#drafts.set(session, { ...this.get(session), ...change })
+    for (const listener of this.#listeners) listener()
+  }
+
+  #save(session: string, change: Partial<Draft>) {
+    this.#apply(session, change)
+    this.#changed.add(session)
+    this.#timer ??= setTimeout(() => this.#flush(), WRITE_AFTER_MS)
+  }
+
+  #flush() {
     clearTimeout(this.#timer)
     this.#timer = undefined
     const rows = Array.from(this.#changed, session => {

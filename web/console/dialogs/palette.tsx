@@ -55,18 +55,26 @@ export function Palette() {
       pick: () => screen.go(`saved:${name}`),
     })),
   ]
-  const colleagues: Option[] =
-    !sought || !screen.can('transfer')
+  // A name alone is a search. Colleagues are offered only after the verb, as in "transfer Sam".
+  const verb = say('do.transfer').toLowerCase()
+  const recipient = sought.toLowerCase().startsWith(verb) ? sought.slice(verb.length).trim() : ''
+  const transfers: Option[] =
+    !recipient || !screen.can('transfer')
       ? []
       : people
           .filter(({ agent, suspended }) => agent !== me.agent && !suspended)
+          .filter(({ name }) => fits(name, recipient) || fits(say('give.named', { name }), sought))
+          .slice(0, OTHERS_MAX)
           .map(({ agent, name }) => ({
             key: `person ${agent}`,
-            text: name,
+            text: say('give.named', { name }),
             face: <Face agent={agent} size={20} />,
-            hint: say('do.transfer'),
             pick: () => screen.transfer({ agent }),
           }))
+  // These change the conversation, so they match only from their first letter: "Sol" must not find "Resolve".
+  const commands = [...can('list'), ...can('talk')].filter(({ text }) =>
+    text.toLowerCase().startsWith(sought.toLowerCase()),
+  )
   const found: Option[] = hits.map(hit => ({
     key: `hit ${hit.session} ${hit.seq}`,
     text: hit.snippet.map(({ text }) => text).join(''),
@@ -92,9 +100,8 @@ export function Palette() {
   const narrow = (options: readonly Option[], max = OTHERS_MAX) =>
     options.filter(({ text }) => fits(text, query)).slice(0, max)
   const groups: Group[] = [
-    { title: say('find.this'), options: narrow([...can('list'), ...can('talk')], 12) },
+    { title: say('find.this'), options: [...commands, ...transfers] },
     { title: say('find.go'), options: narrow([...can('go'), ...places], 12) },
-    { title: say('find.people'), options: narrow(colleagues) },
     { title: say('find.visitors'), options: customers },
     { title: say('find.said'), options: found },
     { title: say('find.you'), options: narrow(can('other')) },

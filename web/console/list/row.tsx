@@ -6,7 +6,7 @@ import type { Person } from '../desk/api-types.ts'
 import type { Entry } from '../desk/lists.ts'
 import { personName, visitorName } from '../names.ts'
 import type { Undo } from '../screen.ts'
-import { useDesk, useScreen } from '../use-screen.ts'
+import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { until, waited, when } from '../when.ts'
 import { type ConsoleSay, useWords } from '../words.ts'
 import type { Shown } from './steady.ts'
@@ -45,7 +45,8 @@ export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: 
       aria-selected={isChosen}
       aria-setsize={count}
       aria-posinset={at}
-      onClick={() => screen.choose(session)}
+      // On a phone the keyboard would cover the conversation.
+      onClick={() => (isPhone() ? screen.choose(session) : screen.chooseToWrite(session))}
     >
       <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={Boolean(online)} />
       <b class="cut" dir="auto">

@@ -1,4 +1,4 @@
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { canEdit, FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { clip, smile } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -17,8 +17,9 @@ import './composer.css'
 import type { Choice } from './suggest.ts'
 import { SuggestionList } from './suggestion-list.tsx'
 import { Uploads } from './uploads.tsx'
+import { useComposerFocus } from './use-composer-focus.ts'
 import { useSuggestions } from './use-suggestions.ts'
-import { useWriting } from './use-writing.ts'
+import { useWriting, type Writing } from './use-writing.ts'
 
 const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
 const LINES_PX_MAX = 220
@@ -38,44 +39,22 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
   const screen = useScreen()
   const { me } = useDesk()
   const field = useRef<HTMLTextAreaElement>(null)
-  const canInvite = screen.can('invite')
-  const canReply = talk.isMine || canInvite
-  const { mode, text, target, setMode, setText, aim, send, isRefused } = useWriting(talk, canReply, canInvite)
+  const writing = useWriting(talk)
+  const { mode, text, target, canInvite, isBlocked, problem, setText, aim } = writing
   const [caret, setCaret] = useState(0)
   const [hasEmoji, setEmoji] = useState(false)
-  const [hasStopped, setStopped] = useState(false)
-  const suggestions = useSuggestions(text, caret, mode, talk.isMine)
-  const isNote = mode === 'note'
+  const isNote = writing.field === 'note'
+  const isEditing = writing.field === 'edit'
+  const isOwnReply = writing.field === 'reply' && talk.isMine
+  const suggestions = useSuggestions(text, caret, mode, isOwnReply)
   const label = isNote ? say('write.for_team') : say(canInvite ? 'write.first' : 'write.to', { name })
-  const isEditing = target?.kind === 'edit'
-  const uploads = isNote || isEditing ? [] : state.uploads
-  const ready = uploads.filter(upload => upload.state === 'done')
+  const uploads = writing.field === 'reply' ? state.uploads : []
+  const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > NEAR_END_BYTES / 4 ? bytesOf(text) : 0
-  const canSend = (text.trim() !== '' || ready.length > 0) && bytes <= TEXT_BYTES_MAX
+  const canSend = (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX
+  useComposerFocus(writing, field)
 
-  // A menu gives the focus back to its button first.
-  const focusLater = () => setTimeout(() => field.current?.focus())
-  useEffect(() => {
-    screen.writing = {
-      focus(next) {
-        if (next && next !== mode) setMode(next)
-        // At once: the next key is a letter already, and must not be taken for a command.
-        field.current?.focus()
-      },
-      answer(item) {
-        aim({ kind: 'answer', item })
-        focusLater()
-      },
-      edit(item) {
-        aim({ kind: 'edit', item })
-        focusLater()
-      },
-    }
-    return () => {
-      screen.writing = null
-    }
-  })
   const isFilling = useRef(false)
   // Set with the text that it belongs to, before the next key comes.
   const nextCaret = useRef<number | null>(null)
@@ -86,21 +65,21 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
     if (end === null) return
     field.current?.setSelectionRange(end, end)
     setCaret(end)
-  }, [text, mode])
+  }, [text, writing.field])
 
   // Sent while a file is still on its way: the text stays in sight and goes with it.
   const [isHeld, setHeld] = useState(false)
   const go = () => {
-    if ((!canSend && !isUploading) || isFilling.current) return
+    if ((!canSend && !isUploading) || isBlocked || isFilling.current) return
     if (isUploading) setHeld(true)
-    else if (send(ready.map(({ key }) => key))) setStopped(false)
+    else writing.send()
   }
-  useEffect(() => {
-    if (!isHeld || isUploading) return
+  useLayoutEffect(() => {
+    if (!isHeld || (isUploading && isOwnReply)) return
     setHeld(false)
-    // Without the file that failed it may not be what the agent wants to say.
-    if (!uploads.some(upload => upload.failure)) go()
-  }, [isHeld, isUploading])
+    // Only the reply was waiting, and without a failed file it may not say what the agent meant.
+    if (isOwnReply && !uploads.some(upload => upload.failure)) go()
+  }, [isHeld, isUploading, isOwnReply])
 
   const put = (words: string, from: number, to: number) => {
     nextCaret.current = from + words.length
@@ -109,15 +88,20 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
   /** Puts in what only the node knows of the visitor. Until then nothing is sent; what is typed meanwhile stays. */
   const fill = async (canned: CannedView) => {
     if (!canned.text.includes('{{')) return
+    const element = field.current
     isFilling.current = true
     const filled = await screen.desk.replies.fill(talk.session, canned)
     isFilling.current = false
-    const { value = '', selectionStart = 0 } = field.current ?? {}
-    const at = value.indexOf(canned.text)
-    if (at < 0) return
-    const end = at + canned.text.length
-    nextCaret.current = selectionStart < end ? selectionStart : selectionStart + filled.length - canned.text.length
-    setText(value.slice(0, at) + filled + value.slice(end))
+    writing.update(current => {
+      const at = current.indexOf(canned.text)
+      if (at < 0) return current
+      const end = at + canned.text.length
+      if (element?.isConnected) {
+        const { selectionStart } = element
+        nextCaret.current = selectionStart < end ? selectionStart : selectionStart + filled.length - canned.text.length
+      }
+      return current.slice(0, at) + filled + current.slice(end)
+    })
   }
   const pick = async ({ canned, macro, person }: Choice) => {
     if (!suggestions) return
@@ -127,9 +111,9 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       put(canned.text, from, to)
       await fill(canned)
     } else if (macro) {
-      setText('')
+      put('', from, to)
       const isDone = await screen.desk.replies.run(talk.session, macro)
-      setStopped(!isDone)
+      writing.setProblem(isDone ? null : 'write.no_macro')
       await talk.refresh()
     }
   }
@@ -145,11 +129,11 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
       const choice = suggestions.choices[suggestions.at]
       if (step) suggestions.move(step)
-      else if (choice && (isSendKey(event) || event.key === 'Tab')) void pick(choice)
+      else if (choice && (isSendKey(event) || (event.key === 'Tab' && !choice.macro))) void pick(choice)
       else if (event.key === 'Escape') suggestions.close()
       else return
     } else if (isSendKey(event)) go()
-    else if (event.key === 'ArrowUp' && text === '' && !isNote && !target) {
+    else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target) {
       if (!editLast()) return
     } else if (event.key === 'Escape' && target) aim(null)
     else return
@@ -157,8 +141,6 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
     event.stopPropagation()
   }
 
-  if (me.role === 'viewer') return <p class="strip reading">{say('talk.reading')}</p>
-  if (state.isGone) return null
   return (
     <form
       class={`compose ${isNote ? 'private' : ''}`}
@@ -178,7 +160,7 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
         />
       )}
       <div class="modes">
-        {canReply && (
+        {(writing.canReply || writing.hasReply || !isNote) && (
           <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
             {say('write.reply')}
           </button>
@@ -201,17 +183,15 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       )}
       <Uploads uploads={uploads} talk={talk} previews={files.previews} />
       {files.isTooMany && uploads.length > 0 && <p class="hint bad">{say('file.many', { n: FILES_MAX })}</p>}
-      {isRefused && (
+      {problem && (
         <p class="hint bad" role="alert">
-          {say('write.not_invited')}
+          {say(problem)}
         </p>
       )}
-      {hasStopped && (
-        <p class="hint bad" role="alert">
-          {say('write.no_macro')}
-        </p>
-      )}
+      {isBlocked && (text !== '' || hasFile) && <BlockedReply writing={writing} canSend={canSend} />}
       <textarea
+        // Each field has its own element, so undo history and input methods cannot carry text from one to another.
+        key={writing.field}
         ref={field}
         rows={2}
         dir="auto"
@@ -226,14 +206,14 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
           setText(event.currentTarget.value)
         }}
         onSelect={event => setCaret(event.currentTarget.selectionStart)}
-        onPaste={isNote ? undefined : files.paste}
+        onPaste={files.paste}
         onKeyDown={onKeyDown}
       />
       <p class="sr" role="status">
         {suggestions && say('write.how_many', { n: suggestions.choices.length })}
       </p>
       <div class="tools">
-        {!isNote && !isEditing && !canInvite && (
+        {isOwnReply && (
           <button type="button" class="ib small" aria-label={say('file.add')} onClick={() => files.pick()}>
             <Icon path={clip} size={16} />
           </button>
@@ -267,11 +247,32 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
               ? say('talk.over', { n: bytes - TEXT_BYTES_MAX })
               : say('talk.left', { n: TEXT_BYTES_MAX - bytes }))}
         </span>
-        <button type="submit" class={`btn small ${isNote ? 'add' : 'main'}`} aria-disabled={!canSend && !isUploading}>
+        <button
+          type="submit"
+          class={`btn small ${isNote ? 'add' : 'main'}`}
+          aria-disabled={isBlocked || (!canSend && !isUploading)}
+        >
           {say(isEditing ? 'write.save' : isNote ? 'write.add' : 'write.send')} <KeyHint of="↵" />
         </button>
       </div>
     </form>
+  )
+}
+
+/** Explains why a reply cannot be sent, and offers to reopen the conversation where that helps. */
+function BlockedReply({ writing, canSend }: { writing: Writing; canSend: boolean }) {
+  const say = useWords()
+  const screen = useScreen()
+  const canReopen = writing.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
+  return (
+    <p class="hint blocked" role="alert">
+      <span>{say(canReopen ? 'write.not_open' : 'write.not_assigned')}</span>
+      {canReopen && (
+        <button type="button" class="btn small" disabled={!canSend} onClick={() => void writing.reopenAndSend()}>
+          {say('write.reopen_send')}
+        </button>
+      )}
+    </p>
   )
 }
 

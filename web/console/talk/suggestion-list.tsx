@@ -1,17 +1,24 @@
+import { useLayoutEffect } from 'preact/hooks'
 import { Found } from '../../ui/found.tsx'
+import type { MacroView } from '../desk/api-types.ts'
 import { Face } from '../face.tsx'
 import { KeysLine } from '../keys-line.tsx'
+import { personName } from '../names.ts'
 import { useDesk } from '../use-screen.ts'
 import { useWords } from '../words.ts'
 import type { Choice } from './suggest.ts'
 import type { Suggestions } from './use-suggestions.ts'
 
 const TITLES = { canned: 'write.canned', macro: 'write.macros', colleague: 'write.colleagues' } as const
+const STEPS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
 
 /** Stands above the composer; the text field keeps the focus and says which one is chosen. */
 export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (choice: Choice) => void }) {
   const say = useWords()
   const { site } = useDesk()
+  useLayoutEffect(() => {
+    document.getElementById(`suggestion-${has.at}`)?.scrollIntoView({ block: 'nearest' })
+  }, [has.at])
   const tagOf = ({ canned }: Choice) => {
     if (!canned) return null
     if (canned.mine) return say('write.mine')
@@ -42,22 +49,51 @@ export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (cho
                   <Found text={choice.name} query={has.query} />
                 </code>
               )}
-              <span class="cut" dir="auto">
-                {choice.person ? choice.name : choice.text.slice(0, 200)}
-              </span>
+              {choice.macro ? (
+                <MacroSteps macro={choice.macro} />
+              ) : (
+                <span class="cut" dir="auto">
+                  {choice.person ? choice.name : choice.text.slice(0, 200)}
+                </span>
+              )}
               {tagOf(choice) && <span class="tag">{tagOf(choice)}</span>}
             </div>
           ))}
         </div>
       )}
-      <KeysLine enter="write.insert">
+      <KeysLine enter={has.kind === 'macro' ? 'write.run' : 'write.insert'}>
         <span>
           <kbd>Esc</kbd>
           {say('write.close')}
         </span>
         <span class="gap" />
-        {has.kind === 'canned' && <span>{say('write.macros_with', { key: '\\' })}</span>}
+        {has.kind === 'canned' && has.canRunMacros && <span>{say('write.macros_with', { key: '\\' })}</span>}
       </KeysLine>
     </div>
+  )
+}
+
+/** Lists every step on its own line, because a macro runs without confirmation. */
+function MacroSteps({ macro }: { macro: MacroView }) {
+  const say = useWords()
+  const { site, people } = useDesk()
+  const describe = ([kind, value]: [string, unknown]) => {
+    const step = STEPS.find(each => each === kind)
+    if (!step) return kind
+    if (step === 'snooze') return say('step.snooze', { n: Math.round(Number(value) / 60) })
+    if (step !== 'transfer') return say(`step.${step}`, { text: String(value).slice(0, 200) })
+    const { agent, team } = value as { agent?: string; team?: string }
+    const teamName = site?.teams.find(each => each.team === team)?.name ?? team
+    const name = agent ? personName(people, agent) || agent : teamName
+    return name ? say('give.named', { name }) : say('give.queue')
+  }
+  return (
+    <span class="macro-steps">
+      {macro.actions.flatMap(Object.entries).map((step, at) => (
+        <span key={at} class="cut" dir="auto">
+          {describe(step)}
+        </span>
+      ))}
+    </span>
   )
 }

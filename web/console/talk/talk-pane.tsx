@@ -9,7 +9,7 @@ import { eye, inbox, pass, person, tag } from '../icons.ts'
 import { visitorName } from '../names.ts'
 import { NetworkLine } from '../network-line.tsx'
 import type { Doable } from '../screen.ts'
-import { isPhone, useScreen } from '../use-screen.ts'
+import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { type ConsoleKey, useWords } from '../words.ts'
 import { Composer } from './composer.tsx'
 import { Log } from './log.tsx'
@@ -28,7 +28,9 @@ export function TalkPane({ session }: { session: string }) {
   const talk = screen.desk.talk(session)
   const state = useStore(talk)
   const { refused } = useStore(screen)
-  const files = useFiles(talk, state.uploads)
+  const isViewer = useDesk().me.role === 'viewer'
+  const isKnown = state.view !== null || talk.isMine
+  const files = useFiles(talk, state.uploads, () => screen.writing?.acceptFiles() ?? false)
   const line = state.view ? lineOf(state.view, []) : screen.lists.line(session)
   const name = visitorName(line, session, say)
 
@@ -76,7 +78,8 @@ export function TalkPane({ session }: { session: string }) {
       )}
       <Standing state={state} />
       {state.isGone ? <p class="empty">{say('empty.gone')}</p> : <Log talk={talk} state={state} name={name} />}
-      <Composer talk={talk} state={state} name={name} files={files} />
+      {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
+      {!isViewer && isKnown && !state.isGone && <Composer talk={talk} state={state} name={name} files={files} />}
       {files.isOver && <p class="drop">{say('file.drop')}</p>}
     </main>
   )

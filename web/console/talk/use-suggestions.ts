@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { Mode } from '../desk/drafts.ts'
 import type { Known } from '../desk/replies.ts'
-import type { Mode } from '../screen.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { type Choice, choicesFor, wanted } from './suggest.ts'
 
@@ -8,6 +8,7 @@ export interface Suggestions {
   kind: 'canned' | 'macro' | 'colleague'
   query: string
   choices: readonly Choice[]
+  canRunMacros: boolean
   at: number
   from: number
   to: number
@@ -16,14 +17,14 @@ export interface Suggestions {
 }
 
 /** What is offered for the text before the caret; null: nothing was asked for, or it was put away. */
-export function useSuggestions(text: string, caret: number, mode: Mode, canRun: boolean): Suggestions | null {
+export function useSuggestions(text: string, caret: number, mode: Mode, canRunMacros: boolean): Suggestions | null {
   const { replies } = useScreen().desk
   const { people } = useDesk()
   const [known, setKnown] = useState<Known>(replies.known)
   const [at, setAt] = useState(0)
   const [closed, setClosed] = useState('')
   const asked = wanted(text, caret, mode)
-  const sought = asked && (asked.kind !== 'macro' || canRun) ? asked : null
+  const sought = asked && (asked.kind !== 'macro' || canRunMacros) ? asked : null
   const what = sought ? `${sought.kind} ${sought.from}` : ''
   useEffect(() => {
     if (what) void replies.load().then(setKnown)
@@ -37,6 +38,7 @@ export function useSuggestions(text: string, caret: number, mode: Mode, canRun: 
   return {
     ...sought,
     choices,
+    canRunMacros,
     at: Math.min(at, Math.max(0, choices.length - 1)),
     move: by => setAt(was => (was + by + choices.length) % Math.max(1, choices.length)),
     close: () => setClosed(what),

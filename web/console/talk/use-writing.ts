@@ -1,79 +1,124 @@
-import { useEffect, useState } from 'preact/hooks'
-import type { Draft } from '../desk/drafts.ts'
+// The composer's state. Two invariants keep a note from reaching the customer:
+// - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
+// - Each way to send reads only its own draft, and only a reply has files.
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useStore } from '../../ui/store.ts'
+import type { Mode } from '../desk/drafts.ts'
 import type { Said } from '../desk/story.ts'
 import type { Talk } from '../desk/talk.ts'
-import type { Mode } from '../screen.ts'
-import { useDesk, useScreen } from '../use-screen.ts'
+import { useScreen } from '../use-screen.ts'
+import type { ConsoleKey } from '../words.ts'
 import { mentionsIn } from './suggest.ts'
 
-/** A message that is answered or written anew. */
+/** A message that is being answered or edited. */
 export type Target = { kind: 'answer' | 'edit'; item: Said }
 
-/** What is being written in a conversation: a reply or a note, perhaps to a message. Drafts outlive the page. */
-export function useWriting(talk: Talk, canReply: boolean, canInvite: boolean) {
-  const { desk } = useScreen()
+export type Writing = ReturnType<typeof useWriting>
+
+/** Call it only once the conversation has loaded: its first call decides which field is shown. */
+export function useWriting(talk: Talk) {
+  const screen = useScreen()
+  const { desk } = screen
   const { drafts } = desk
-  const [isRefused, setRefused] = useState(false)
-  const { people } = useDesk()
-  const [draft, setDraft] = useState(() => drafts.get(talk.session))
+  const { session } = talk
+  const { claimed } = useStore(screen)
+  const draft = useDraft(session)
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
-  const mode: Mode = draft.isNote || !canReply ? 'note' : 'reply'
-  const isEditing = target?.kind === 'edit'
-  const text = isEditing ? edit : draft[mode]
-
-  const keep = (part: Partial<Draft>) => {
-    const next = { ...drafts.get(talk.session), ...part }
-    drafts.set(talk.session, next)
-    setDraft(next)
-  }
+  const [problem, setProblem] = useState<ConsoleKey | null>(null)
+  const canInvite = screen.can('invite')
+  const canReply = talk.isMine || canInvite
+  const hasReply = draft.reply !== '' || talk.state.uploads.length > 0
+  const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
+  const mode: Mode = draft.isNote || (opensAsNote && claimed !== session) ? 'note' : 'reply'
+  const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
   useEffect(() => () => talk.typing(false), [talk])
+
+  const setMode = (next: Mode) => {
+    setTarget(null)
+    setProblem(null)
+    setOpensAsNote(false)
+    drafts.setMode(session, next)
+  }
+  /** Changes the text of the field that was shown when this function was created, even if another is shown by now. */
+  const update = (change: (text: string) => string) => {
+    if (field === 'edit') setEdit(change)
+    else drafts.setText(session, field, change(drafts.get(session)[field]))
+  }
+
+  const sendNote = () => {
+    const text = drafts.get(session).note.trim()
+    if (talk.note(text, mentionsIn(text, desk.state.people))) drafts.setText(session, 'note', '')
+  }
+  const sendEdit = () => {
+    const text = edit.trim()
+    if (!text || !target?.item.seq || !talk.isMine) return
+    if (text !== target.item.text) talk.do({ edit: { of: target.item.seq, text } })
+    setTarget(null)
+  }
+  const sendInvitation = async () => {
+    const text = drafts.get(session).reply.trim()
+    if (!text) return
+    drafts.setText(session, 'reply', '')
+    if (await desk.invite(session, text)) return
+    setProblem('write.not_invited')
+    drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n'))
+  }
+  const sendReply = () => {
+    const text = drafts.get(session).reply.trim()
+    const files = talk.state.uploads.flatMap(({ key, state }) => (state === 'done' ? [key] : []))
+    if (!talk.isMine || !talk.say(text, { files, replyTo: target?.item.seq ?? undefined })) return
+    drafts.setText(session, 'reply', '')
+    setTarget(was => (was === target ? null : was))
+  }
 
   return {
     mode,
-    text,
+    field,
+    text: field === 'edit' ? edit : draft[field],
     target,
-    /** The visitor was not asked. */
-    isRefused,
-    setMode: (next: Mode) => {
-      setTarget(null)
-      keep({ isNote: next === 'note' })
+    canReply,
+    canInvite,
+    hasReply,
+    /** The field is for the customer, but the conversation is not this agent's. The text stays and is not sent. */
+    isBlocked: field === 'edit' ? !talk.isMine : field === 'reply' && !canReply,
+    problem,
+    setProblem,
+    setMode,
+    update,
+    setText(next: string) {
+      if (field === 'note') drafts.setMode(session, 'note')
+      else if (field === 'reply') talk.typing(next !== '')
+      update(() => next)
     },
-    setText: (next: string) => {
-      if (isEditing) return setEdit(next)
-      // A note stays one when the conversation becomes this agent's meanwhile: the visitor must not get its end.
-      keep({ [mode]: next, isNote: mode === 'note' })
-      if (mode === 'reply') talk.typing(next !== '')
-    },
-    aim: (next: Target | null) => {
+    aim(next: Target | null) {
+      if (next) setMode('reply')
       setTarget(next)
-      if (next) keep({ isNote: false })
       if (next?.kind === 'edit') setEdit(next.item.text)
     },
-    /** False: there is nothing to send, or it is too long. */
-    send: (files: readonly string[]): boolean => {
-      const said = text.trim()
-      if (isEditing) {
-        const of = target.item.seq
-        if (!said || of === null) return false
-        if (said !== target.item.text) talk.do({ edit: { of, text: said } })
-      } else if (mode === 'note') {
-        if (!talk.note(said, mentionsIn(said, people))) return false
-        keep({ note: '', isNote: false })
-      } else if (canInvite) {
-        if (!said) return false
-        keep({ reply: '' })
-        void desk.invite(talk.session, said).then(isDone => {
-          setRefused(!isDone)
-          // What could not be said is still there to be changed.
-          if (!isDone) keep({ reply: said })
-        })
-      } else {
-        if (!talk.say(said, { files, replyTo: target?.item.seq ?? undefined })) return false
-        keep({ reply: '' })
-      }
-      setTarget(null)
-      return true
+    /** Returns whether files can be attached now, and shows the reason if not. */
+    acceptFiles(): boolean {
+      const isAccepted = field === 'reply' && talk.isMine
+      setProblem(isAccepted ? null : field === 'note' ? 'write.no_note_files' : 'write.no_files')
+      return isAccepted
+    },
+    send() {
+      setProblem(null)
+      if (field === 'note') sendNote()
+      else if (field === 'edit') sendEdit()
+      else if (canInvite) void sendInvitation()
+      else sendReply()
+    },
+    /** Sends the reply once the conversation is this agent's again, unless they have changed the text by then. */
+    async reopenAndSend() {
+      if ((await screen.reclaim(session)) && drafts.get(session).reply === draft.reply) sendReply()
     },
   }
+}
+
+function useDraft(session: string) {
+  const { drafts } = useScreen().desk
+  const [, setSeen] = useState(drafts.get(session))
+  useLayoutEffect(() => drafts.subscribe(() => setSeen(drafts.get(session))), [drafts, session])
+  return drafts.get(session)
 }

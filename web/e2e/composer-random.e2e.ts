@@ -1,0 +1,175 @@
+// An agent types, clicks, pastes, drops and switches at random while conversations arrive and end. Every word and file
+// is tagged with the customer and the kind that the agent last chose, and the node must have it there or not at all.
+// Run more with `SEEDS=50`, or repeat one with `SEED=17`. A seed fixes the actions, but not their timing.
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { seeded } from '../protocol/testing/random.ts'
+import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+
+const { SEED, SEEDS = 2 } = process.env
+const seeds = SEED ? [Number(SEED)] : Array.from({ length: Number(SEEDS) }, (_, at) => at + 1)
+const STEPS = 100
+const OPEN_MAX = 4
+
+const node = new SingleNode()
+let page: Page
+
+beforeAll(async () => {
+  await node.start()
+  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await node.api('PUT', 'macros/thanks', { actions: [{ say: 'Thank you' }] })
+  page = await node.logIn()
+})
+afterAll(() => node.stop())
+
+class Shift {
+  readonly steps: string[] = []
+  readonly customers: Customer[] = []
+  /** Where each tag may appear, as "customer kind". */
+  readonly intended = new Map<string, string>()
+  /** How many macros the agent has started from each customer's reply field. */
+  readonly macros = new Map<Customer, number>()
+  #random: () => number
+  #open: Customer[] = []
+  #current!: Customer
+  #kind: 'message' | 'note' = 'message'
+
+  constructor(seed: number) {
+    this.#random = seeded(seed)
+  }
+
+  async run() {
+    await this.arrive()
+    await this.arrive()
+    await this.clickRow()
+    const actions = [
+      'type',
+      'type',
+      'send',
+      'send',
+      'send',
+      'enter',
+      'clickRow',
+      'clickRow',
+      'note',
+      'reply',
+      'drop',
+      'pasteFile',
+      'pasteText',
+      'typeOutside',
+      'macro',
+      'arrive',
+      'end',
+    ] as const
+    for (let step = 0; step < STEPS; step++) {
+      const action = this.#pick(actions)
+      this.steps.push(`${action} (${this.#current.name} ${this.#kind})`)
+      await this[action]()
+    }
+    // This last note is in the outbox behind everything else that was sent to this customer.
+    await this.note()
+    await this.send()
+    await page.locator('.note').getByText(`tag${this.intended.size}x`).waitFor()
+    for (const { chat } of this.#open) chat.endConversation()
+  }
+
+  #pick<T>(list: readonly T[]): T {
+    return list[Math.floor(this.#random() * list.length)] as T
+  }
+
+  #tag(): string {
+    const tag = `tag${this.intended.size + 1}x`
+    this.intended.set(tag, `${this.#current.name} ${this.#kind}`)
+    return tag
+  }
+
+  async arrive() {
+    if (this.#open.length >= OPEN_MAX) return
+    const customer = await node.customer(`Customer${this.customers.length}`)
+    this.customers.push(customer)
+    this.#open.push(customer)
+  }
+
+  /** Does not wait for the console to notice. */
+  async end() {
+    const customer = this.#pick([this.#current, this.#pick(this.#open)])
+    if (this.#open.length < 2 || !this.#open.includes(customer)) return
+    this.#open = this.#open.filter(each => each !== customer)
+    customer.chat.endConversation()
+  }
+
+  /** The agent reads which field is shown only here. After that, only their own clicks may change it. */
+  async clickRow() {
+    this.#current = this.#pick(this.#open)
+    await page.locator(`#row-${this.#current.session}`).click()
+    await page
+      .getByRole('main', { name: `Conversation with ${this.#current.name}` })
+      .locator('textarea')
+      .waitFor()
+    this.#kind = (await page.locator('.compose.private').count()) ? 'note' : 'message'
+  }
+
+  async note() {
+    await page.locator('.modes').getByRole('button', { name: 'Note' }).click()
+    this.#kind = 'note'
+  }
+
+  /** The button is missing, or about to disappear, once the conversation has ended. */
+  async reply() {
+    if (!this.#open.includes(this.#current)) return
+    await page.locator('.modes').getByRole('button', { name: 'Reply' }).click()
+    this.#kind = 'message'
+  }
+
+  type = () => page.keyboard.type(`${this.#pick(['Dear', 'here', 'refund', 'no'])} ${this.#tag()} `)
+  enter = () => page.keyboard.press('Enter')
+  pasteText = () => page.keyboard.insertText(` ${this.#tag()} `)
+  pasteFile = () => bringFile(page, 'paste', `${this.#tag()}.txt`)
+  drop = () => bringFile(page, 'drop', `${this.#tag()}.txt`)
+
+  async send() {
+    await this.type()
+    await this.enter()
+  }
+
+  async typeOutside() {
+    await page.keyboard.press('Escape')
+    await page.keyboard.type(`${this.#pick(['Dear customer', 'Here you are', 'every order'])} ${this.#tag()}`)
+    await this.enter()
+    await page.locator('.compose textarea').click()
+  }
+
+  async macro() {
+    if (this.#kind === 'message') this.macros.set(this.#current, (this.macros.get(this.#current) ?? 0) + 1)
+    await page.locator('.compose textarea').fill('\\thanks')
+    await this.enter()
+  }
+}
+
+test.each(seeds)('everything sent has the intended recipient and kind (seed %i)', async seed => {
+  const shift = new Shift(seed)
+  const failure = await shift.run().catch((error: Error) => error)
+  await expect.poll(() => page.getByText('Sending').count(), { timeout: WITHIN_MS }).toBe(0)
+  const wrong: string[] = []
+  const seen = new Set<string>()
+  const kinds = new Set<string>()
+  for (const customer of shift.customers) {
+    const sent = await node.sentTo(customer.session)
+    for (const line of sent) {
+      const kind = line.slice(0, line.indexOf(':'))
+      kinds.add(kind)
+      for (const tag of line.match(/tag\d+x/g) ?? []) {
+        const intended = shift.intended.get(tag)
+        if (intended !== `${customer.name} ${kind}`)
+          wrong.push(`meant for ${intended}, sent to ${customer.name} ${line}`)
+        if (seen.has(tag)) wrong.push(`sent twice: ${tag}`)
+        seen.add(tag)
+      }
+    }
+    const macros = sent.filter(line => line === 'message: Thank you').length
+    if (macros > (shift.macros.get(customer) ?? 0)) wrong.push(`a macro ran from a note about ${customer.name}`)
+  }
+  expect(wrong, shift.steps.join(', ')).toEqual([])
+  expect(failure).toBeUndefined()
+  expect([...kinds].sort()).toEqual(['message', 'note'])
+})

@@ -1,0 +1,161 @@
+// What an agent writes reaches the intended customer, as the intended kind, and once.
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { AgentAtWork } from './agent.ts'
+import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+
+const node = new SingleNode()
+let page: Page
+
+beforeAll(async () => {
+  await node.start()
+  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await node.api('PUT', 'macros/refund', {
+    actions: [{ say: 'Refunded. '.repeat(30) }, { label: 'paid' }, { close: 'done' }],
+  })
+  page = await node.logIn()
+})
+afterAll(() => node.stop())
+
+const field = (where = page) => where.locator('.compose textarea')
+const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
+const expectSent = ({ session }: Customer, sent: string[]) =>
+  expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(sent)
+const expectDraft = (text: string, where = page) =>
+  expect.poll(() => field(where).inputValue(), { timeout: WITHIN_MS }).toBe(text)
+const stateOf = ({ session }: Customer) => node.api('GET', `conversations/${session}`)
+
+const storedRows = () =>
+  page.evaluate(
+    () =>
+      new Promise<string>(resolve => {
+        const opening = indexedDB.open('everdesk')
+        opening.onsuccess = () => {
+          const rows = opening.result.transaction('rows').objectStore('rows').getAll()
+          rows.onsuccess = () => resolve(JSON.stringify(rows.result))
+        }
+      }),
+  )
+
+async function open(name: string): Promise<Customer> {
+  const customer = await node.customer(name)
+  await page.locator(`#row-${customer.session}`).click()
+  await page.getByRole('textbox', { name: `Write to ${name}` }).waitFor()
+  return customer
+}
+
+async function send(text: string) {
+  await page.keyboard.type(text)
+  await page.keyboard.press('Enter')
+}
+
+test('a click on a row focuses the reply field', async () => {
+  await node.customer('Other')
+  const ann = await open('Ann')
+  await send('Here is your refund')
+  await expectSent(ann, ['message: Here is your refund'])
+})
+
+test('a sentence typed outside the composer runs no shortcut', async () => {
+  const bob = await open('Bob')
+  for (const sentence of ['Dear customer, yes', 'every refund is late']) {
+    await page.keyboard.press('Escape')
+    await send(sentence)
+  }
+  await field().click()
+  await send('Still here')
+  await expectSent(bob, ['message: Still here'])
+  expect(await stateOf(bob)).toMatchObject({ state: 'open' })
+})
+
+test('the composer stays on Note after a note is sent', async () => {
+  const cat = await open('Cat')
+  await click('Note')
+  await send('Checked the order')
+  await send('Looks like fraud')
+  await expectSent(cat, ['note: Checked the order', 'note: Looks like fraud'])
+})
+
+test('a note refuses files, and they never join a reply', async () => {
+  const dan = await open('Dan')
+  await click('Note')
+  await bringFile(page, 'drop', 'dropped.txt')
+  await bringFile(page, 'paste', 'pasted.txt')
+  await page.getByText('Notes cannot have attachments').waitFor()
+  await click('Reply')
+  await send('Hello')
+  await expectSent(dan, ['message: Hello'])
+})
+
+test('macros run only from a reply, and list every step', async () => {
+  const eve = await open('Eve')
+  await field().fill('\\ref')
+  await page.getByRole('listbox', { name: 'Macros' }).waitFor()
+  await field().fill('')
+  await click('Note')
+  await send('\\ref')
+  await expectSent(eve, ['note: \\ref'])
+  await click('Reply')
+  await page.keyboard.type('\\ref')
+  await page.getByText('Resolve the conversation').waitFor()
+  expect(await page.locator('.suggestions .keys-line').textContent()).toContain('↵run')
+  await page.keyboard.press('Enter')
+  await expect.poll(() => stateOf(eve), { timeout: WITHIN_MS }).toMatchObject({ state: 'closed' })
+})
+
+test('a draft is shown after every reload', async () => {
+  await open('Fay')
+  await field().fill('Half a thought')
+  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('Half a thought')
+  for (let reloads = 0; reloads < 6; reloads++) {
+    await page.reload()
+    await expectDraft('Half a thought')
+  }
+})
+
+test('tabs share a draft, and sending it clears both', async () => {
+  const gus = await open('Gus')
+  const other = await page.context().newPage()
+  await other.goto(page.url())
+  await other.getByRole('textbox', { name: 'Write to Gus' }).waitFor()
+  await field().fill('Only once')
+  await expectDraft('Only once', other)
+  await field(other).press('Enter')
+  await expectDraft('')
+  await expectSent(gus, ['message: Only once'])
+  await other.close()
+})
+
+test('a reply is kept when the chat ends, and sent after reopening', async () => {
+  const hal = await open('Hal')
+  await field().pressSequentially('Your number is ')
+  hal.chat.endConversation()
+  await page.getByText('This conversation is resolved').waitFor()
+  await send('R-1234')
+  await expectDraft('Your number is R-1234')
+  await click('Reopen and send')
+  await expectSent(hal, ['message: Your number is R-1234'])
+})
+
+test('the palette transfers only after the verb', async () => {
+  const customer = await node.customer('Sam Hill')
+  const ida = await open('Ida')
+  const colleague = new AgentAtWork([node.base], await node.cluster.agent('Sam'))
+  try {
+    await page.reload()
+    const search = async (text: string, first: RegExp) => {
+      await page.getByRole('button', { name: 'Resolve' }).waitFor()
+      await page.keyboard.press('Control+k')
+      await page.getByRole('combobox').fill(text)
+      await page.getByRole('dialog').getByRole('option', { name: first, selected: true }).waitFor()
+      await page.keyboard.press('Enter')
+    }
+    await search('Sam', /Sam Hill/)
+    await page.getByRole('main', { name: 'Conversation with Sam Hill' }).waitFor()
+    expect(await stateOf(ida)).toMatchObject({ agent: 'a1' })
+    await search('transfer sam', /Transfer to Sam/)
+    await expect.poll(() => stateOf(customer), { timeout: WITHIN_MS }).toMatchObject({ agent: 'a2' })
+  } finally {
+    colleague.stop()
+  }
+})

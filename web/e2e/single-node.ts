@@ -1,0 +1,130 @@
+// One real node behind a proxy, with an owner named Fern, a shop page and a browser. The node serves the pages.
+import type { Browser, FrameLocator, Page } from 'playwright-core'
+import { Chat } from '../protocol/chat.ts'
+import type { SessionEvent } from '../protocol/frames.ts'
+import { memoryStore } from '../protocol/store.ts'
+import { launch } from './browser.ts'
+import { Cluster, PASSWORD, until } from './cluster.ts'
+import { Front } from './front.ts'
+import './socket.ts'
+
+export const WITHIN_MS = 10_000
+
+export interface Customer {
+  name: string
+  session: string
+  chat: Chat
+}
+
+export class SingleNode {
+  cluster!: Cluster
+  front!: Front
+  browser!: Browser
+  token = ''
+  #chats: Chat[] = []
+
+  async start(): Promise<void> {
+    this.cluster = await Cluster.start(1)
+    this.token = await this.cluster.agent('fern', 'owner')
+    this.front = await Front.start('/desk/')
+    this.front.nodes = this.cluster.nodes.map(({ port }) => port)
+    this.addShopPage('/')
+    this.browser = await launch()
+  }
+
+  async stop(): Promise<void> {
+    for (const chat of this.#chats) chat.stop()
+    await this.browser?.close()
+    this.front?.stop()
+    await this.cluster?.stop()
+  }
+
+  get base(): string {
+    return `${this.front.origin}/desk/`
+  }
+
+  addShopPage(path: string, html = '', commands = ''): void {
+    this.front.pages[path] = {
+      body: `<!doctype html><title>Shop</title>${html}
+        <script>window.$everdesk=[["boot",{site:"demo"}],${commands}]</script>
+        <script async src="${this.base}widget.js"></script>`,
+    }
+  }
+
+  /** Calls the site's API as the owner. */
+  async api<T>(method: string, path: string, body?: unknown): Promise<T> {
+    const answer = await fetch(`${this.base}v1/${path}`, {
+      method,
+      headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.token}` },
+      ...(body !== undefined && { body: JSON.stringify(body) }),
+    })
+    if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
+    return (answer.status === 204 ? undefined : await answer.json()) as T
+  }
+
+  /** The agents' messages and notes in a session, as "kind: text [file]". */
+  async sentTo(session: string): Promise<string[]> {
+    const { events } = await this.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events?limit=200`)
+    return events
+      .filter(({ kind, from }) => from?.kind === 'agent' && (kind === 'message' || kind === 'note'))
+      .map(
+        ({ kind, text = '', attachments = [] }) =>
+          `${kind}: ${text}${attachments.map(({ name }) => ` [${name}]`).join('')}`,
+      )
+  }
+
+  /** A new customer starts a conversation. */
+  async customer(name: string): Promise<Customer> {
+    const chat = new Chat({ base: this.base, site: 'demo', store: memoryStore() })
+    this.#chats.push(chat)
+    chat.about({ name })
+    await chat.start()
+    chat.send('Hello')
+    await until(`${name} has written`, WITHIN_MS, () => chat.state.items[0]?.seq)
+    return { name, chat, session: chat.state.visitor?.session ?? '' }
+  }
+
+  /** Opens a page in a new browser profile. */
+  async open(path: string): Promise<Page> {
+    const context = await this.browser.newContext({ viewport: { width: 1366, height: 768 }, locale: 'en-US' })
+    context.setDefaultTimeout(WITHIN_MS)
+    const page = await context.newPage()
+    await page.goto(this.front.origin + path)
+    return page
+  }
+
+  async logIn(path = '/desk/console/'): Promise<Page> {
+    const page = await this.open(path)
+    await page.getByLabel('Site').fill('demo')
+    await page.getByLabel('Name').fill('fern')
+    await page.getByLabel('Password').fill(PASSWORD)
+    await page.keyboard.press('Enter')
+    await page.getByRole('navigation').first().waitFor()
+    return page
+  }
+}
+
+export async function openWidget(page: Page): Promise<FrameLocator> {
+  await page.getByRole('button', { name: 'Open the chat' }).click()
+  return page.frameLocator('iframe')
+}
+
+export async function writeInWidget(panel: FrameLocator, text: string): Promise<void> {
+  const field = panel.getByRole('textbox', { name: 'Write a message' })
+  await field.fill(text)
+  await field.press('Enter')
+}
+
+/** Drops or pastes a small file on the composer of the console. */
+export function bringFile(page: Page, how: 'drop' | 'paste', name: string): Promise<void> {
+  return page.evaluate(
+    ([how, name]) => {
+      const data = new DataTransfer()
+      data.items.add(new File(['1'], name, { type: 'text/plain' }))
+      const init = { bubbles: true, cancelable: true, dataTransfer: data, clipboardData: data }
+      const event = how === 'drop' ? new DragEvent(how, init) : new ClipboardEvent(how, init)
+      document.querySelector('.compose textarea')?.dispatchEvent(event)
+    },
+    [how, name] as const,
+  )
+}
