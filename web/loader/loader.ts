@@ -1,5 +1,5 @@
 // widget.js: what a page loads. Puts the bubble there, makes the panel when it is wanted or the page has time, and carries
-// commands and events between the two. Keeps nothing on the device.
+// commands and events between the two. It stores only one thing on the device: that a logout is not finished yet.
 import type { BootOptions, Command, Queue } from '../npm/index.d.ts'
 import { HELLO, type ToLoader, type ToPanel, type View } from './messages.ts'
 import { css } from './style.ts'
@@ -25,6 +25,8 @@ let port: MessagePort | undefined
 let view: View = 'closed'
 let labels: readonly [string, string] = ['Open the chat', 'Close the chat']
 const waiting: ToPanel[] = []
+/** Commands that wait for a shutdown to finish; undefined when none is in progress. */
+let afterShutdown: Said[] | undefined
 let seen = ''
 let depth = 0
 let ticking: ReturnType<typeof setInterval>
@@ -37,6 +39,15 @@ const emit = (event: string, detail?: unknown) => {
 const tell = (...message: ToPanel) => {
   if (port) port.postMessage(message)
   else waiting.push(message)
+}
+
+/** The page can unload before the panel has handled `shutdown`. This flag lets the next page finish the logout. */
+function logoutFlag(method: 'getItem' | 'setItem' | 'removeItem') {
+  try {
+    return !!localStorage[method](`everdesk.logout ${address()}`, '1')
+  } catch {
+    return false
+  }
 }
 
 /** Then the panel covers the whole screen. */
@@ -119,7 +130,7 @@ function makeFrame() {
       hear(data)
     }
     const panel = frame?.contentWindow
-    panel?.postMessage([HELLO, options], base.origin)
+    panel?.postMessage([HELLO, options, logoutFlag('getItem')], base.origin)
     panel?.postMessage(HELLO, base.origin, [port2])
     // What was loaded may have been an error page.
     setTimeout(() => {
@@ -159,16 +170,21 @@ function hear(message: ToLoader) {
     if (view === 'open') return
     if (frame && detail) frame.style.height = `${detail}px`
     show(detail ? 'card' : 'closed')
-  } else if (kind === 'gone') remove()
+  } else if (kind === 'logged out') logoutFlag('removeItem')
+  else if (kind === 'gone') remove()
   else show(kind === 'open' ? 'open' : 'closed')
 }
 
 function remove() {
+  const commands = afterShutdown
+  logoutFlag('removeItem')
   clearInterval(ticking)
   port?.close()
   root?.remove()
-  root = frame = port = options = undefined
+  root = frame = port = options = afterShutdown = undefined
   view = 'closed'
+  emit('shutdown')
+  commands?.forEach(run)
 }
 
 function update(said: Partial<BootOptions>) {
@@ -210,7 +226,8 @@ function run([name, ...args]: Said) {
   else if (name === 'off') {
     const at = listeners.findIndex(each => each[0] === args[0] && each[1] === args[1])
     if (at >= 0) listeners.splice(at, 1)
-  } else if (name === 'boot') boot(args[0] as BootOptions)
+  } else if (afterShutdown) afterShutdown.push([name, ...args])
+  else if (name === 'boot') boot(args[0] as BootOptions)
   else if (!root) return
   else if (name === 'open' || name === 'close') show(name === 'open' ? 'open' : 'closed')
   else if (name === 'toggle') button.click()
@@ -218,6 +235,12 @@ function run([name, ...args]: Said) {
   else if (name === 'update') update(args[0] as BootOptions)
   else {
     if (name === 'prefill') show('open')
+    if (name === 'shutdown') {
+      logoutFlag('setItem')
+      afterShutdown = []
+      show('closed')
+      button.hidden = true
+    }
     // What is said to the chat needs the panel.
     makeFrame()
     if (name === 'page') tell('visit', { ...page(), ...(args[0] as object) })

@@ -5,7 +5,7 @@ import type { BootOptions, Commands, EventName, Events } from '../npm/index.d.ts
 export const HELLO = 'everdesk'
 
 /** What `start` says, too, so that the panel can begin before it has asked. */
-export type Early = [typeof HELLO, BootOptions]
+export type Early = [typeof HELLO, options: BootOptions, hasPendingLogout?: boolean]
 
 export type View = 'closed' | 'card' | 'open'
 
@@ -30,5 +30,7 @@ export type ToLoader =
   | ['card', height: number | null]
   /** How the site wants the bubble, and what it is called in the visitor's language. */
   | ['look', { color?: string; corner?: 'left' | 'right'; labels?: readonly [open: string, close: string] }]
+  /** The panel has finished a logout that an earlier page began. */
+  | ['logged out']
   /** The visitor is forgotten: the panel may go. */
   | ['gone']

@@ -62,6 +62,8 @@ export interface Events {
   ready: undefined
   open: undefined
   close: undefined
+  /** The `shutdown` command has finished: this device has forgotten the visitor. */
+  shutdown: undefined
   'message:sent': { text: string }
   'message:received': { text: string; agent: string | null }
   unread: { count: number }

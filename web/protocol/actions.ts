@@ -29,8 +29,8 @@ export interface ChatActions {
 
   /** Call at each change of the composer; an empty text says that the visitor has stopped. Agents see the draft. */
   typing(draft: string): void
-  /** Everything in `items` was seen. Call it while the conversation is on the screen. */
-  read(): void
+  /** Marks the items up to this seq as read (default: all). Call it while they are on the screen. */
+  read(upTo?: number): void
 
   react(seq: number, emoji: string, on: boolean): void
   /** Possible for 15 minutes, see `canEdit`. */

@@ -14,7 +14,7 @@ test("a captive portal's page is no node's answer, whatever its status", async (
   for (const status of [200, 403, 404]) {
     vi.stubGlobal('fetch', async () => portal(status))
     await expect(new VisitorApi(['http://a/'], 'demo').visitor()).rejects.toMatchObject({ isTemporary: true })
-    await expect(new VisitorApi(['http://a/'], 'demo').logout('vt_1')).rejects.toMatchObject({ isTemporary: true })
+    await expect(new VisitorApi(['http://a/'], 'demo').mailTranscript('vt_1')).resolves.toBe('later')
   }
 })
 

@@ -41,7 +41,7 @@ export async function ask(nodes: readonly string[], path: string, init: RequestI
     const answer = await fetch(`${base}v1/${path}`, { ...init, signal: ending.signal }).catch(() => null)
     clearTimeout(timer)
     // Captive portals and proxies answer in a node's stead, with a page.
-    if (!answer || (isPage(answer) && !/\btranscript\b/.test(path))) continue
+    if (!answer || (isPage(answer) && !/\btranscript(?!\/)/.test(path))) continue
     alive = base
     if (answer.ok) return answer
     refused = new Refused(answer.status, answer)

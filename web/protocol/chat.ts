@@ -3,6 +3,7 @@
 import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
 import type { SendBody, SessionEvent } from './frames.ts'
+import { forgetVisitor } from './logout.ts'
 import type { Online } from './online.ts'
 import { Outbox, random } from './outbox.ts'
 import { reuse } from './reuse.ts'
@@ -26,6 +27,8 @@ export interface ChatOptions {
   storage?: 'device' | 'memory'
   /** Connects before the visitor acts, so that triggers and invitations reach them. Nothing is kept of it on the device. */
   isProactive?: boolean
+  /** Set when an earlier page did not finish a logout. The chat finishes it before it reads the store, then calls this. */
+  onLogoutFinished?: () => void
   /** Another way to the node, another place to keep things. */
   connect?: Connect
   store?: Store
@@ -88,10 +91,12 @@ export class Chat implements ChatActions {
   #stopWaking = () => {}
 
   constructor(options: ChatOptions) {
-    const { base, site, nodes = [], storage, store, locale } = options
+    const { base, site, nodes = [], storage, store, locale, onLogoutFinished } = options
     this.#options = options
     this.#nodes = [base, ...nodes]
-    this.#store = store ?? (storage === 'memory' ? memoryStore() : lateStore(openStore()))
+    const device = store ?? (storage === 'memory' ? memoryStore() : lateStore(openStore()))
+    const forgetting = onLogoutFinished && forgetVisitor(device, this.#nodes, site).then(onLogoutFinished)
+    this.#store = forgetting ? lateStore(forgetting.then(() => device)) : device
     this.#whenOnline = new Promise(resolve => {
       this.#setOnline = resolve
     })
@@ -239,8 +244,8 @@ export class Chat implements ChatActions {
     return ['draft', this.#options.site]
   }
 
-  read(): void {
-    this.#online?.session?.read()
+  read(upTo?: number): void {
+    this.#online?.session?.read(upTo)
   }
 
   react(of: number, emoji: string, on: boolean): void {
@@ -319,8 +324,9 @@ export class Chat implements ChatActions {
 
   /** Ends this device's access and forgets everything that it keeps. */
   async logout(): Promise<void> {
+    const online = await this.#whenOnline
     this.typing('')
-    return (await this.#whenOnline).logout()
+    return online.logout()
   }
 
   // --- the page and the site

@@ -31,23 +31,23 @@ export interface HostActions {
 }
 
 /**
- * What `web/widget/` begins with: `const { chat, host } = await connectHost()`. Resolves once the page around has said
- * for which site; the chat is started, what the page says goes to it, and what happens is told to the page.
+ * What `web/widget/` begins with: `const { chat, host } = await connectHost()`. Resolves once the page around has sent
+ * its options; the chat is started, what the page says goes to it, and what happens is told to the page.
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
   // On a page of its own the panel is open: `/widget/?site=demo`.
-  if (parent === window) return begin({ site: new URLSearchParams(location.search).get('site') ?? 'demo' }, null)
-  let options: BootOptions | undefined
+  if (parent === window) return begin({}, null)
+  let early: Early | undefined
   const port = await new Promise<MessagePort>(resolve => {
     addEventListener('message', ({ data, source, ports: [port] }) => {
       if (source !== parent) return
       if (data === HELLO && port) resolve(port)
-      else if (Array.isArray(data) && data[0] === HELLO) options = (data as Early)[1]
+      else if (Array.isArray(data) && data[0] === HELLO) early = data as Early
     })
   })
   const hello = () => port.postMessage(['hello'] satisfies ToLoader)
-  if (options) {
-    const begun = begin(options, port)
+  if (early) {
+    const begun = begin(early[1], port, early[2])
     hello()
     return begun
   }
@@ -60,12 +60,28 @@ export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> 
   })
 }
 
-function begin(options: BootOptions, port: MessagePort | null): { chat: Chat; host: Host } {
-  const { site, nodes, storage, proactive, facts, team, identity } = options
+/**
+ * The node decides from the address which pages may frame the widget, so only the address can name the site.
+ * Returns '', which no site has, unless it names exactly one.
+ */
+function siteInAddress(): string {
+  const [site, ...others] = new URLSearchParams(location.search).getAll('site')
+  if (site === undefined) return parent === window ? 'demo' : ''
+  return others.length > 0 ? '' : site
+}
+
+function begin(
+  options: Omit<BootOptions, 'site'>,
+  port: MessagePort | null,
+  hasPendingLogout = false,
+): { chat: Chat; host: Host } {
+  const { nodes, storage, proactive, facts, team, identity } = options
+  const site = siteInAddress()
+  const onLogoutFinished = hasPendingLogout ? () => host.tell('logged out') : undefined
   const locale = options.locale || navigator.language
   const base = new URL('..', location.href).href
-  const chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive })
-  const host = new Host(chat, port, { locale, theme: options.theme ?? 'auto' })
+  const chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished })
+  const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto' })
   if (facts) chat.about(facts)
   if (team) chat.setTeam(team)
   reportEvents(chat, (event, detail) => host.tell(...(['event', event, detail] as ToLoader)))

@@ -5,6 +5,7 @@ import { Connection } from './connection.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
 import { alone } from './locks.ts'
+import { forgetVisitor } from './logout.ts'
 import { onDisturbance } from './network.ts'
 import type { Account, Outbox, Unsent } from './outbox.ts'
 import { Profile } from './profile.ts'
@@ -53,6 +54,8 @@ export class Online {
   #meeting: Promise<void> | null = null
   #again: ReturnType<typeof setTimeout> | undefined
   #isEnding = false
+  /** Counts logouts. An answer to a request from before a logout must not log the visitor in again. */
+  #logouts = 0
   #askedFirst = 0
   #earlier: Earlier | undefined
   #rating: { score: number; comment?: string } | null = null
@@ -120,8 +123,9 @@ export class Online {
     this.uploads.wake()
     void this.#parts.outbox.adopt()
     // Another tab may have made the visitor meanwhile, or said who they are.
+    const logouts = this.#logouts
     void this.#kept().then(account => {
-      if (account && account.session !== this.account?.session) void this.#become(account)
+      if (logouts === this.#logouts && account && account.session !== this.account?.session) void this.#become(account)
     })
   }
 
@@ -155,14 +159,16 @@ export class Online {
 
   /** Another tab's visitor, or a new one. */
   async #find(): Promise<void> {
+    const logouts = this.#logouts
     await this.#ready
-    if (!this.#ready || this.account) return
+    if (!this.#ready || this.account || logouts !== this.#logouts) return
     clearTimeout(this.#again)
     this.#setStatus('connecting')
     try {
       // Two tabs with their first messages are one visitor.
       await alone(`account.${this.#parts.site}`, async () => {
-        await this.#become((await this.#kept()) ?? (await this.#api.visitor(this.#identity)))
+        const account = (await this.#kept()) ?? (await this.#api.visitor(this.#identity))
+        if (logouts === this.#logouts) await this.#become(account)
       })
     } catch (error) {
       const isFinal = error instanceof Refused && !error.isTemporary
@@ -173,6 +179,7 @@ export class Online {
   }
 
   async identify(identity: Identity): Promise<void> {
+    const logouts = this.#logouts
     await this.#ready
     await this.#meeting
     const user = userOf(identity)
@@ -181,7 +188,8 @@ export class Online {
     while (this.#ready && this.account && this.#parts.outbox.unsent.length) await sleep(SENT_LOOK_MS)
     const { log, theirRead = 0 } = this.session ?? {}
     const { isMerged, ...account } = await this.#prove(identity)
-    await this.#keepEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
+    if (logouts !== this.#logouts) return
+    void this.#keepEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
     this.#identity = identity
     this.profile.isKept = true
     await this.#become({ ...account, user })
@@ -210,8 +218,8 @@ export class Online {
     this.refused = null
     // Before anything is sent: the same visitor has to send it again after a reload.
     if (this.profile.isKept) await this.#keep(account)
-    await this.#parts.outbox.identify(account)
-    if (this.#ready === null) return
+    if (this.account === account) await this.#parts.outbox.identify(account)
+    if (this.#ready === null || this.account !== account) return
     this.restart()
     this.#connection.open()
     this.uploads.wake()
@@ -229,12 +237,16 @@ export class Online {
   }
 
   async logout(): Promise<void> {
+    const { store, nodes, site, outbox } = this.#parts
+    this.#logouts++
+    await this.#ready
     const token = this.account?.token
-    this.#parts.outbox.clear()
+    clearTimeout(this.#again)
+    outbox.clear()
     this.profile.clear()
     this.#fallback.forget()
-    await this.#forget()
-    if (token) await this.#api.logout(token)
+    const [{ revoked }] = await Promise.all([forgetVisitor(store, nodes, site, token), this.#forget()])
+    await revoked
   }
 
   async #forget(): Promise<void> {
@@ -273,6 +285,7 @@ export class Online {
     const { session } = this
     const { outbox } = this.#parts
     if (!session) return
+    this.#gateTriggers()
     if (this.#isEnding && !outbox.unsent.length) {
       this.#isEnding = false
       session.end()
@@ -338,14 +351,28 @@ export class Online {
 
   #hear(frame: ServerFrame) {
     const { event, triggers } = frame
-    if (triggers) this.profile.triggers.set(triggers)
-    else if (!event) this.session?.hear(frame)
+    if (triggers) {
+      this.profile.triggers.set(triggers)
+      this.#gateTriggers()
+    } else if (!event) this.session?.hear(frame)
     else {
       // Who is erased is erased under both names.
       if (event.kind === 'erased') void this.#keepEarlier(undefined)
       if (event.session === this.session?.id) this.session.push(event)
       if (event.cid) this.#parts.outbox.settle(event.cid)
     }
+  }
+
+  /** Triggers wait until it is known what the visitor has read. On a page with an unread answer, none fires. */
+  #gateTriggers() {
+    const { triggers } = this.profile
+    const { hasHistory, myRead = null, log } = this.session ?? {}
+    const isKnown = hasHistory === true && myRead !== null
+    const hasUnreadAnswer =
+      isKnown &&
+      log?.events.some(({ kind, from, seq }) => seq > myRead && kind === 'message' && from?.kind !== 'visitor')
+    if (hasUnreadAnswer) triggers.stop()
+    triggers.setPaused(!isKnown || hasUnreadAnswer === true)
   }
 
   #heads() {

@@ -291,4 +291,4 @@ export class Outbox {
 }
 
 const newLane = (who: Account | null): Lane => ({ device: `d-${random(8)}`, who, n: 0, unsent: [] })
-const keyOf = (site: string, { device, n }: Unsent): Key => ['unsent', site, device, n]
+export const keyOf = (site: string, { device, n }: Unsent): Key => ['unsent', site, device, n]

@@ -82,9 +82,8 @@ export class Session {
     this.#events.onChange()
   }
 
-  /** The visitor has seen everything that is there. */
-  read(): void {
-    const { cursor } = this.log
+  /** The visitor has seen the events up to `cursor`. Default: all of them. */
+  read(cursor = this.log.cursor): void {
     if (!cursor || cursor <= (this.myRead ?? 0)) return
     this.myRead = cursor
     this.#tellCursor()

@@ -61,6 +61,7 @@ class Reader {
   #card: Card | null = null
   #count = 0
   #unread = 0
+  #hasUnreadAnswer = false
   #firstUnread: number | null = null
 
   constructor(facts: Facts) {
@@ -75,7 +76,8 @@ class Reader {
     return {
       items: this.#items,
       conversations: this.#conversations,
-      card: this.#card,
+      // An unread answer comes first.
+      card: this.#hasUnreadAnswer ? null : this.#card,
       unread: this.#unread,
       firstUnread: this.#firstUnread,
       count: this.#count,
@@ -178,7 +180,7 @@ class Reader {
     this.#items.push(item)
     this.#say(item)
     if (isMine) this.#card = null
-    else this.#countUnread(seq)
+    else if (this.#countUnread(seq)) this.#hasUnreadAnswer = true
   }
 
   /** Keeps the conversation's last words; a visitor's message opens one when none is open. */
@@ -202,11 +204,13 @@ class Reader {
     return last
   }
 
-  #countUnread(seq: number) {
+  /** Returns whether the item is unread. */
+  #countUnread(seq: number): boolean {
     const { myRead } = this.#facts
-    if (myRead === null || seq <= myRead) return
+    if (myRead === null || seq <= myRead) return false
     this.#unread++
     this.#firstUnread ??= seq
+    return true
   }
 
   #join(agent: Agent, head: { key: string; seq: number; at: number }) {

@@ -45,6 +45,7 @@ export class Triggers {
   #siteAt = 0
   #scroll = 0
   #isAsking = false
+  #isPaused = true
   #timer: ReturnType<typeof setTimeout> | undefined
 
   constructor(ask: Ask) {
@@ -70,6 +71,13 @@ export class Triggers {
     this.#look()
   }
 
+  /** No trigger fires while paused, which is the initial state. */
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused) return
+    this.#isPaused = isPaused
+    this.#look()
+  }
+
   stop(): void {
     this.#waiting = []
     clearTimeout(this.#timer)
@@ -77,7 +85,7 @@ export class Triggers {
 
   #look() {
     clearTimeout(this.#timer)
-    if (this.#isAsking) return
+    if (this.#isAsking || this.#isPaused) return
     const waits = this.#waiting.map(({ page_s = 0, site_s = 0, scroll = 0 }) =>
       scroll > this.#scroll
         ? Number.POSITIVE_INFINITY

@@ -26,10 +26,6 @@ export class VisitorApi {
     return { visitor, session, token, isMerged: merged === true }
   }
 
-  logout(token: string): Promise<Response> {
-    return ask(this.#nodes, 'visitors/logout', post({}, token))
-  }
-
   async transcript(token: string, format: 'html' | 'json'): Promise<Blob> {
     const path = `visitors/transcript${format === 'json' ? '?format=json' : ''}`
     return (await ask(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()

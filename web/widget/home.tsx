@@ -34,7 +34,7 @@ export function Home(props: HomeProps) {
     if (props.isOpen) title.current?.focus()
   }, [props.isOpen, site.isLoaded])
   return (
-    <main class={`home ${site.isLoaded ? '' : 'is-loading'}`}>
+    <main class={`home ${site.isLoaded || props.state.refused ? '' : 'is-loading'}`}>
       <header class="hero">
         <p class="hero-top">
           <span class="cut">{plainName(appearance.name ?? '')}</span>
@@ -49,7 +49,7 @@ export function Home(props: HomeProps) {
         )}
       </header>
       <div class="home-cards">
-        {site.isLoaded && <Start {...props} />}
+        {(site.isLoaded || props.state.refused) && <Start {...props} />}
         {conversation && <LastConversation {...props} />}
         {(conversations.length > 1 || (conversation && hasEarlier)) && (
           <button type="button" class="card home-earlier" onClick={props.onEarlier}>

@@ -53,12 +53,13 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
     }
   }
 
+  const hasUnreadAnswer = state.unread > 0 && !state.card
   const isOpen = page.view === 'open'
   useEffect(() => {
     if (!isOpen) hasChosen.current = Boolean(first)
-    else if (!hasChosen.current && (isTalking || state.unread > 0)) go({ name: 'talk', shown: 'newest' })
+    else if (!hasChosen.current && (isTalking || hasUnreadAnswer)) go({ name: 'talk', shown: 'unread' })
     else if (!hasChosen.current && state.card) go({ name: 'talk', shown: { next: true } })
-  }, [isOpen, isTalking])
+  }, [isOpen, isTalking, hasUnreadAnswer])
   useEffect(() => {
     if (!page.prefill) return
     chat.typing([state.draft, page.prefill.text].filter(Boolean).join('\n'))
@@ -93,7 +94,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           isOpen={isOpen}
           onClose={onClose}
           onStart={start}
-          onContinue={() => go({ name: 'talk', shown: 'newest' })}
+          onContinue={() => go({ name: 'talk', shown: 'unread' })}
           onEarlier={() => go({ name: 'earlier' })}
         />
       )}

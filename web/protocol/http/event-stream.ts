@@ -18,13 +18,18 @@ async function* readEvents(body: ReadableStream<Uint8Array>): AsyncGenerator<Str
     const blocks = (text + decoder.decode(value, { stream: true })).split('\n\n')
     text = blocks.pop() ?? ''
     for (const block of blocks) {
-      const [, name = ''] = /^event: ?(.*)$/m.exec(block) ?? []
-      const [, data] = /^data: ?(.*)$/m.exec(block) ?? []
+      const lines = block.split('\n')
+      const [name = ''] = valuesOf(lines, 'event:')
+      const data = valuesOf(lines, 'data:')
       // Anything else is a comment, which only keeps the network awake.
-      if (data !== undefined) yield { name, data }
+      if (data.length > 0) yield { name, data: data.join('\n') }
     }
   }
 }
+
+/** Does not match lines with `.` or `$`: those stop at U+2028 and U+2029, which are ordinary text in a stream. */
+const valuesOf = (lines: readonly string[], field: string) =>
+  lines.filter(line => line.startsWith(field)).map(line => line.slice(field.length).replace(/^ /, ''))
 
 export const connectEventStream = connectOverHttp(async ({ base, signal, onOpen, onFrame }) => {
   const answer = await fetch(`${base}v1/sse`, { signal, cache: 'no-store' })

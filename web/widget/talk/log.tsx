@@ -41,7 +41,7 @@ export function Log(props: LogProps) {
   const { state, chat, thread, conversation, isNewest } = props
   const say = useSay()
   const { day } = times(say.locale)
-  const firstUnread = useSeen(state, chat, props.isOpen && isNewest)
+  const firstUnread = useSeen(state, chat, thread, props.isOpen)
   const rows = useMemo(() => rowsOf(thread, firstUnread), [thread[0], last(thread), state.items, firstUnread])
   const bySeq = useMemo(() => new Map(state.items.map(item => [item.seq, item])), [state.items])
   const isWhole = thread[0] !== state.items[0] || !state.hasEarlier

@@ -1,5 +1,5 @@
 // A session is one timeline for ever; people think in conversations. This cuts the timeline into them.
-import type { TimelineItem } from '../../protocol/state.ts'
+import type { ChatState, TimelineItem } from '../../protocol/state.ts'
 import { last } from '../../ui/list.ts'
 
 /** Which conversation is looked at: the newest; the one that has this item; or what is said after this end. */
@@ -27,3 +27,11 @@ export function threadAt(items: readonly TimelineItem[], place: Place): readonly
 export const lastEnd = (items: readonly TimelineItem[]): Place => ({
   after: last(items.filter((_, at) => ends(items, at)))?.key ?? null,
 })
+
+/** The conversation with the first unread item, or else the last one. A trigger's text after its end does not replace it. */
+export function unreadPlace({ items, firstUnread, conversation }: ChatState): Place {
+  const unread = firstUnread === null ? undefined : items.find(({ seq }) => seq === firstUnread)
+  const key = unread?.key ?? (conversation?.state === 'ended' ? conversation.key : undefined)
+  const isOver = key !== undefined && last(threadAt(items, { with: key }))?.kind === 'ended'
+  return isOver ? { with: key } : 'newest'
+}

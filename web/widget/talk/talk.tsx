@@ -14,13 +14,13 @@ import { Composer, type Target } from './composer.tsx'
 import { EndedActions, TalkMenu } from './ending.tsx'
 import { Log } from './log.tsx'
 import { NetworkLine } from './network-line.tsx'
-import { lastEnd, type Place, threadAt } from './place.ts'
+import { lastEnd, type Place, threadAt, unreadPlace } from './place.ts'
 import './talk.css'
 import { useFiles } from '../../ui/use-files.ts'
 import { useTranscript } from './use-transcript.ts'
 
-/** Which conversation is on the screen. Each new `next` is one that the visitor is about to begin. */
-export type Shown = { next: true } | Exclude<Place, { after: string | null }>
+/** Which conversation is on the screen. Each new `next` is one that the visitor is about to begin. For `unread`, see `unreadPlace`. */
+export type Shown = { next: true } | 'unread' | Exclude<Place, { after: string | null }>
 
 interface TalkProps {
   state: ChatState
@@ -39,10 +39,10 @@ interface TalkProps {
 export function Talk({ state, chat, page, shown, answerTo, onBack, onClose, onNew, onEarlier }: TalkProps) {
   const say = useSay()
   // "The next one" begins behind what was there when it was asked for.
-  const place = useMemo(
-    () => (typeof shown === 'object' && 'next' in shown ? lastEnd(chat.state.items) : shown),
-    [shown],
-  )
+  const place = useMemo(() => {
+    if (shown === 'unread') return unreadPlace(chat.state)
+    return typeof shown === 'object' && 'next' in shown ? lastEnd(chat.state.items) : shown
+  }, [shown])
   const thread = threadAt(state.items, place)
   const conversation = conversationOf(state, thread)
   const isOver = last(thread)?.kind === 'ended'

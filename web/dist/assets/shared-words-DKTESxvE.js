@@ -1,1 +1,0 @@
-import{M as e}from"./admin-BP4a0ypK.js";var t=()=>e();export{t};

@@ -1,0 +1,133 @@
+// The widget shows a visitor their own messages, all of them, and nobody else's.
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { AgentAtWork } from './agent.ts'
+import { until } from './cluster.ts'
+import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+
+const node = new SingleNode()
+let agent: AgentAtWork
+
+beforeAll(async () => {
+  await node.start()
+  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+  await node.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: { page: ['*/welcome'] } })
+  node.addShopPage('/welcome')
+  agent = new AgentAtWork([node.base], node.token)
+})
+afterAll(async () => {
+  agent?.stop()
+  await node.stop()
+})
+
+async function startChat(text: string, path = '/'): Promise<Page> {
+  const page = await node.open(path)
+  await write(page, text)
+  return page
+}
+
+/** Starts a new conversation, and returns its session. */
+async function write(page: Page, text: string): Promise<string> {
+  const panel = await openWidget(page)
+  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await writeInWidget(panel, text)
+  return sessionOf(text)
+}
+
+const sessionOf = (text: string) =>
+  until(`the agent has "${text}"`, WITHIN_MS, () => agent.heard.find(event => event.text === text)?.session)
+
+test.each([
+  ['a link that calls shutdown', `<a href="/" onclick="$everdesk.push(['shutdown'])">Log out</a>`],
+  ['a page that calls shutdown and redirects', '<a href="/logout">Log out</a>'],
+])('the next visitor gets a new chat after %s', async (name, link) => {
+  node.addShopPage('/account', link)
+  node.addShopPage('/logout', `<script>onload = () => location.replace('/')</script>`, '["shutdown"]')
+  const page = await startChat(`Before ${name}`, '/account')
+  await page.getByRole('link', { name: 'Log out' }).click()
+  await page.waitForURL(`${node.front.origin}/`)
+  const session = await write(page, `After ${name}`)
+  expect(session).not.toBe(await sessionOf(`Before ${name}`))
+  // The logout is finished, so it does not also end the new visitor's chat.
+  await page.reload()
+  await (await openWidget(page)).getByRole('log').getByText(`After ${name}`).waitFor()
+  await page.context().close()
+})
+
+test('shutdown emits an event, and a boot right after it starts anew', async () => {
+  const page = await startChat('First user')
+  await page.evaluate(() => {
+    const onShutdown = () => document.body.append('Logged out')
+    window.$everdesk?.push(['on', 'shutdown', onShutdown], ['shutdown'], ['boot', { site: 'demo' }])
+  })
+  await page.getByText('Logged out').waitFor()
+  expect(await write(page, 'Second user')).not.toBe(await sessionOf('First user'))
+  await page.context().close()
+})
+
+test('U+2028 in a message does not break the event stream', async () => {
+  node.front.upgrades = 'refuse'
+  try {
+    const page = await startChat('Over a stream')
+    await agent.do('events', { text: 'One\u2028two\u2029three' }, await sessionOf('Over a stream'))
+    await page.frameLocator('iframe').getByRole('log').getByText('three').waitFor()
+    await page.context().close()
+  } finally {
+    node.front.upgrades = 'pass'
+  }
+})
+
+test.each([
+  ['?site=demo', ['demo']],
+  ['', []],
+  ['?site=demo&site=demo', []],
+])('a framing page cannot name the site of /widget/%s', async (query, expected) => {
+  node.front.pages['/blank'] = { body: '' }
+  const page = await node.open('/blank')
+  const asked = new Set<string>()
+  page.on('request', request => {
+    const site = /\/v1\/sites\/([^/]+)/.exec(request.url())?.[1]
+    if (site) asked.add(site)
+  })
+  node.front.pages['/framing'] = {
+    body: `<iframe src="${node.base}widget/${query}" width="400" height="600" onload="
+      contentWindow.postMessage(['everdesk', { site: 'other' }], '*')
+      contentWindow.postMessage('everdesk', '*', [new MessageChannel().port2])"></iframe>`,
+  }
+  await page.goto(`${node.front.origin}/framing`)
+  await page
+    .frameLocator('iframe')
+    .getByText(/Send a message|not set up/)
+    .waitFor()
+  expect([...asked]).toEqual(expected)
+  await page.context().close()
+})
+
+test.each([
+  ['no trigger fires over it', false],
+  ['it comes before the text of a trigger that has fired', true],
+])('an unread answer is shown first: %s', async (name, hasFired) => {
+  const page = await startChat(name)
+  const session = await sessionOf(name)
+  await page.goto('about:blank')
+  await agent.do('events', { text: 'Your refund is on its way' }, session)
+  await agent.do('close', {}, session)
+  let isOffered = false
+  await page.routeWebSocket(/v1\/ws/, socket => {
+    const server = socket.connectToServer()
+    server.onMessage(message => {
+      socket.send(message)
+      if (!String(message).includes('"triggers":[{')) return
+      isOffered = true
+      // An earlier widget fires the trigger as soon as the node offers it.
+      if (hasFired) server.send(JSON.stringify({ id: 9999, trigger: { session, trigger: 'welcome' } }))
+    })
+  })
+  await page.goto(`${node.front.origin}/welcome`)
+  await until('the node offers the trigger', WITHIN_MS, () => isOffered)
+  await page.getByRole('button', { name: `Open the chat (${hasFired ? 2 : 1})` }).click()
+  await page.frameLocator('iframe').getByRole('log').getByText('Your refund is on its way').waitFor()
+  const { events } = await node.api<{ events: { kind: string }[] }>('GET', `conversations/${session}/events`)
+  expect(events.some(({ kind }) => kind === 'prompt')).toBe(hasFired)
+  await page.context().close()
+})
