@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { type Account, startSite } from '../console/desk/account.ts'
 import '../console/login.css'
+import { passwordProblem } from '../console/password-problem.ts'
 import { Icon } from '../ui/icon.tsx'
 import { desk } from '../ui/icons.ts'
 import { type Problem, problemOf } from './site/problem.ts'
@@ -29,7 +30,8 @@ export function Start({ nodes, link, onLogin }: Props) {
     try {
       onLogin(await startSite(nodes, { link, site, name, password }))
     } catch (error) {
-      setProblem(await problemOf(error))
+      const text = await passwordProblem(error)
+      setProblem(text ? { status: 422, text, detail: '' } : await problemOf(error))
       setAsking(false)
     }
   }

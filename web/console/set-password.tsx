@@ -4,6 +4,7 @@ import { Icon } from '../ui/icon.tsx'
 import { desk } from '../ui/icons.ts'
 import { type Account, setPasswordByLink } from './desk/account.ts'
 import './login.css'
+import { passwordProblem } from './password-problem.ts'
 import { type ConsoleKey, useWords } from './words.ts'
 
 interface Props {
@@ -26,7 +27,7 @@ export function SetPassword({ nodes, link, onLogin }: Props) {
     try {
       onLogin(await setPasswordByLink(nodes, link, password))
     } catch (error) {
-      setFault(WHY[error instanceof Refused ? error.status : 0] ?? 'in.nobody')
+      setFault((await passwordProblem(error)) ?? WHY[error instanceof Refused ? error.status : 0] ?? 'in.nobody')
       setAsking(false)
     }
   }

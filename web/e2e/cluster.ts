@@ -125,6 +125,13 @@ export class Cluster {
     rmSync(this.#root, { recursive: true, force: true })
   }
 
+  /** Runs `everdesk admin` with these arguments at the first node. */
+  admin(...args: string[]): void {
+    const [node] = this.nodes
+    if (!node) throw new Error('no node')
+    execFileSync(BINARY, ['admin', ...args, '--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`])
+  }
+
   /** Adds an agent and logs them in; answers their token. */
   async agent(name: string, role = 'agent'): Promise<string> {
     const [node] = this.nodes

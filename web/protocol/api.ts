@@ -1,4 +1,5 @@
 // What is asked over HTTP: what the site is like.
+import type { Challenge } from 'altcha-lib'
 import type { Agent, SiteInfo } from './state.ts'
 
 const ANSWER_WITHIN_MS = 10_000
@@ -13,6 +14,17 @@ export const UNKNOWN_SITE: SiteInfo = {
   replyMinutes: null,
 }
 
+/** The fields of an error response that pages read. */
+export interface ProblemBody {
+  type?: string
+  detail?: string
+  retry_after_ms?: number
+  error?: { retry_after_ms?: number }
+  challenge?: Challenge
+}
+
+export const retryAfterMs = (problem: ProblemBody) => problem.retry_after_ms ?? problem.error?.retry_after_ms
+
 /** A node's refusal; `status` 0: no node answered. */
 export class Refused extends Error {
   readonly status: number
@@ -22,6 +34,11 @@ export class Refused extends Error {
     super(`the node answered ${status}`)
     this.status = status
     this.answer = answer
+  }
+  /** Empty if the response has no JSON body. */
+  async problem(): Promise<ProblemBody> {
+    const body = this.answer?.clone().json()
+    return (await body?.catch(() => null)) ?? {}
   }
   /** The same may be asked again later. */
   get isTemporary(): boolean {

@@ -1,6 +1,6 @@
 // Who the visitor is, and everything that talks with a node for them. Pages load it behind their first screen, which does
 // not need it.
-import { Refused } from './api.ts'
+import { Refused, retryAfterMs } from './api.ts'
 import { Connection } from './connection.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
@@ -20,6 +20,8 @@ import { VisitorApi } from './visitor-api.ts'
 const AGAIN_MS = 2000
 const SENT_LOOK_MS = 100
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
+const pauseAfter = async (error: unknown) =>
+  (error instanceof Refused && retryAfterMs(await error.problem())) || AGAIN_MS
 
 export interface OnlineParts {
   nodes: readonly string[]
@@ -173,7 +175,7 @@ export class Online {
     } catch (error) {
       const isFinal = error instanceof Refused && !error.isTemporary
       if (isFinal) this.refused = error.status === 404 ? 'no_site' : 'identity_required'
-      else this.#again = setTimeout(() => this.meet(), AGAIN_MS)
+      else this.#again = setTimeout(() => this.meet(), await pauseAfter(error))
       this.#setStatus(isFinal ? 'idle' : 'offline')
     }
   }
@@ -202,7 +204,7 @@ export class Online {
         return await this.#api.visitor(identity, this.account?.token)
       } catch (error) {
         if (!(error instanceof Refused && error.isTemporary) || !this.#ready) throw error
-        await sleep(AGAIN_MS)
+        await sleep(await pauseAfter(error))
       }
     }
   }

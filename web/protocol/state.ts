@@ -164,8 +164,10 @@ export interface Upload {
   progress: number
   /** `waiting`: no network or no room; it goes on by itself. */
   state: 'uploading' | 'waiting' | 'done' | 'failed'
-  /** `too_large`: above 10 MiB. `quota`: too many files today. `empty`: no bytes. */
-  failure: 'too_large' | 'quota' | 'empty' | 'refused' | null
+  /** It is `waiting` because of a rate limit. */
+  isLimited?: boolean
+  /** `too_large`: above 10 MiB. `quota`: too many files today. `storage_full`: the site's quota or the disk is full. `empty`: no bytes. */
+  failure: 'too_large' | 'quota' | 'storage_full' | 'empty' | 'refused' | null
   /** Once it is `done`. */
   file: FileInfo | null
 }

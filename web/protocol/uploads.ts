@@ -1,4 +1,5 @@
 // Files on their way to the node, each under a key of its own: so it may be tried again, and is kept once.
+import { retryAfterMs } from './api.ts'
 import type { WireFile } from './frames.ts'
 import type { Upload } from './state.ts'
 import { fileInfo } from './timeline.ts'
@@ -9,6 +10,7 @@ const PHOTO = /^image\/(jpe?g|png|webp|hei[cf]|avif)$/
 const RETRY_MS = 3000
 /** So often the code that makes photos smaller may fail to load. After an upgrade of the nodes an old page's is gone. */
 const MISSES_MAX = 5
+const FAILURES: Record<number, Upload['failure']> = { 413: 'too_large', 422: 'quota', 507: 'storage_full' }
 
 type Entry = { -readonly [K in keyof Upload]: Upload[K] }
 
@@ -117,9 +119,9 @@ export class Uploads {
     this.#onChange()
   }
 
-  #wait(upload: Running) {
-    Object.assign(upload.shown, { state: 'waiting', progress: 0 })
-    upload.retry = setTimeout(() => this.#begin(upload.shown.key), RETRY_MS)
+  #wait(upload: Running, limited_ms?: number) {
+    Object.assign(upload.shown, { state: 'waiting', progress: 0, isLimited: limited_ms !== undefined })
+    upload.retry = setTimeout(() => this.#begin(upload.shown.key), limited_ms ?? RETRY_MS)
   }
 
   #end(upload: Running, request: XMLHttpRequest, base: string) {
@@ -131,11 +133,20 @@ export class Uploads {
     if (status === 200) {
       upload.sent = JSON.parse(request.responseText) as WireFile
       Object.assign(shown, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
-    } else if (status === 0 || status === 409 || status === 429 || status >= 500) {
+    } else if (status === 429) {
+      this.#wait(upload, pauseIn(request.responseText))
+    } else if (status === 0 || status === 409 || (status >= 500 && !FAILURES[status])) {
       this.#wait(upload)
     } else {
-      const failure = status === 413 ? 'too_large' : status === 422 ? 'quota' : 'refused'
-      Object.assign(shown, { state: 'failed', failure })
+      Object.assign(shown, { state: 'failed', failure: FAILURES[status] ?? 'refused' })
     }
+  }
+}
+
+function pauseIn(body: string): number {
+  try {
+    return retryAfterMs(JSON.parse(body)) ?? RETRY_MS
+  } catch {
+    return RETRY_MS
   }
 }

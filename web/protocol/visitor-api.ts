@@ -1,5 +1,5 @@
 // What a visitor asks over HTTP: who they are, and what was said.
-import { ask } from './api.ts'
+import { ask, Refused } from './api.ts'
 import type { Account } from './outbox.ts'
 import type { Identity } from './state.ts'
 
@@ -21,7 +21,12 @@ export class VisitorApi {
   /** Makes a visitor, or finds the one who is proved; what was said under the token `was` is merged into their session. */
   async visitor(identity?: Identity, was?: string): Promise<Account & { isMerged: boolean }> {
     const body = identity ? { identity, was } : {}
-    const answer = await ask(this.#nodes, `sites/${encodeURIComponent(this.#site)}/visitors`, post(body))
+    const path = `sites/${encodeURIComponent(this.#site)}/visitors`
+    const answer = await ask(this.#nodes, path, post(body)).catch(async error => {
+      const altcha = await solveChallengeOf(error)
+      if (!altcha) throw error
+      return ask(this.#nodes, path, post({ ...body, altcha }))
+    })
     const { visitor, session, token, merged } = await answer.json()
     return { visitor, session, token, isMerged: merged === true }
   }
@@ -37,4 +42,11 @@ export class VisitorApi {
       error => (error.isTemporary ? 'later' : 'no_address'),
     )
   }
+}
+
+/** Null if there is no challenge or it cannot be solved here, as on plain HTTP pages, which lack `crypto.subtle`. */
+async function solveChallengeOf(error: unknown) {
+  const challenge = error instanceof Refused && (await error.problem()).challenge
+  if (!challenge || !crypto.subtle) return null
+  return import('./challenge.ts').then(({ solve }) => solve(challenge)).catch(() => null)
 }

@@ -4,6 +4,7 @@ import { Loaded, Title } from '../parts/section.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useKnown, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
+import { StorageUse } from './storage-use.tsx'
 
 interface Settings {
   retention_days: number
@@ -29,6 +30,7 @@ export function Retention() {
   return (
     <>
       <Title of={say('tab.retention')} />
+      <StorageUse />
       <Loaded path="settings" known={known}>
         {settings => <Form settings={settings} />}
       </Loaded>

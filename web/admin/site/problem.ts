@@ -28,14 +28,6 @@ const HAS_DETAIL = new Set([400, 403, 409, 422])
 export async function problemOf(error: unknown): Promise<Problem> {
   if (!(error instanceof Refused)) throw error
   const { status } = error
-  const told = HAS_DETAIL.has(status) ? await detailOf(error.answer) : ''
+  const told = HAS_DETAIL.has(status) ? ((await error.problem()).detail ?? '') : ''
   return { status, text: TEXTS[status] ?? 'bad.later', detail: told }
-}
-
-async function detailOf(answer: Response | undefined): Promise<string> {
-  const problem = await answer
-    ?.clone()
-    .json()
-    .catch(() => null)
-  return typeof problem?.detail === 'string' ? problem.detail : ''
 }

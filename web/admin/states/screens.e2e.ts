@@ -50,3 +50,16 @@ it('every setting is found by its name, and is there', async () => {
   }
   expect([...missing, ...faults]).toEqual([])
 })
+
+it('marks only the keys that can still set passwords', async () => {
+  const { page } = await screens.window(WIDE)
+  await screens.show(page, { state: 'api-keys' })
+  const marked = page.getByRole('listitem').filter({ hasText: 'Replace it with a new key' })
+  expect(await marked.locator('b').allTextContents()).toEqual(['crm'])
+})
+
+it('shows the storage use, and warns when the quota is used up', async () => {
+  const { page } = await screens.window(WIDE)
+  await screens.show(page, { state: 'retention' })
+  expect(await page.getByText('uses 102 MiB of its 100 MiB').textContent()).toContain('The quota is used up')
+})

@@ -15,6 +15,8 @@ interface Key {
   created_ms: number
   expires_ms?: number | null
   expired: boolean
+  /** A `people:write` key from before that scope lost the right to set passwords. */
+  can_set_passwords?: boolean
 }
 
 const SCOPES = [
@@ -59,16 +61,18 @@ export function ApiKeys() {
           <>
             {keys.length === 0 && <Empty title={say('say.nothing')} />}
             <ul class="rows">
-              {keys.map(({ name, scopes, created_ms, expires_ms, expired }) => (
+              {keys.map(({ name, scopes, created_ms, expires_ms, expired, can_set_passwords }) => (
                 <li key={name}>
                   <div>
                     <b>{name}</b> {expired && <span class="tag warn">{say('key.expired')}</span>}{' '}
+                    {can_set_passwords && <span class="tag warn">{say('key.passwords')}</span>}{' '}
                     <span class="quiet">
                       {expires_ms
                         ? say('key.until', { day: date(expires_ms) })
                         : say('key.since', { day: date(created_ms) })}
                     </span>
                     <span class="cut">{scopes.join(', ')}</span>
+                    {can_set_passwords && <p class="hint bad">{say('key.passwords_why')}</p>}
                   </div>
                   <button
                     type="button"

@@ -152,7 +152,8 @@ export const beginning = () => ({
     keys: [
       {
         name: 'crm',
-        scopes: ['conversations:read', 'events:read'],
+        scopes: ['conversations:read', 'events:read', 'people:write'],
+        can_set_passwords: true,
         created_ms: 1_790_000_000_000,
         expires_ms: null,
         expired: false,
@@ -220,6 +221,7 @@ export const beginning = () => ({
       entry(4, 'told', 'POST', '/v1/agents/login', { who: 'agent:a2', status: 200 }),
     ],
   },
+  storage: { used_bytes: 107_000_000, quota_bytes: 100 << 20 },
   settings: {
     retention_days: 365,
     archive_after_days: 0,

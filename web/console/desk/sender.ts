@@ -1,6 +1,6 @@
 // Carries what the outbox holds to the site's API, one after the other and each until it is answered. It goes under its `cid`
 // as `Idempotency-Key`, so it is there once, however often and from whichever tab it is sent.
-import { Refused } from '../../protocol/api.ts'
+import { Refused, retryAfterMs } from '../../protocol/api.ts'
 import type { ServerFrame, Verbs } from '../../protocol/frames.ts'
 import { isTemporary, type SiteApi } from './site-api.ts'
 
@@ -41,6 +41,7 @@ export class Sender {
       if (!next) break
       const [cid, { body }] = next
       const answer = await this.#send(body)
+      if (answer === 'retry') continue
       if (answer) {
         const asked = this.#waiting.get(cid)
         this.#waiting.delete(cid)
@@ -64,14 +65,20 @@ export class Sender {
     })
   }
 
-  /** Null: nobody knows yet what has become of it. */
-  async #send({ cid, n: _, session: __, ...body }: Verbs['send']): Promise<ServerFrame | null> {
+  /** Null: nobody knows yet what has become of it. `retry`: it was rate limited, and the wait is over. */
+  async #send({ cid, n: _, session: __, ...body }: Verbs['send']): Promise<ServerFrame | 'retry' | null> {
     try {
       const path = `conversations/${this.#session}/events`
       const { seq, ts } = await this.#api.write<{ seq: number; ts: number }>('POST', path, body, cid)
       return { ack: { session: this.#session, cid, seq, ts } }
     } catch (error) {
       const status = error instanceof Refused ? error.status : 0
+      if (error instanceof Refused && status === 429) {
+        // Unlike the usual pause, a new message does not cut this one short.
+        const wait_ms = retryAfterMs(await error.problem()) ?? 0
+        await new Promise(resolve => setTimeout(resolve, wait_ms))
+        if (wait_ms > 0) return 'retry'
+      }
       // Who logs in again sends it then.
       if (isTemporary(error) || status === 0 || status === 401) return null
       return { error: { code: status === 413 ? 'too_large' : 'forbidden', message: `the node answered ${status}` } }

@@ -115,11 +115,7 @@ export class SiteApi {
 
 async function isUnderWay(error: unknown): Promise<boolean> {
   if (!(error instanceof Refused) || error.status !== 409) return false
-  const problem = await error.answer
-    ?.clone()
-    .json()
-    .catch(() => null)
-  return problem?.type === 'urn:everdesk:problem:in-progress'
+  return (await error.problem()).type === 'urn:everdesk:problem:in-progress'
 }
 
 /** The same may work later. */

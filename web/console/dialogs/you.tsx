@@ -7,6 +7,7 @@ import { times } from '../../ui/times.ts'
 import type { LoginView, ProfileView } from '../desk/api-types.ts'
 import { Face } from '../face.tsx'
 import { allowNotices, type Notices, noticesOf, renewNotices, stopNotices } from '../notices/browser.ts'
+import { passwordProblem } from '../password-problem.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { type ConsoleKey, useWords } from '../words.ts'
 import { deviceName } from './device.ts'
@@ -172,7 +173,10 @@ function Password() {
       renewNotices(desk.api, say).catch(() => {})
       setTold({ is: 'done', text: 'you.changed' })
     } catch (error) {
-      setTold({ is: 'bad', text: WHY_NOT[error instanceof Refused ? error.status : 0] ?? 'in.nobody' })
+      setTold({
+        is: 'bad',
+        text: (await passwordProblem(error)) ?? WHY_NOT[error instanceof Refused ? error.status : 0] ?? 'in.nobody',
+      })
     }
   }
   return (

@@ -10,6 +10,7 @@ import { type ConsoleKey, useWords } from '../words.ts'
 const WHY: Record<NonNullable<Upload['failure']>, ConsoleKey> = {
   too_large: 'file.big',
   quota: 'file.quota',
+  storage_full: 'file.storage_full',
   empty: 'file.empty',
   refused: 'file.refused',
 }
@@ -37,7 +38,7 @@ export function Uploads(props: {
                 {name}
               </span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
-              {upload.state === 'waiting' && <small>{say('file.waiting')}</small>}
+              {upload.state === 'waiting' && <small>{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</small>}
               {upload.state === 'done' && <small>{fileSize(upload.bytes, say.locale)}</small>}
               {upload.failure && <small role="alert">{say(WHY[upload.failure])}</small>}
             </span>

@@ -38,6 +38,9 @@ export const adminSystemsEn = {
   'key.lasts': 'Expires after',
   'key.for_ever': 'never',
   'key.expired': 'Expired',
+  'key.passwords': 'Can set passwords',
+  'key.passwords_why':
+    'This older key can add people with a password, and so gain access to conversations. Replace it with a new key, then revoke it.',
   'key.until': 'until {day}',
   'key.since': 'since {day}',
   'key.revoke': 'Revoke',
@@ -93,6 +96,9 @@ export const adminSystemsEn = {
   'keep.idle': 'Log colleagues out when they were away for so many days',
   'keep.max': 'Log colleagues out after so many days in any case',
   'keep.never': '0: never',
+  'keep.storage': 'This site uses {used} MiB of its {quota} MiB storage quota.',
+  'keep.storage_full':
+    'The quota is used up, so new visitors and uploads are refused. Shorten the retention period, or ask your operator for a larger quota.',
   'keep.ask': 'Erase what is older than {n} days?',
   'keep.ask_why': 'It begins in a day. Until then you can set a longer time. Afterwards nobody can bring it back.',
 

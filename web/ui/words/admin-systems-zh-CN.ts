@@ -38,6 +38,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'key.lasts': '有效期',
   'key.for_ever': '永久有效',
   'key.expired': '已过期',
+  'key.passwords': '可设置密码',
+  'key.passwords_why': '这个旧密钥可以添加带密码的成员，从而访问对话。请换用新密钥，然后吊销它',
   'key.until': '有效期至 {day}',
   'key.since': '创建于 {day}',
   'key.revoke': '吊销',
@@ -92,6 +94,8 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'keep.idle': '同事多少天未使用后退出登录',
   'keep.max': '无论是否使用，多少天后退出登录',
   'keep.never': '0 表示从不',
+  'keep.storage': '本站点已使用 {used} MiB，存储配额为 {quota} MiB。',
+  'keep.storage_full': '配额已用完，新访客和文件上传会被拒绝。请缩短保留期限，或联系运维人员提高配额。',
   'keep.ask': '要删除 {n} 天以前的对话吗？',
   'keep.ask_why': '一天后开始执行，在此之前可以改为更长的期限。删除后无法恢复',
 

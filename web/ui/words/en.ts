@@ -77,6 +77,8 @@ export const en = {
   'file.remove': 'Remove {name}',
   'file.big': 'Larger than 10 MB',
   'file.quota': 'That was a lot today. Try again tomorrow',
+  'file.limited': 'Too many uploads. Retrying shortly',
+  'file.storage_full': 'Storage is full, so this file cannot be sent right now',
   'file.empty': 'This file is empty',
   'file.refused': 'This file could not be sent',
   'file.many': 'Up to {n} files at once',

@@ -76,6 +76,8 @@ export const zhCN: Words = {
   'file.remove': '移除 {name}',
   'file.big': '文件超过 10 MB',
   'file.quota': '今天发送的文件已达上限，请明天再试',
+  'file.limited': '上传过于频繁，稍后自动重试',
+  'file.storage_full': '存储空间已满，暂时无法发送此文件',
   'file.empty': '文件没有内容',
   'file.refused': '此文件无法发送',
   'file.many': '一次最多 {n} 个文件',

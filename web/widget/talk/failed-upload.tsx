@@ -9,6 +9,7 @@ import type { Key } from '../../ui/words.ts'
 const WHY: Record<NonNullable<Upload['failure']>, Key> = {
   too_large: 'file.big',
   quota: 'file.quota',
+  storage_full: 'file.storage_full',
   empty: 'file.empty',
   refused: 'file.refused',
 }

@@ -36,7 +36,9 @@ export function Uploads({ uploads, chat, previews }: UploadsProps) {
             <span class="upload-lines">
               <span class="cut">{name}</span>
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
-              {upload.state === 'waiting' && <span class="quiet">{say('file.waiting')}</span>}
+              {upload.state === 'waiting' && (
+                <span class="quiet">{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</span>
+              )}
             </span>
             <span class="quiet num">
               {isDone

@@ -1,0 +1,22 @@
+import { useKnown } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+
+interface Storage {
+  used_bytes: number | null
+  quota_bytes: number | null
+}
+
+const MIB = 1 << 20
+
+/** How much of its storage quota the site uses. Nodes measure this only for sites with a quota. */
+export function StorageUse() {
+  const say = useWords()
+  const { used_bytes: used = null, quota_bytes: quota } = useKnown<Storage>('storage').value ?? {}
+  if (!quota || used === null) return null
+  const sizes = { used: Math.round((10 * used) / MIB) / 10, quota: Math.round(quota / MIB) }
+  return (
+    <p class="about">
+      {say('keep.storage', sizes)} {used >= quota && <b class="hint bad">{say('keep.storage_full')}</b>}
+    </p>
+  )
+}

@@ -1,1 +1,0 @@
-import{M as e}from"./admin-Dx_xGrev.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{M as e}from"./admin-BirXbhis.js";var t=()=>e();export{t};
