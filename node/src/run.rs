@@ -248,7 +248,6 @@ fn operators_server(app: Data<App>, listener: TcpListener) -> std::io::Result<ac
     let server = HttpServer::new(move || {
         HttpApp::new()
             .app_data(app.clone())
-            .wrap(from_fn(crate::admin::guard))
             .wrap(from_fn(crate::gateway::allow_operators_pages))
             .wrap(from_fn(protect))
             .configure(crate::admin::configure)

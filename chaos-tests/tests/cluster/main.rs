@@ -41,6 +41,7 @@ mod admin_api;
 mod desk;
 mod moved;
 mod operators;
+mod path_spellings;
 mod rest_api;
 
 mod released;

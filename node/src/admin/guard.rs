@@ -1,16 +1,15 @@
 //! Checks the credential and role of every request to the admin API before its route runs.
-//! Invariant: without a valid token nobody learns which paths exist. Only the API's documentation, the files of the pages about the cluster and the
-//! health checks are open, because they say nothing about the cluster's data.
+//! Invariant: without a valid token nobody learns which paths exist.
 
-use crate::admin::table;
 use crate::audit::{self, Actor};
 use crate::auth;
 use crate::credentials::{Credential, Permit};
 use crate::gateway::Account;
 use crate::http::problem::Problem;
-use crate::http::route::{Route, of_request, role_name};
+use crate::http::registry::Guard;
+use crate::http::route::{Route, role_name};
 use crate::run::App;
-use actix_web::body::{BoxBody, MessageBody};
+use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
 use actix_web::middleware::Next;
@@ -19,10 +18,7 @@ use actix_web::{HttpMessage, HttpRequest, ResponseError};
 use base64ct::{Base64, Encoding};
 use proto::log::command::{Role, TokenHash};
 use proto::model::audit::OPERATORS;
-use std::sync::LazyLock;
 use std::time::Instant;
-
-static TABLE: LazyLock<Vec<Route>> = LazyLock::new(table);
 
 /// The caller, as found by the token or password.
 #[derive(Debug, Clone)]
@@ -35,52 +31,40 @@ pub struct Bearer {
     pub credential: Credential,
 }
 
-/// Runs before every route.
-/// # Errors
-/// Those of the routes.
-pub async fn guard<B: MessageBody + 'static>(
-    app: Data<App>,
-    request: ServiceRequest,
-    next: Next<B>,
-) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
-    if is_open(request.path()) {
-        return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
-    }
-    let bearer = match bearer(&app, request.request()) {
-        Some(bearer) => Some(bearer),
-        None => with_password(&app, request.request()).await,
-    };
-    let Some(bearer) = bearer else {
-        if let Some(route) = of_request(&TABLE, &request) {
-            audit::refused(&app, route, &Actor::unknown(), &request, 401);
+impl Guard for Role {
+    async fn guard(
+        app: Data<App>,
+        route: Option<&'static Route>,
+        request: ServiceRequest,
+        next: Next<BoxBody>,
+    ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+        let bearer = match bearer(&app, request.request()) {
+            Some(bearer) => Some(bearer),
+            None => with_password(&app, request.request()).await,
+        };
+        let Some(bearer) = bearer else {
+            if let Some(route) = route {
+                audit::refused(&app, route, &Actor::unknown(), &request, 401);
+            }
+            let denied = Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is needed");
+            return Ok(request.into_response(denied.error_response()));
+        };
+        let Some(route) = route else { return next.call(request).await };
+        let actor = Actor { chain: OPERATORS, who: bearer.who, role: role_name(bearer.role) };
+        if bearer.role < route.access {
+            audit::refused(&app, route, &actor, &request, 403);
+            let detail = format!(
+                "this needs the role {}, and the token has the role {}",
+                role_name(route.access),
+                role_name(bearer.role)
+            );
+            let denied = Problem::new(StatusCode::FORBIDDEN, detail);
+            return Ok(request.into_response(denied.error_response()));
         }
-        let denied = Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is needed");
-        return Ok(request.into_response(denied.error_response()));
-    };
-    // There is no such path or method; the fallback handler says so.
-    let Some(route) = of_request(&TABLE, &request) else {
-        return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
-    };
-    let actor = Actor { chain: OPERATORS, who: bearer.who, role: role_name(bearer.role) };
-    if bearer.role < route.access {
-        audit::refused(&app, route, &actor, &request, 403);
-        let detail = format!(
-            "this needs the role {}, and the token has the role {}",
-            role_name(route.access),
-            role_name(bearer.role)
-        );
-        let denied = Problem::new(StatusCode::FORBIDDEN, detail);
-        return Ok(request.into_response(denied.error_response()));
+        request.extensions_mut().insert(Permit::of_operators(bearer.credential, route.access));
+        request.extensions_mut().insert(bearer.role);
+        Box::pin(audit::pass_on(&app, route, actor, &bearer.hash, request, next)).await
     }
-    request.extensions_mut().insert(Permit::of_operators(bearer.credential, route.access));
-    request.extensions_mut().insert(bearer.role);
-    Box::pin(audit::pass_on(&app, route, actor, &bearer.hash, request, next)).await
-}
-
-fn is_open(path: &str) -> bool {
-    // Health checks have no token, and neither has a browser that loads a page: the page asks for one.
-    matches!(path, "/openapi.json" | "/docs" | "/cluster" | "/health/live" | "/health/ready")
-        || ["/docs/", "/cluster/", "/assets/"].iter().any(|below| path.starts_with(below))
 }
 
 /// Whose token it is: this node's own, the founder's, or one that an admin created.

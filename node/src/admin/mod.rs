@@ -40,19 +40,20 @@ pub use crate::http::route::{Method, Route, role_name};
 pub(crate) use crate::http::tenant::Tenant;
 pub use ask::{answer, clock_of};
 pub use audit::AuditView;
-pub use guard::guard;
 pub use routes::table;
 pub use verdict::no_majority;
 
 use crate::egress::Allowed;
 use crate::http::problem::Problem;
+use crate::http::registry::{authenticated, register, register_authenticated, register_public};
 use crate::run::App;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Json, JsonConfig, PathConfig, PayloadConfig, QueryConfig, ServiceConfig};
 use actix_web::{HttpResponse, ResponseError};
 use proto::ids::META_SHARD;
-use proto::log::command::MetaCommand;
+use proto::log::command::{MetaCommand, Role};
 use proto::peer::MetaReply;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 /// Longest wait for the meta group.
@@ -97,20 +98,20 @@ pub(crate) type Answer<T> = Result<Json<T>, Problem>;
 pub fn configure(config: &mut ServiceConfig) {
     let (json, payload, query, path) = limits();
     config.app_data(json).app_data(payload).app_data(query).app_data(path);
-    for resource in crate::http::route::resources(&table()) {
-        config.service(resource);
-    }
-    // Health checks are here, too, because a full node accepts no more connections for clients and is still alive.
-    config.route("/health/live", web::get().to(crate::health::live));
-    config.route("/health/ready", web::get().to(crate::health::ready));
+    static TABLE: LazyLock<Vec<Route>> = LazyLock::new(table);
+    register(config, &TABLE, |resource| resource);
     // The metrics are here, too, for any token, so that they need not be open at the clients' listener.
-    config.route("/metrics", web::get().to(crate::health::figures));
+    register_authenticated::<Role>(config, "/metrics", web::get().to(crate::health::figures));
+    // Health checks are here, too, because a full node accepts no more connections for clients and is still alive.
+    register_public(config, web::resource("/health/live").get(crate::health::live));
+    register_public(config, web::resource("/health/ready").get(crate::health::ready));
+    // Pages and documentation contain no data of the cluster. A page asks for a token after it has loaded.
     crate::gateway::configure_for_operators(config);
-    config.route("/docs", web::get().to(|| async { to_docs() }));
-    config.service(
-        utoipa_swagger_ui::SwaggerUi::new("/docs/{_:.*}").url("/openapi.json", crate::http::openapi::document()),
-    );
-    config.default_service(web::to(|| async { Problem::not_found("no such path").error_response() }));
+    register_public(config, web::resource("/docs").get(|| async { to_docs() }));
+    let docs = utoipa_swagger_ui::SwaggerUi::new("/docs/{_:.*}");
+    register_public(config, docs.url("/openapi.json", crate::http::openapi::document()));
+    let not_found = web::to(|| async { Problem::not_found("no such path").error_response() });
+    config.default_service(authenticated::<Role>(not_found));
 }
 
 /// How bodies, queries and paths are read, and which refusal malformed ones get.

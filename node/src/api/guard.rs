@@ -5,14 +5,13 @@ use super::access::{Caller, Who, role_name};
 use super::mail_replies;
 use crate::admin::Route;
 use crate::admin::sessions::call_shard;
-use crate::api::table;
 use crate::audit::{self, Actor};
 use crate::auth::{self, Bearer};
 use crate::credentials::{Credential, Permit};
 use crate::http::problem::Problem;
-use crate::http::route::of_request;
+use crate::http::registry::Guard;
 use crate::run::App;
-use actix_web::body::{BoxBody, MessageBody};
+use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
 use actix_web::middleware::Next;
@@ -23,10 +22,7 @@ use cluster::meta::MetaState;
 use proto::client::limits::TOKEN_BYTES_MAX;
 use proto::log::command::Target;
 use proto::peer::{ShardCall, ShardReply};
-use std::sync::LazyLock;
 use std::time::Duration;
-
-static TABLE: LazyLock<Vec<Route<Access>>> = LazyLock::new(table);
 
 /// Longest wait until this node knows the credentials that others know.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
@@ -34,46 +30,42 @@ const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
 /// The first characters of every key.
 pub const KEY_PREFIX: &str = "key.";
 
-/// Runs before every route.
-/// # Errors
-/// Those of the routes.
-pub async fn guard<B: MessageBody + 'static>(
-    app: Data<App>,
-    request: ServiceRequest,
-    next: Next<B>,
-) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
-    let caller = match caller(&app, &request).await {
-        Ok(caller) => caller,
-        Err(problem) => {
-            let route = of_request(&TABLE, &request).filter(|route| route.is_audited());
-            if let Some(route) = route.filter(|_| problem.status == 401) {
-                audit::refused(&app, route, &Actor::unknown(), &request, problem.status);
+impl Guard for Access {
+    async fn guard(
+        app: Data<App>,
+        route: Option<&'static Route<Access>>,
+        request: ServiceRequest,
+        next: Next<BoxBody>,
+    ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
+        let caller = match caller(&app, route, &request).await {
+            Ok(caller) => caller,
+            Err(problem) => {
+                if let Some(route) = route.filter(|route| route.is_audited() && problem.status == 401) {
+                    audit::refused(&app, route, &Actor::unknown(), &request, problem.status);
+                }
+                return Ok(request.into_response(problem.error_response()));
             }
-            return Ok(request.into_response(problem.error_response()));
+        };
+        let Some(route) = route else { return next.call(request).await };
+        let actor = caller.actor();
+        if !route.access.allows(&caller.who) {
+            if route.is_audited() {
+                audit::refused(&app, route, &actor, &request, 403);
+            }
+            let denied = Problem::new(StatusCode::FORBIDDEN, denial(route.access, &caller.who));
+            return Ok(request.into_response(denied.error_response()));
         }
-    };
-    // The path exists, but not this method. The resource itself answers that.
-    let Some(route) = of_request(&TABLE, &request) else {
-        return next.call(request).await.map(ServiceResponse::map_into_boxed_body);
-    };
-    let actor = caller.actor();
-    if !route.access.allows(&caller.who) {
-        if route.is_audited() {
-            audit::refused(&app, route, &actor, &request, 403);
+        if let Who::Agent { agent, .. } = caller.who
+            && route.method.is_write()
+            && route.path.starts_with("/v1/conversations/")
+        {
+            app.hub.notices.acts(agent);
         }
-        let denied = Problem::new(StatusCode::FORBIDDEN, denial(route.access, &caller.who));
-        return Ok(request.into_response(denied.error_response()));
+        let hash = caller.hash;
+        request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
+        request.extensions_mut().insert(caller);
+        Box::pin(audit::pass_on(&app, route, actor, &hash, request, next)).await
     }
-    if let Who::Agent { agent, .. } = caller.who
-        && route.method.is_write()
-        && route.path.starts_with("/v1/conversations/")
-    {
-        app.hub.notices.acts(agent);
-    }
-    let hash = caller.hash;
-    request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
-    request.extensions_mut().insert(caller);
-    Box::pin(audit::pass_on(&app, route, actor, &hash, request, next)).await
 }
 
 fn denial(access: Access, who: &Who) -> String {
@@ -108,8 +100,10 @@ async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> 
 }
 
 /// Whose credential the request has.
-async fn caller(app: &Data<App>, request: &ServiceRequest) -> Result<Caller, Problem> {
-    if let Some(key) = key_in_url(request) {
+async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &ServiceRequest) -> Result<Caller, Problem> {
+    if route.is_some_and(|route| route.path == mail_replies::PATH)
+        && let Some(key) = key_in_url(request)
+    {
         return caller_of(app, &key).await;
     }
     let token = auth::credential(request.headers(), "Bearer").ok_or_else(unknown)?;
@@ -119,7 +113,7 @@ async fn caller(app: &Data<App>, request: &ServiceRequest) -> Result<Caller, Pro
 /// The key in `Authorization: Basic`. Providers of e-mail send it so, because they only take a URL: `https://everdesk:KEY@chat.example.com/...`.
 /// Only their route allows it.
 fn key_in_url(request: &ServiceRequest) -> Option<String> {
-    let encoded = auth::credential(request.headers(), "Basic").filter(|_| request.path() == mail_replies::PATH)?;
+    let encoded = auth::credential(request.headers(), "Basic")?;
     let text = String::from_utf8(Base64::decode_vec(encoded).ok()?).ok()?;
     let (_, password) = text.split_once(':')?;
     password.starts_with(KEY_PREFIX).then(|| password.to_owned())

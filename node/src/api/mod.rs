@@ -68,7 +68,8 @@ pub(crate) use visitors::forget_all as forget_visitor;
 use crate::admin::limits;
 use crate::gateway::open_routes;
 use crate::http::openapi::of_table;
-use crate::http::route::{Open, resources};
+use crate::http::registry::{register, register_public};
+use crate::http::route::{Open, Route};
 use actix_web::HttpResponse;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, ServiceConfig};
@@ -96,11 +97,12 @@ static DOCUMENT: LazyLock<String> = LazyLock::new(|| document().to_json().expect
 
 /// Registers the routes of the table and the OpenAPI document on the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
-    for resource in resources(&table()) {
+    static TABLE: LazyLock<Vec<Route<Access>>> = LazyLock::new(table);
+    register(config, &TABLE, |resource| {
         let (json, payload, query, path) = limits();
         let resource = resource.app_data(json).app_data(payload).app_data(query).app_data(path);
-        config.service(resource.wrap(from_fn(guard::guard)).wrap(from_fn(crate::gateway::allow_members)));
-    }
+        resource.wrap(from_fn(crate::gateway::allow_members))
+    });
     let document = || async { HttpResponse::Ok().content_type("application/json").body(DOCUMENT.as_str()) };
-    config.route("/v1/openapi.json", web::get().to(document));
+    register_public(config, web::resource("/v1/openapi.json").get(document));
 }

@@ -25,6 +25,7 @@ pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_email};
 use crate::admin::sessions::call_shard;
 use crate::api::conversations::done;
 use crate::http::problem::Problem;
+use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
 use crate::run::App;
 use actix_web::ResponseError;
@@ -84,7 +85,7 @@ pub fn configure(config: &mut ServiceConfig) {
         let resource = web::resource(route.path).app_data(query.clone()).app_data(path.clone());
         let resource = resource.wrap(actix_web::middleware::from_fn(crate::gateway::allow_origins));
         let other_methods = web::to(refuse(route.method.name()));
-        config.service(resource.route((route.handler)()).default_service(other_methods));
+        register_public(config, resource.route((route.handler)()).default_service(other_methods));
     }
 }
 

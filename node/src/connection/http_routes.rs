@@ -6,6 +6,7 @@ use super::actor::admit;
 use super::http_connection::{HttpConnection, Taken, Way, new_name, node_of};
 use crate::admin::ask::{Ask, ask};
 use crate::gateway::{allow_origins, refuse, refuse_with};
+use crate::http::registry::register_public;
 use crate::run::App;
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
@@ -42,11 +43,9 @@ pub fn configure(config: &mut ServiceConfig) {
     let poll = web::resource("/v1/poll").app_data(limit()).route(web::post().to(open_polls));
     let polls = web::resource("/v1/poll/{connection}").app_data(limit()).app_data(query).route(web::get().to(poll_on));
     let polls = polls.route(web::post().to(send)).default_service(only("GET, POST"));
-    config
-        .service(sse.wrap(from_fn(allow_origins)))
-        .service(sse_send.default_service(only("POST")).wrap(from_fn(allow_origins)))
-        .service(poll.default_service(only("POST")).wrap(from_fn(allow_origins)))
-        .service(polls.wrap(from_fn(allow_origins)));
+    for resource in [sse, sse_send.default_service(only("POST")), poll.default_service(only("POST")), polls] {
+        register_public(config, resource.wrap(from_fn(allow_origins)));
+    }
 }
 
 type Body = Result<Bytes, actix_web::Error>;

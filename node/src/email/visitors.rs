@@ -9,6 +9,7 @@ use crate::api::conversations::{call_session, done};
 use crate::api::transcript::{Format, answer, clock_of, conversation, escaped, newest};
 use crate::attachments::{bearer, look, only};
 use crate::http::problem::Problem;
+use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
 use crate::run::App;
 use crate::visitor_login;
@@ -96,13 +97,13 @@ pub fn configure(config: &mut ServiceConfig) {
         let resource = resource.app_data(query.clone());
         let resource = resource.wrap(actix_web::middleware::from_fn(crate::gateway::allow_origins));
         let other_methods = web::to(refuse(route.method.name()));
-        config.service(resource.route((route.handler)()).default_service(other_methods));
+        register_public(config, resource.route((route.handler)()).default_service(other_methods));
     }
     let unsubscribe = web::resource("/v1/unsubscribe/{session}").app_data(query).app_data(path);
     let unsubscribe = unsubscribe.route(web::get().to(ask_unsubscribe)).route(web::post().to(unsubscribed));
-    config.service(unsubscribe.default_service(web::to(refuse("GET or POST"))));
+    register_public(config, unsubscribe.default_service(web::to(refuse("GET or POST"))));
     let confirm = web::resource("/v1/confirm/{session}").route(web::get().to(ask_confirm));
-    config.service(confirm.route(web::post().to(confirmed)).default_service(web::to(refuse("GET or POST"))));
+    register_public(config, confirm.route(web::post().to(confirmed)).default_service(web::to(refuse("GET or POST"))));
 }
 
 /// The session of the visitor whose token the request has.

@@ -25,6 +25,7 @@ pub use visitors::{new_visitor, session_of};
 
 use crate::http::body::{self, BodyError};
 use crate::http::problem::PROBLEM_JSON;
+use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
 use crate::saved_text::NotUnicode;
 use crate::{connection, health};
@@ -91,10 +92,10 @@ pub fn routes(config: &mut ServiceConfig) {
     config.app_data(json).app_data(web::PayloadConfig::new(HTTP_BODY_BYTES_MAX));
     for route in open_routes::of_visitors() {
         // Pages of other origins may use these, if the site allows them.
-        config.service(resource(&route).wrap(from_fn(cors::allow)));
+        register_public(config, resource(&route).wrap(from_fn(cors::allow)));
     }
     for route in open_routes::of_logins() {
-        config.service(resource(&route).wrap(from_fn(saved_json)).wrap(from_fn(allow_members)));
+        register_public(config, resource(&route).wrap(from_fn(saved_json)).wrap(from_fn(allow_members)));
     }
     let read = [
         ("/v1/ws", web::get().to(connection::upgrade)),
@@ -103,7 +104,7 @@ pub fn routes(config: &mut ServiceConfig) {
         ("/metrics", web::get().to(health::metrics)),
     ];
     for (path, route) in read {
-        config.service(web::resource(path).route(route).default_service(only("GET")));
+        register_public(config, web::resource(path).route(route).default_service(only("GET")));
     }
     pages::configure(config);
     connection::configure(config);

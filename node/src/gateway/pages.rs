@@ -5,6 +5,7 @@
 use super::cors::operators_origins;
 use super::refuse;
 use crate::api::has_tag;
+use crate::http::registry::register_public;
 use crate::run::App;
 use actix_web::http::header;
 use actix_web::web::{self, Data, Query, ServiceConfig};
@@ -50,15 +51,15 @@ struct OfSite {
 /// Registers the pages on the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
     for path in ["/widget.js", "/assets/{file:.*}"].into_iter().chain(PAGES) {
-        config.service(web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
+        register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
-    config.service(web::resource("/").route(web::get().to(home)).default_service(super::only("GET")));
+    register_public(config, web::resource("/").route(web::get().to(home)).default_service(super::only("GET")));
 }
 
 /// Registers the pages about the cluster on the operators' listener.
 pub fn configure_for_operators(config: &mut ServiceConfig) {
     for path in [OPERATORS_PAGES, "/cluster/{file:.*}", "/assets/{file:.*}"] {
-        config.service(web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
+        register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
 }
 

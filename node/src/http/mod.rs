@@ -7,6 +7,7 @@ pub(crate) mod names;
 pub mod openapi;
 pub(crate) mod problem;
 pub(crate) mod query;
+pub(crate) mod registry;
 pub(crate) mod route;
 pub(crate) mod tenant;
 mod upgraded;

@@ -1,11 +1,6 @@
 //! Describes a route: its path, who may use it, and what it may answer. Handlers, OpenAPI documents and commands are made from these descriptions.
 //! Invariant: every status that a route may answer follows from its description.
 
-use super::problem::Problem;
-use actix_web::dev::ServiceRequest;
-use actix_web::http::StatusCode;
-use actix_web::http::header::{self, HeaderValue};
-use actix_web::{Resource, ResponseError, web};
 use proto::log::command::Role;
 use std::collections::BTreeSet;
 use utoipa::openapi::path::{Parameter, ParameterIn};
@@ -296,34 +291,6 @@ impl<A> Route<A> {
     }
 }
 
-/// The route that a request is for; `None` when its path does not have this method.
-pub fn of_request<'a, A>(table: &'a [Route<A>], request: &ServiceRequest) -> Option<&'a Route<A>> {
-    let pattern = request.match_pattern();
-    let is_it =
-        |route: &&Route<A>| Some(route.path) == pattern.as_deref() && route.method.name() == request.method().as_str();
-    table.iter().find(is_it)
-}
-
-/// One actix resource for each path of a table, in its order, with all methods of the path. Other methods are refused.
-pub fn resources<A>(table: &[Route<A>]) -> Vec<Resource> {
-    let mut paths: Vec<&'static str> = Vec::new();
-    for route in table {
-        if !paths.contains(&route.path) {
-            paths.push(route.path);
-        }
-    }
-    let resource = |path| {
-        let mut resource = web::resource(path);
-        let mut methods = Vec::new();
-        for route in table.iter().filter(|route| route.path == path) {
-            resource = resource.route((route.handler)());
-            methods.push(route.method.name());
-        }
-        resource.default_service(only(methods))
-    };
-    paths.into_iter().map(resource).collect()
-}
-
 /// The role's name in documents, bodies and commands.
 pub fn role_name(role: Role) -> &'static str {
     match role {
@@ -345,20 +312,6 @@ pub fn guide_holds<A>(guide: &str, table: &[Route<A>], cells: impl Fn(&Route<A>)
     let rows: String = table.iter().map(row).collect();
     let path = format!("../docs/{guide}");
     assert!(std::fs::read_to_string(path).unwrap().contains(&rows), "docs/{guide} must hold:\n{rows}");
-}
-
-fn only(methods: Vec<&'static str>) -> actix_web::Route {
-    let methods = methods.join(", ");
-    web::to(move || {
-        let methods = methods.clone();
-        async move {
-            let detail = format!("use {}", methods.replace(", ", " or "));
-            let mut response = Problem::new(StatusCode::METHOD_NOT_ALLOWED, detail).error_response();
-            let allowed = HeaderValue::from_str(&methods).expect("names of methods are plain text");
-            response.headers_mut().insert(header::ALLOW, allowed);
-            response
-        }
-    })
 }
 
 /// For tests: checks that each schema name stands for one schema. Of two, one would replace the other in the document.

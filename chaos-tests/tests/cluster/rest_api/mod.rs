@@ -52,7 +52,7 @@ use serde_json::{Value, json};
 
 const PASSWORD: &str = "correct horse battery staple";
 
-async fn operate(cluster: &Cluster, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
+pub async fn operate(cluster: &Cluster, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
     let answer = ask(&cluster.node(1).admin, &cluster.admin_token()?, method, path, Some(body)).await?;
     ensure!(answer.status < 300, "{method} {path}: {}", answer.text());
     if answer.body.is_empty() { Ok(Value::Null) } else { json_of(&answer) }
@@ -81,7 +81,7 @@ async fn ask_any(
 }
 
 /// Like `ask_any`, for a request that must succeed. Returns its JSON.
-async fn done_by_any(
+pub async fn done_by_any(
     cluster: &Cluster,
     token: &str,
     method: &str,
@@ -94,7 +94,7 @@ async fn done_by_any(
 }
 
 /// Creates an agent with this role. Returns their id and the token of their login.
-async fn person(cluster: &Cluster, site: &str, name: &str, role: &str) -> anyhow::Result<(AgentId, String)> {
+pub async fn person(cluster: &Cluster, site: &str, name: &str, role: &str) -> anyhow::Result<(AgentId, String)> {
     let body = json!({ "site": site, "name": name, "password": PASSWORD });
     operate(cluster, "POST", "/admin/v1/agents", &body).await?;
     let login = http::login(&cluster.node(1).client, site, name, PASSWORD).await?;
@@ -103,7 +103,7 @@ async fn person(cluster: &Cluster, site: &str, name: &str, role: &str) -> anyhow
     Ok((login.agent, login.token))
 }
 
-async fn key(addr: &str, owner: &str, name: &str, scopes: &[&str]) -> anyhow::Result<String> {
+pub async fn key(addr: &str, owner: &str, name: &str, scopes: &[&str]) -> anyhow::Result<String> {
     let body = json!({ "name": name, "scopes": scopes });
     let made = ask(addr, owner, "POST", "/v1/keys", Some(&body)).await?;
     ensure!(made.status == 201, "{}", made.text());
