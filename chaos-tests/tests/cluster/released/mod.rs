@@ -37,7 +37,10 @@ fn lost(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {
                 }
             }
         }
-        (Value::Array(before), Value::Array(now)) if before.len() == now.len() => {
+        // Later builds append settings to the list.
+        (Value::Array(before), Value::Array(now))
+            if before.len() == now.len() || at == "/admin/v1/settings.settings" && before.len() < now.len() =>
+        {
             for (number, (before, now)) in before.iter().zip(now).enumerate() {
                 lost(before, now, &format!("{at}[{number}]"), out);
             }
@@ -90,6 +93,11 @@ async fn opens_whole(version: u16) -> anyhow::Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
     opens_whole(1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_second_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
+    opens_whole(3).await
 }
 
 #[test]

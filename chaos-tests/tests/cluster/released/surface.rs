@@ -117,14 +117,17 @@ pub async fn keep(out: &Path) -> anyhow::Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn programs_of_the_first_release_find_all_that_they_use() -> anyhow::Result<()> {
+async fn programs_of_every_release_find_all_that_they_use() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let mut gone = Vec::new();
     for (file, now) in FILES.iter().zip(all(&cluster).await?) {
-        let before = std::fs::read_to_string(released(1).join(file))?;
-        ensure!(before.lines().count() > 20, "{file} is nearly empty");
-        gone.extend(before.lines().filter(|line| !now.contains(*line)).map(|line| format!("{file}: {line}")));
+        for version in [1, 3] {
+            let before = std::fs::read_to_string(released(version).join(file))?;
+            ensure!(before.lines().count() > 20, "v{version}/{file} is nearly empty");
+            let lost = before.lines().filter(|line| !now.contains(*line));
+            gone.extend(lost.map(|line| format!("v{version}/{file}: {line}")));
+        }
     }
-    ensure!(gone.is_empty(), "programs of the first release lose:\n{}", gone.join("\n"));
+    ensure!(gone.is_empty(), "released programs lose:\n{}", gone.join("\n"));
     Ok(())
 }
