@@ -310,7 +310,7 @@ impl Command {
     pub fn version(&self) -> u16 {
         match self {
             #[cfg(feature = "next")]
-            Command::Tally { .. } => 4,
+            Command::Tally { .. } => 5,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
             Command::Email { change } => change.version(),
             Command::PutResource { kind, .. } => kind.version(),
