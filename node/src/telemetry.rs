@@ -1,10 +1,14 @@
 //! Writes the log of this process: to standard error, filtered, as text or JSON.
-//! Invariant: standard output is kept for what the user asked for.
+//! Invariant: an event is one line, whatever text it contains. Standard output is kept for what the user asked for.
 
 use crate::repeated_lines::RepeatLimit;
 use parking_lot::Mutex;
+use std::fmt;
 use std::io::IsTerminal;
 use std::sync::OnceLock;
+use tracing::field::Field;
+use tracing_subscriber::field::MakeExt;
+use tracing_subscriber::fmt::format::{FormatFields, Writer, debug_fn};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Registry, reload};
@@ -14,6 +18,11 @@ const FILTER_DEFAULT: &str = "info,openraft=error";
 /// Libraries that write much for their own developers, each with the level that a filter gives them unless it names them.
 /// At `info`, ractor gives each actor a span, which is entered for every message and whose memory is never freed.
 const QUIET: [(&str, &str); 3] = [("openraft", "error"), ("actix_server", "warn"), ("ractor", "warn")];
+
+/// Longest value of a field in a text line, in bytes before escaping.
+const FIELD_BYTES_MAX: usize = 4_096;
+/// Longest text from a client in a log line, in bytes.
+const EXCERPT_BYTES_MAX: usize = 64;
 
 const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 /// Crates whose name alone may stand in a filter: it means everything that they log.
@@ -51,7 +60,7 @@ pub fn init(config: &LogConfig) -> Result<(), String> {
             .with(lines.json().flatten_event(true))
             .try_init(),
         LogFormat::Text => {
-            let lines = lines.with_ansi(std::io::stderr().is_terminal());
+            let lines = lines.with_ansi(std::io::stderr().is_terminal()).fmt_fields(escaped_fields());
             tracing_subscriber::registry().with(filter).with(RepeatLimit).with(lines).try_init()
         }
     };
@@ -60,6 +69,31 @@ pub fn init(config: &LogConfig) -> Result<(), String> {
     let _ = FILTER.set((handle, config.filter.clone()));
     *CURRENT.lock() = config.filter.clone();
     Ok(())
+}
+
+/// The start of a text that a client chose, for a log field.
+pub fn excerpt(text: &str) -> &str {
+    &text[..text.floor_char_boundary(EXCERPT_BYTES_MAX)]
+}
+
+/// Formats the fields of a text line. Errors quote what clients, mail servers and peers sent, so every value is escaped and limited, also those of libraries.
+fn escaped_fields() -> impl for<'writer> FormatFields<'writer> + 'static {
+    let write = |writer: &mut Writer<'_>, field: &Field, value: &dyn fmt::Debug| {
+        if field.name() != "message" {
+            write!(writer, "{}=", field.name())?;
+        }
+        let text = format!("{value:?}");
+        let (kept, cut) = text.split_at(text.floor_char_boundary(FIELD_BYTES_MAX));
+        for c in kept.chars() {
+            // Unicode also has line separators and characters that reorder text.
+            match c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}') {
+                true => write!(writer, "{}", c.escape_default())?,
+                false => writer.write_char(c)?,
+            }
+        }
+        writer.write_str(if cut.is_empty() { "" } else { "..." })
+    };
+    debug_fn(write).delimited(" ")
 }
 
 /// The process has one log. This is its filter, and the text of the filter at the start.
@@ -104,6 +138,20 @@ pub fn set_filter(filter: Option<&str>) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn outside_text_cannot_add_lines_or_terminal_escapes() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let log = tracing_subscriber::fmt().with_ansi(false).fmt_fields(escaped_fields());
+        let hostile = format!("é\r\nINFO \u{1b}[2J\u{9b}\u{2028}{}", "界".repeat(10_000));
+        tracing::subscriber::with_default(log.with_writer(file.reopen().unwrap()).finish(), || {
+            tracing::warn!(error = %hostile, name = excerpt(&hostile), last = 7, "SMTP: {hostile}");
+        });
+        let line = std::fs::read_to_string(file.path()).unwrap();
+        assert_eq!(line.matches(r"é\r\nINFO \u{1b}[2J\u{9b}\u{2028}界").count(), 3, "{line}");
+        assert!(line.ends_with("界\" last=7\n") && line.len() < 3 * FIELD_BYTES_MAX, "{line}");
+        assert!(!line.trim_end().contains(char::is_control), "{line}");
+    }
 
     #[test]
     fn a_slip_in_a_level_is_refused_and_a_plain_level_keeps_openraft_quiet() {
