@@ -37,6 +37,7 @@ pub use inbox::{InboxCount, InboxFilter, InboxOrder, InboxPage, InboxPlace};
 pub use outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
 pub use session::history::{HistoryPage, HistoryRange};
 pub use site::audit::{audit_hash, audit_offline};
+pub use site::resources::{check_personal_limits, resource_owner};
 pub use state::reads::{AgentView, CursorView, DeskView, OpenView, SeatView, SessionView};
 pub use state::restore::{IdsSeen, Reconciled, Reconciliation, read_header};
 pub use state::rows::{Changes, Rows, RowsError};

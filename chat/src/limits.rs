@@ -203,6 +203,10 @@ pub const RESOURCE_ITEMS_MAX: u64 = 1_000;
 pub const RESOURCE_BYTES_MAX: u64 = 1 << 20;
 /// One resource, in bytes.
 pub const RESOURCE_ITEM_BYTES_MAX: usize = 16 << 10;
+/// One agent's personal canned replies or views: their number, and their size in bytes.
+pub const PERSONAL_RESOURCES_MAX: (usize, u64) = (200, 128 << 10);
+/// The same for all agents of a site together. The rest of the site's limit is reserved for shared resources.
+pub const ALL_PERSONAL_RESOURCES_MAX: (usize, u64) = (900, 896 << 10);
 /// The picture of one agent, in bytes of its text form.
 pub const RESOURCE_PICTURE_BYTES_MAX: usize = 48 << 10;
 /// All pictures of a site's agents, in bytes.

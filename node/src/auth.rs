@@ -23,10 +23,6 @@ const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwx
 const SALT_BYTES: usize = 16;
 /// Shortest admin token that an operator brings, in characters: 128 bits as hexadecimal digits.
 const ADMIN_TOKEN_CHARS_MIN: usize = 32;
-/// Shortest password of an agent, in bytes.
-pub const PASSWORD_BYTES_MIN: usize = 8;
-/// Longest password, in bytes.
-pub const PASSWORD_BYTES_MAX: usize = 1024;
 
 /// Whom a token speaks for. Only the shard of its session or agent knows whether the token is valid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -51,6 +51,10 @@ impl Permit {
         Permit { credential, needs: Needs::OfOperators(role), looked: Instant::now() }
     }
 
+    pub fn credential(&self) -> Credential {
+        self.credential
+    }
+
     /// Whether the caller would be let in again. Cheap: call it each time before you send something.
     pub async fn holds(&mut self, app: &App) -> bool {
         let local_token = *app.local_token.lock();

@@ -40,6 +40,7 @@ mod metric_aliases;
 pub mod metric_recorder;
 pub mod metrics;
 mod notices;
+mod passwords;
 mod peer_watch;
 pub mod push;
 mod recent_figures;

@@ -56,6 +56,11 @@ pub fn hash_of(link: &str) -> TokenHash {
     auth::hash_token(link.rsplit_once('=').map_or(link, |(_, token)| token))
 }
 
+/// The command that revokes the link.
+pub fn revoke() -> MetaCommand {
+    MetaCommand::SetSetting { name: SETTING.to_owned(), value: None }
+}
+
 /// Whether the link can still be used.
 pub fn is_valid(state: &MetaState, now_ms: u64, link: &TokenHash) -> bool {
     let Some((known, until_ms)) = state.setting(SETTING).and_then(|value| value.split_once(' ')) else { return false };
@@ -90,9 +95,8 @@ pub async fn end_after_first_owner(app: Data<App>, dir: PathBuf) {
             }
             if is_over && is_stored {
                 let node = app.cluster.clone();
-                let end = MetaCommand::SetSetting { name: SETTING.to_owned(), value: None };
                 // Without an answer, the next change of the meta state leads here again.
-                let _ = app.on_raft(async move { node.meta_propose(end, META_WITHIN).await }).await;
+                let _ = app.on_raft(async move { node.meta_propose(revoke(), META_WITHIN).await }).await;
             }
             if changes.changed().await.is_err() {
                 break;

@@ -99,8 +99,18 @@ impl Shard {
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn erasable(&self, rows: &dyn Rows, id: SessionId, before_ms: u64) -> Result<Option<u64>, ApplyError> {
+        match self.with_session(rows, id, |session| session.open.is_none())? {
+            Some(true) => self.unerased_before(rows, id, before_ms),
+            _ => Ok(None),
+        }
+    }
+
+    /// Like [`Shard::erasable`], also while a conversation is open.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn unerased_before(&self, rows: &dyn Rows, id: SessionId, before_ms: u64) -> Result<Option<u64>, ApplyError> {
         let read = |session: &session::Session| {
-            if session.open.is_some() || session.erased == session.log.head() {
+            if session.erased == session.log.head() {
                 return Ok(None);
             }
             let archived = Shard::old_archived(session, before_ms);
@@ -114,5 +124,12 @@ impl Shard {
             Ok(old.filter(|event| is_there(&event.body)).map(|event| event.seq).last())
         };
         self.with_session(rows, id, read)?.unwrap_or(Ok(None))
+    }
+
+    /// The time of a session's last event, in milliseconds since 1970; 0 when it has none.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn last_event_ms(&self, rows: &dyn Rows, id: SessionId) -> Result<u64, ApplyError> {
+        Ok(self.with_session(rows, id, |session| session.log.last_ms())?.unwrap_or(0))
     }
 }

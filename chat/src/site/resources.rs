@@ -3,18 +3,21 @@
 
 use crate::apply::Shard;
 use crate::limits::{
-    RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX,
-    RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX,
+    ALL_PERSONAL_RESOURCES_MAX, PERSONAL_RESOURCES_MAX, RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX,
+    RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX, RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::Weight;
 use crate::state::keys;
 use crate::state::rows::{self, ItemRow, ResourceUsageRow, Rows};
 use crate::state::state_hash::Note;
-use proto::ids::SiteId;
+use proto::ids::{AgentId, SiteId};
 use proto::model::resources::{Item, ItemKind};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_128;
+
+/// From this version on, shards enforce the limits of personal resources. Nodes check them in every version.
+const PERSONAL_LIMITS_SINCE: u16 = 4;
 
 /// The site, the kind, and the hash of the resource's name.
 pub(crate) type ItemKey = (SiteId, ItemKind, u128);
@@ -53,6 +56,34 @@ fn item_bytes(item: &Item) -> u64 {
     (item.name.len() + item.text.len()) as u64
 }
 
+/// The agent who owns a personal canned reply or view. Their names have the form `AGENT/NAME`.
+pub fn resource_owner(kind: ItemKind, name: &str) -> Option<AgentId> {
+    let (owner, _) = name.split_once('/').filter(|_| matches!(kind, ItemKind::Canned | ItemKind::View))?;
+    owner.parse().ok()
+}
+
+/// Checks that `item` fits beside the `stored` resources of its kind. An agent who is over the limit can still shorten a resource.
+/// # Errors
+/// The reason for the refusal.
+pub fn check_personal_limits(kind: ItemKind, stored: &[Item], item: &Item) -> Result<(), &'static str> {
+    let Some(agent) = resource_owner(kind, &item.name) else { return Ok(()) };
+    if stored.iter().any(|old| old.name == item.name && old.text.len() >= item.text.len()) {
+        return Ok(());
+    }
+    let exceeds = |counts: &dyn Fn(AgentId) -> bool, (items_max, bytes_max): (usize, u64)| {
+        let others = stored.iter().filter(|old| old.name != item.name);
+        let items = others.filter(|old| resource_owner(kind, &old.name).is_some_and(counts)).chain([item]);
+        items.clone().count() > items_max || items.map(item_bytes).sum::<u64>() > bytes_max
+    };
+    if exceeds(&|owner| owner == agent, PERSONAL_RESOURCES_MAX) {
+        return Err("you can have at most 200 personal entries with 128 KiB in total: delete some first");
+    }
+    if exceeds(&|_| true, ALL_PERSONAL_RESOURCES_MAX) {
+        return Err("the site has reached its limit of personal entries: delete some, or use a shared one");
+    }
+    Ok(())
+}
+
 impl Shard {
     /// Stores a resource; `None` deletes it.
     pub(crate) fn put_resource(
@@ -79,6 +110,12 @@ impl Shard {
         let bytes = usage.bytes + item.as_ref().map_or(0, item_bytes) - before.as_ref().map_or(0, item_bytes);
         if item.is_some() && (count > RESOURCE_ITEMS_MAX || bytes > all_bytes_max) {
             return Ok(Reply::Rejected(Rejection::LimitReached("what a site keeps")));
+        }
+        if self.work.version >= PERSONAL_LIMITS_SINCE
+            && let Some(item) = item.as_ref().filter(|item| resource_owner(kind, &item.name).is_some())
+            && let Err(reason) = check_personal_limits(kind, &self.items(rows, site, kind)?, item)
+        {
+            return Ok(Reply::Rejected(Rejection::LimitReached(reason)));
         }
         self.work.journal.note_bytes(
             Note::Resources,

@@ -86,3 +86,21 @@ fn pictures_are_larger_than_texts_and_one_is_read_by_its_name() {
         assert_eq!(item("a5"), None);
     }
 }
+
+#[test]
+fn personal_resources_leave_room_for_others_from_version_4() {
+    let mut world = World::alone();
+    let text = "x".repeat(8_000);
+    let put = |world: &mut World, name: &str, text: &str| {
+        world.reply(put_resource(SITE, ItemKind::Canned, name, Some(text))) == Reply::Done
+    };
+    let fill = |world: &mut World, agent: u64| {
+        (0..).take_while(|number| put(world, &format!("a{agent}/{number}"), &text)).count()
+    };
+    assert!((0..20).all(|number| put(&mut world, &format!("a1/{number}"), &text)), "an old log keeps its outcome");
+    world.apply(Command::SetShardVersion { version: 4 });
+    assert!(!put(&mut world, "a1/more", "x") && put(&mut world, "a1/0", "shorter"));
+    let stored: Vec<usize> = (2..=8).map(|agent| fill(&mut world, agent)).collect();
+    assert_eq!(stored, [16, 16, 16, 16, 16, 15, 0]);
+    assert!(put(&mut world, "/shared", &text) && put(&mut world, "t2/team", &text));
+}

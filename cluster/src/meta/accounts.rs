@@ -2,12 +2,23 @@
 //! Invariant: nobody can change an agent with a higher role. The roles at the time of apply count.
 
 use super::rows::{AccountRow, AgentRow};
-use super::state::{AGENTS_MAX, MetaState, good_name, refused};
+use super::state::{MetaState, good_name, refused};
 use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
 use proto::peer::MetaReply;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Most agents of one cluster. Before version 4, removed agents count too.
+const AGENTS_MAX: usize = 100_000;
+/// Most agents that a cluster stores, including removed ones: conversations keep their names.
+const AGENT_ROWS_MAX: usize = 500_000;
+/// Most agents of one site. Operators can add more.
+const SITE_AGENTS_MAX: usize = 10_000;
+/// Most agents that one site stores, including removed ones. Operators can add more.
+const SITE_AGENT_ROWS_MAX: usize = 20_000;
+/// From this version on, the meta group enforces the limits of a site and the rule for lowering a role. Nodes check both in every version.
+const STRICT_SINCE: u16 = 4;
 
 const ABOVE_YOU: &str = "that agent has a higher role than yours";
 const NO_AGENT: &str = "no such agent";
@@ -63,16 +74,55 @@ impl MetaState {
             let is_again = row.password == password && row.role == role && !password.is_empty();
             return if is_again { MetaReply::Agent { agent } } else { refused("somebody of this site has that name") };
         }
-        if !good_name(&name) || self.agents.len() >= AGENTS_MAX {
-            return refused("an agent's name has 1 to 64 letters, digits or -_.@");
+        let is_limited = by != ChangedBy::Operator && self.version() >= STRICT_SINCE;
+        let has_room = if is_limited { self.check_site_limit(site) } else { Ok(()) };
+        if let Err(reason) = self.check_new_agent(&name).and(has_room) {
+            return refused(reason);
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
         let agent = AgentId(cluster.next_agent);
         cluster.next_agent += 1;
-        self.agents.insert(agent, AgentRow { site, name, password, role });
+        self.insert_agent(agent, AgentRow { site, name, password, role });
         self.dirty.insert(vec![b'C']);
         self.dirty.insert(agent_key(agent));
         MetaReply::Agent { agent }
+    }
+
+    /// Checks the name of a new agent, and that the cluster has room for one.
+    pub(super) fn check_new_agent(&self, name: &str) -> Result<(), &'static str> {
+        if !good_name(name) {
+            return Err("an agent's name has 1 to 64 letters, digits or -_.@");
+        }
+        let rows_max = if self.version() >= STRICT_SINCE { AGENT_ROWS_MAX } else { AGENTS_MAX };
+        match self.is_full(self.agents.keys().copied(), AGENTS_MAX, rows_max) {
+            true => Err("the cluster has reached its limit of agents"),
+            false => Ok(()),
+        }
+    }
+
+    /// Checks that a site's admins and API keys can add another agent.
+    /// # Errors
+    /// The reason for the refusal.
+    pub fn check_site_limit(&self, site: SiteId) -> Result<(), &'static str> {
+        match self.is_full(self.agents_of(site), SITE_AGENTS_MAX, SITE_AGENT_ROWS_MAX) {
+            true => {
+                Err("the site has reached its limit of 10000 agents, or 20000 including removed ones: ask the operator")
+            }
+            false => Ok(()),
+        }
+    }
+
+    fn is_full(&self, agents: impl ExactSizeIterator<Item = AgentId>, current_max: usize, rows_max: usize) -> bool {
+        let rows = agents.len();
+        rows >= rows_max
+            || rows >= current_max && agents.filter(|agent| !self.is_removed(*agent)).count() >= current_max
+    }
+
+    /// Whether this change lowers the role of somebody with the same role as `by`. That is refused, because `by` could then create a password link for them.
+    pub fn demotes_peer(&self, agent: AgentId, by: ChangedBy, change: &AccountChange) -> bool {
+        let (ChangedBy::Agent(caller), AccountChange::Role(role)) = (by, change) else { return false };
+        let current = self.agents.get(&agent).map(|row| row.role);
+        caller != agent && current == self.rank(by) && Some(*role) < current
     }
 
     pub(super) fn change_account(&mut self, agent: AgentId, by: ChangedBy, change: AccountChange) -> MetaReply {
@@ -89,6 +139,9 @@ impl MetaState {
         };
         if !may {
             return refused(if is_own { "somebody else has to do that for you" } else { ABOVE_YOU });
+        }
+        if self.version() >= STRICT_SINCE && self.demotes_peer(agent, by, &change) {
+            return refused("you can lower only a role that is below yours");
         }
         self.apply_change(agent, change);
         MetaReply::Agent { agent }
@@ -146,7 +199,31 @@ impl MetaState {
         names
     }
 
-    /// The agent for whom this link was created, if it is still valid.
+    /// Lowers roles again, when that happened after this state was saved. Never raises a role. Returns the names of the agents.
+    pub fn lower_roles(&mut self, roles: &BTreeMap<AgentId, AgentRole>) -> Vec<String> {
+        let mut names = Vec::new();
+        for (agent, role) in roles {
+            if let Some(row) = self.agents.get(agent).filter(|row| *role < row.role && !self.is_removed(*agent)) {
+                names.push(row.name.clone());
+                self.set_agent_role(*agent, *role);
+            }
+        }
+        names
+    }
+
+    /// Revokes all password links, for a restore. Returns the names of the agents whose link had not expired.
+    pub fn revoke_links(&mut self, now_ms: u64) -> Vec<String> {
+        let links = self.accounts.iter_mut().filter_map(|(agent, account)| Some((agent, account.link.take()?)));
+        let valid = links.filter(|(_, (_, until_ms))| now_ms < *until_ms);
+        valid.filter_map(|(agent, _)| Some(self.agents.get(agent)?.name.clone())).collect()
+    }
+
+    /// When the agent's password link expires, in milliseconds since 1970; `None` when there is no link or it has expired.
+    pub fn link_expires_ms(&self, now_ms: u64, agent: AgentId) -> Option<u64> {
+        self.accounts.get(&agent)?.link.map(|(_, until_ms)| until_ms).filter(|until_ms| now_ms < *until_ms)
+    }
+
+    /// The agent for whom this link was created, unless it has expired or was used or revoked.
     pub fn agent_of_link(&self, now_ms: u64, link: &TokenHash) -> Option<AgentId> {
         let is_it = |account: &AccountRow| account.link.is_some_and(|(known, until)| known == *link && now_ms < until);
         self.accounts.iter().find(|(_, account)| is_it(account) && !account.removed).map(|(id, _)| *id)
@@ -169,7 +246,7 @@ impl MetaState {
         }
     }
 
-    pub(super) fn is_removed(&self, agent: AgentId) -> bool {
+    pub fn is_removed(&self, agent: AgentId) -> bool {
         self.accounts.get(&agent).is_some_and(|account| account.removed)
     }
 }

@@ -117,3 +117,73 @@ fn who_was_out_after_a_backup_is_out_in_what_is_restored_from_it() {
     assert_eq!(of_version_1.keep_out(&removed, &suspended).len(), 3);
     assert!(of_version_1.accounts.is_empty() && of_version_1.agents.values().all(|row| row.password.is_empty()));
 }
+
+fn cluster_at(version: u16) -> MetaState {
+    let mut state = cluster();
+    state.cluster.as_mut().unwrap().version = version;
+    state
+}
+
+#[test]
+fn an_admin_cannot_demote_another_admin_from_version_4() {
+    for (version, is_applied) in [(3, true), (4, false)] {
+        let mut state = cluster_at(version);
+        let [one, other] = ["one", "other"].map(|name| add(&mut state, name, AgentRole::Admin));
+        let (by, demote) = (ChangedBy::Agent(one), AccountChange::Role(AgentRole::Agent));
+        assert!(change(&mut state, other, by, AccountChange::Role(AgentRole::Admin)), "the same role again");
+        assert!(state.demotes_peer(other, by, &demote), "nodes refuse it in every version");
+        assert_eq!(change(&mut state, other, by, demote.clone()), is_applied);
+        assert!(change(&mut state, one, by, demote), "you can lower your own role");
+    }
+}
+
+fn add_by_key(state: &mut MetaState, site: SiteId, name: &str) -> bool {
+    let (name, password, role, by) = (name.to_owned(), String::new(), AgentRole::Agent, ChangedBy::Key);
+    matches!(state.apply(1, MetaCommand::NewAgent { site, name, password, role, by }), MetaReply::Agent { .. })
+}
+
+#[test]
+fn one_site_cannot_use_up_the_agents_of_the_cluster() {
+    let mut state = cluster_at(4);
+    let MetaReply::Site { site: other } = state.apply(1, MetaCommand::AddSite { name: "shop".into() }) else {
+        panic!("no site")
+    };
+    assert!((0..SITE_AGENTS_MAX).all(|number| add_by_key(&mut state, SITE, &format!("n{number}"))));
+    assert!(!add_by_key(&mut state, SITE, "more") && add_by_key(&mut state, other, "more"));
+    let mut old = state.clone();
+    old.cluster.as_mut().unwrap().version = 3;
+    assert!(old.check_site_limit(SITE).is_err(), "nodes refuse it in every version");
+    assert!(add_by_key(&mut old, SITE, "more"), "an old log keeps its outcome");
+
+    assert!(change(&mut state, AgentId(1), ChangedBy::Key, AccountChange::Removed));
+    assert!(add_by_key(&mut state, SITE, "more"), "a removal makes room");
+    while state.agents_of(SITE).len() < SITE_AGENT_ROWS_MAX {
+        let name = format!("m{}", state.agents.len());
+        add(&mut state, &name, AgentRole::Agent);
+    }
+    for agent in state.agents_of(SITE).collect::<Vec<_>>() {
+        change(&mut state, agent, ChangedBy::Key, AccountChange::Removed);
+    }
+    assert!(!add_by_key(&mut state, SITE, "again"), "adding and removing in a loop is limited too");
+}
+
+/// With a scan over all agents for each name, this test would run for hours.
+#[test]
+fn names_are_indexed_and_removed_agents_free_their_place() {
+    let mut state = cluster_at(4);
+    let agents: Vec<AgentId> =
+        (0..AGENTS_MAX).map(|number| add(&mut state, &format!("Ann{number}"), AgentRole::Agent)).collect();
+    let mut loaded = MetaState::default();
+    for (key, row) in state.rows() {
+        loaded.load(&key, &row.unwrap()).unwrap();
+    }
+    for (number, agent) in agents.iter().enumerate() {
+        assert_eq!(loaded.agent_by_name(SITE, &format!("aNN{number}")).map(|(id, _)| id), Some(*agent));
+    }
+    assert!(loaded.agent_by_name(SiteId(2), "Ann0").is_none() && loaded.site_by_name("DEMO").is_some());
+    assert!(state.check_new_agent("more").is_err());
+    assert!(change(&mut state, agents[0], ChangedBy::Operator, AccountChange::Removed));
+    assert_eq!(state.check_new_agent("more"), Ok(()));
+    state.cluster.as_mut().unwrap().version = 3;
+    assert!(state.check_new_agent("more").is_err(), "an old log keeps its outcome");
+}

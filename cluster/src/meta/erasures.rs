@@ -10,6 +10,11 @@ use proto::peer::MetaReply;
 const ERASURES_MAX: usize = 20_000;
 
 impl MetaState {
+    /// Whether an earlier erasure may be missing from the list: it is full, or the cluster was restored or recovered.
+    pub fn may_lack_erasures(&self) -> bool {
+        self.erasures.len() >= ERASURES_MAX || self.lineage.is_some()
+    }
+
     pub(super) fn note_erased(&mut self, now_ms: u64, sessions: Vec<SessionId>) -> MetaReply {
         for session in sessions {
             self.erasures.insert(session, ErasureRow { at_ms: now_ms });

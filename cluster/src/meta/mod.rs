@@ -6,6 +6,7 @@ mod accounts;
 mod api_keys;
 mod erasures;
 mod machine;
+mod names;
 mod operators;
 mod plan;
 mod profiles;

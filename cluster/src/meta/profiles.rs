@@ -34,9 +34,14 @@ impl MetaState {
         MetaReply::Done
     }
 
+    /// The name and picture that visitors see for an agent. A removed agent has none.
+    pub fn profile(&self, agent: AgentId) -> Option<&AgentProfileRow> {
+        self.profiles.get(&agent).filter(|_| !self.is_removed(agent))
+    }
+
     /// The name that visitors see for an agent; `None` when none was set.
     pub fn display_name(&self, agent: AgentId) -> Option<&str> {
-        self.profiles.get(&agent)?.name.as_deref()
+        self.profile(agent)?.name.as_deref()
     }
 }
 

@@ -1,5 +1,6 @@
 //! The rules of the meta group: pure, deterministic and without I/O. Invariant: a refused command changes nothing.
 
+use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
 use super::rows::{
     AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ErasureRow, FounderRow,
@@ -20,8 +21,6 @@ const NODES_MAX: usize = 64;
 const TOKENS_MAX: usize = 1_000;
 /// Most sites of one cluster.
 const SITES_MAX: usize = 10_000;
-/// Most agents of one cluster.
-pub(super) const AGENTS_MAX: usize = 100_000;
 /// Longest name of a site or agent, in bytes.
 const NAME_BYTES_MAX: usize = 64;
 /// The site that a new cluster starts with.
@@ -66,6 +65,7 @@ pub struct MetaState {
     pub authorities: BTreeMap<u32, AuthorityRow>,
     pub trust: BTreeMap<NodeId, TrustRow>,
     pub versions: BTreeMap<NodeId, Versions>,
+    pub(super) names: NameIndex,
     pub(super) dirty: BTreeSet<Vec<u8>>,
 }
 
@@ -358,7 +358,7 @@ impl MetaState {
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
         let site = SiteId(cluster.next_site);
         cluster.next_site += 1;
-        self.sites.insert(site, SiteRow { name: name.to_string() });
+        self.insert_site(site, SiteRow { name: name.to_string() });
         self.dirty.insert(vec![b'C']);
         self.dirty.insert(site_key(site));
         MetaReply::Site { site }
@@ -366,10 +366,12 @@ impl MetaState {
 
     fn add_agent(&mut self, site: &str, name: String, password: String) -> MetaReply {
         let Some((site, _)) = self.exact_site(site) else { return refused("no such site") };
-        let known = self.agents.iter().find(|(_, row)| row.site == site && row.name == name).map(|(id, _)| *id);
+        let known = self.agents_named(site, &name).find(|(_, row)| row.name == name).map(|(id, _)| id);
         let known = known.filter(|agent| !self.is_removed(*agent));
-        if known.is_none() && (!good_name(&name) || self.agents.len() >= AGENTS_MAX) {
-            return refused("an agent's name has 1 to 64 letters, digits or -_.@");
+        if known.is_none()
+            && let Err(reason) = self.check_new_agent(&name)
+        {
+            return refused(reason);
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
         let agent = known.unwrap_or_else(|| {
@@ -378,35 +380,13 @@ impl MetaState {
             id
         });
         let role = self.agents.get(&agent).map(|row| row.role).unwrap_or_default();
-        let before = self.agents.insert(agent, AgentRow { site, name, password, role });
+        let before = self.insert_agent(agent, AgentRow { site, name, password, role });
         if before.is_some_and(|before| before.password != self.agents[&agent].password) {
             self.password_changed(agent);
         }
         self.dirty.insert(vec![b'C']);
         self.dirty.insert(agent_key(agent));
         MetaReply::Agent { agent }
-    }
-
-    /// Finds a site by its name, for people. Letter case is ignored, unless two sites differ only in it.
-    pub fn site_by_name(&self, name: &str) -> Option<(SiteId, &SiteRow)> {
-        let by_any_case = || {
-            let folded = name.to_lowercase();
-            self.sites.iter().find(|(_, row)| row.name.to_lowercase() == folded).map(|(id, row)| (*id, row))
-        };
-        self.exact_site(name).or_else(by_any_case)
-    }
-
-    /// Finds a site by its exact name, for commands in the log: their outcome must stay what it was.
-    fn exact_site(&self, name: &str) -> Option<(SiteId, &SiteRow)> {
-        self.sites.iter().find(|(_, row)| row.name == name).map(|(id, row)| (*id, row))
-    }
-
-    /// Finds an agent of a site by name. Letter case is ignored, unless two old accounts differ only in it.
-    pub fn agent_by_name(&self, site: SiteId, name: &str) -> Option<(AgentId, &AgentRow)> {
-        let here = || self.agents.iter().filter(|(id, row)| row.site == site && !self.is_removed(**id));
-        let exact = here().find(|(_, row)| row.name == name);
-        let folded = name.to_lowercase();
-        exact.or_else(|| here().find(|(_, row)| row.name.to_lowercase() == folded)).map(|(id, row)| (*id, row))
     }
 
     /// The replicas of a group that are not retired.

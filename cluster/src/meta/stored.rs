@@ -121,10 +121,10 @@ impl MetaState {
             b'K' => drop(self.authorities.insert(number(id)?, get(value)?)),
             b'V' => drop(self.versions.insert(NodeId(number(id)?), get::<VersionsRow>(value)?.versions)),
             b'H' => drop(self.trust.insert(NodeId(number(id)?), get(value)?)),
-            b'S' => drop(self.sites.insert(SiteId(number(id)?), get(value)?)),
+            b'S' => self.insert_site(SiteId(number(id)?), get(value)?),
             b'A' => {
                 let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);
-                self.agents.insert(AgentId(id), get(value)?);
+                self.insert_agent(AgentId(id), get(value)?);
             }
             b'a' => {
                 let id = u64::from_be_bytes(id.try_into().map_err(|_| unknown())?);

@@ -10,7 +10,7 @@ mod shard_draft;
 
 pub use best_replicas::{Accepted, Choice, Survivors};
 pub use new_cluster::{Draft, Drafted};
-pub use shard_draft::ShardDraft;
+pub use shard_draft::{Erasure, ErasureOutcome, ShardDraft};
 
 use proto::ids::ShardId;
 use storage::StorageError;

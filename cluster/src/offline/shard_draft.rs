@@ -17,6 +17,29 @@ const WRITE_BYTES: usize = 4 << 20;
 /// Changed state is written as rows once it has this many bytes.
 const DIRTY_BYTES_MAX: usize = 16 << 20;
 
+/// When a session was erased, relative to the backup that is restored. A visitor can come back after an erasure, and what they wrote then must stay.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Erasure {
+    /// After the backup had finished. Everything in the backup is erased.
+    After,
+    /// While the backup ran, at this time in milliseconds since 1970.
+    During(u64),
+    /// Before the backup started, at this time. The erasure may have been unfinished when the shard was read.
+    Before(u64),
+    /// At an unknown time. The session is erased unless the backup shows an erasure of it.
+    Unknown,
+}
+
+/// What a restore did with an erased session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ErasureOutcome {
+    /// The backup holds no events of the session that are not erased.
+    Unchanged,
+    Erased,
+    /// The backup holds events from after the erasure, and they stay.
+    Kept,
+}
+
 /// A data shard that is being filled.
 pub struct ShardDraft {
     pub id: ShardId,
@@ -62,10 +85,10 @@ impl ShardDraft {
         if state.dirty_bytes() >= DIRTY_BYTES_MAX { self.write_state() } else { Ok(()) }
     }
 
-    /// Erases a session that was erased before. Call it after the last row. Returns false when the session does not exist here.
+    /// Repeats the erasure of a session. Call it after the last row.
     /// # Errors
     /// `Shard` when a row cannot be understood.
-    pub fn erase(&mut self, session: SessionId, now_ms: u64) -> Result<bool, OfflineError> {
+    pub fn erase(&mut self, session: SessionId, erasure: Erasure, now_ms: u64) -> Result<ErasureOutcome, OfflineError> {
         self.write_rows()?;
         let (id, rows) = (self.id, TableRows(&self.table));
         let failed = |error: chat::ApplyError| OfflineError::of(id, error);
@@ -73,15 +96,30 @@ impl ShardDraft {
             Some(state) => state,
             None => self.state.insert(chat::Shard::open(id, self.shards, &rows).map_err(failed)?),
         };
+        let Some(view) = state.session(&rows, session).map_err(failed)? else { return Ok(ErasureOutcome::Unchanged) };
+        // `None`: all events are erased.
+        let before_ms = match erasure {
+            Erasure::After => None,
+            Erasure::During(at_ms) if state.last_event_ms(&rows, session).map_err(failed)? <= at_ms => None,
+            Erasure::During(at_ms) | Erasure::Before(at_ms) => Some(at_ms),
+            Erasure::Unknown => (view.erased > 0).then_some(0),
+        };
+        let has_events = state.unerased_before(&rows, session, u64::MAX).map_err(failed)?.is_some();
+        let mut outcome = if has_events { ErasureOutcome::Kept } else { ErasureOutcome::Unchanged };
         loop {
-            let Some(view) = state.session(&rows, session).map_err(failed)? else { return Ok(false) };
+            let Some(view) = state.session(&rows, session).map_err(failed)? else { return Ok(outcome) };
+            let upto = match before_ms {
+                Some(before_ms) => state.unerased_before(&rows, session, before_ms).map_err(failed)?,
+                None => Some(view.head),
+            };
+            let Some(upto) = upto else { return Ok(outcome) };
+            outcome = ErasureOutcome::Erased;
             if view.open.is_some() {
                 state.apply(&rows, now_ms, Command::Close { session, by: Party::System }).map_err(failed)?;
                 continue;
             }
-            let erase = Command::Erase { session, upto: view.head, forget: true };
-            match state.apply(&rows, now_ms, erase).map_err(failed)?.reply {
-                Reply::Sent { seq, .. } if seq >= view.head => return Ok(true),
+            match state.apply(&rows, now_ms, Command::Erase { session, upto, forget: true }).map_err(failed)?.reply {
+                Reply::Sent { seq, .. } if seq >= view.head => return Ok(outcome),
                 // One command erases only a limited number of events, so repeat it.
                 Reply::Sent { .. } => {}
                 other => return Err(OfflineError::of(id, format!("{session} cannot be erased: {other:?}"))),
@@ -119,3 +157,7 @@ fn draft_header() -> Vec<u8> {
 
 /// The log position of a shard that starts empty.
 pub(super) const NOWHERE: LogPoint = LogPoint { term: 1, index: 1 };
+
+#[cfg(test)]
+#[path = "shard_draft_tests.rs"]
+mod tests;

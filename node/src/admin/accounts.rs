@@ -1,14 +1,16 @@
 //! The routes for sites and agents' accounts. Invariant: a list is given page by page, in the order of ids.
 
 use super::{Answer, catch_up, propose, read_meta, unexpected};
-use crate::api::{MadeLink, ProfileView, SuspendBody, change_account, new_link};
-use crate::auth;
+use crate::api::{MadeLink, ProfileView, SuspendBody, change_account, new_link, remove_agent, revoke_link_before};
+use crate::credentials::Permit;
+use crate::gateway::Queue;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::passwords;
 use crate::run::App;
 use actix_web::HttpResponse;
-use actix_web::web::{self, Data, Json, Path, Query};
+use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::meta::MetaState;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, MetaCommand, SiteChange};
@@ -217,7 +219,7 @@ impl AgentView {
     pub fn of(state: &MetaState, agent: AgentId) -> Option<AgentView> {
         let row = state.agents.get(&agent)?;
         let account = state.accounts.get(&agent).copied().unwrap_or_default();
-        let ProfileView { name: display_name, picture, .. } = ProfileView::of(agent, state.profiles.get(&agent));
+        let ProfileView { name: display_name, picture, .. } = ProfileView::of(agent, state.profile(agent));
         let (site, name, role) = (row.site, row.name.clone(), row.role.into());
         let suspended = account.suspended;
         (!account.removed).then_some(AgentView { agent, site, name, display_name, picture, role, suspended })
@@ -257,7 +259,7 @@ pub struct NewAgent {
     /// 1 to 64 characters: letters, digits or -_.@
     #[schema(min_length = 1, max_length = 64, example = "ann")]
     pub name: String,
-    /// The password, 8 to 1024 bytes. If the agent exists, this replaces the old one.
+    /// The password: at least 8 characters, and not a common one. If the agent exists, this replaces the old one.
     #[schema(max_length = 1024, format = "password", write_only)]
     pub password: String,
 }
@@ -270,41 +272,31 @@ pub struct MadeAgent {
 
 pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<MadeAgent> {
     let NewAgent { site, name, password } = body.into_inner();
-    make_agent(&app, site, name, password).await
+    make_agent(&app, Queue::Operators, site, name, password).await
 }
 
 /// Adds an agent. An agent who exists gets the new password.
 /// # Errors
 /// The name or the password is not allowed.
-pub async fn make_agent(app: &App, site: String, name: String, password: String) -> Answer<MadeAgent> {
-    let password = hashed(password).await?;
+pub async fn make_agent(app: &App, queue: Queue, site: String, name: String, password: String) -> Answer<MadeAgent> {
+    let password = passwords::hash_new(app, queue, password).await?;
     catch_up(app).await;
-    // Who asks for `Ann` means the agent who exists as `ann`. The command itself knows exact names only.
+    // `Ann` means the agent who exists as `ann`. The command `AddAgent` knows exact names only.
     let known = read_meta(app, |state| {
         let (id, row) = state.site_by_name(&site)?;
-        let agent = state.agent_by_name(id, &name).map(|(_, agent)| agent.name.clone());
-        Some((row.name.clone(), agent))
+        Some((row.name.clone(), state.agent_by_name(id, &name).map(|(agent, row)| (agent, row.name.clone()))))
     })?;
-    let (site, name) = match known {
-        Some((site, agent)) => (site, agent.unwrap_or(name)),
-        None => (site, name),
+    let command = match known.unwrap_or((site, None)) {
+        // Unlike `AddAgent`, this also ends the agent's password link.
+        (_, Some((agent, _))) if app.cluster.version() >= 2 => {
+            MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change: AccountChange::Password(password) }
+        }
+        (site, agent) => MetaCommand::AddAgent { site, name: agent.map_or(name, |(_, name)| name), password },
     };
-    match propose(app, MetaCommand::AddAgent { site, name, password }).await? {
+    match propose(app, command).await? {
         MetaReply::Agent { agent } => Ok(Json(MadeAgent { agent })),
         _ => Err(unexpected()),
     }
-}
-
-/// The hash that is stored of a new password.
-/// # Errors
-/// The password is too short or too long.
-pub async fn hashed(password: String) -> Result<String, Problem> {
-    if !(auth::PASSWORD_BYTES_MIN..=auth::PASSWORD_BYTES_MAX).contains(&password.len()) {
-        return Err(Problem::refused("a password has 8 to 1024 bytes"));
-    }
-    let hashed = web::block(move || auth::hash_password(&password)).await;
-    let Ok(Ok(password)) = hashed else { return Err(Problem::fault("the password could not be hashed")) };
-    Ok(password)
 }
 
 /// The agent that a path names.
@@ -322,7 +314,7 @@ pub async fn suspend(app: Data<App>, agent: Path<String>, body: Json<SuspendBody
 
 pub async fn remove(app: Data<App>, agent: Path<String>) -> Result<HttpResponse, Problem> {
     let agent = known_agent(&app, &agent)?;
-    change_account(&app, agent, ChangedBy::Operator, AccountChange::Removed).await?;
+    remove_agent(&app, agent, ChangedBy::Operator).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -332,9 +324,9 @@ pub async fn end_logins(app: Data<App>, agent: Path<String>) -> Result<HttpRespo
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn make_link(app: Data<App>, agent: Path<String>) -> Answer<MadeLink> {
+pub async fn make_link(app: Data<App>, permit: ReqData<Permit>, agent: Path<String>) -> Answer<MadeLink> {
     let agent = known_agent(&app, &agent)?;
-    Ok(Json(new_link(&app, agent, ChangedBy::Operator).await?))
+    Ok(Json(new_link(&app, agent, permit.credential()).await?))
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -346,6 +338,7 @@ pub struct RoleBody {
 pub async fn set_role(app: Data<App>, agent: Path<String>, body: Json<RoleBody>) -> Answer<RoleBody> {
     let agent = known_agent(&app, &agent)?;
     let role = body.role;
+    revoke_link_before(&app, agent, &AccountChange::Role(role.into())).await?;
     propose(&app, MetaCommand::SetAgentRole { agent, role: role.into() }).await?;
     Ok(Json(RoleBody { role }))
 }

@@ -3,9 +3,11 @@
 
 use super::{Answer, propose};
 use crate::auth::{self, Secret};
+use crate::gateway::Queue;
 use crate::http::problem::Problem;
+use crate::passwords;
 use crate::run::App;
-use actix_web::web::{self, Data, Json, Path};
+use actix_web::web::{Data, Json, Path};
 use proto::log::command::MetaCommand;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -13,7 +15,7 @@ use utoipa::ToSchema;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewCredential {
-    /// The new secret; leave it out to get a random one. A password has 8 to 1024 bytes, a token at least 32 characters.
+    /// The new secret; leave it out to get a random one. A password has at least 8 characters and is not a common one. A token has at least 32 characters.
     #[schema(max_length = 1024, format = "password", write_only, nullable = false)]
     #[serde(default)]
     pub secret: Option<String>,
@@ -41,15 +43,9 @@ pub async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>
 }
 
 async fn renew_password(app: &Data<App>, given: Option<String>) -> Result<Secret, Problem> {
-    let lengths = auth::PASSWORD_BYTES_MIN..=auth::PASSWORD_BYTES_MAX;
-    if given.as_ref().is_some_and(|text| !lengths.contains(&text.len())) {
-        return Err(Problem::refused("a password has 8 to 1024 bytes"));
-    }
     let secret = given.map_or_else(auth::mint_password, |text| Ok(Secret::new(text)));
     let secret = secret.map_err(|_| Problem::fault("the system gives no random numbers"))?;
-    let text = secret.expose().to_owned();
-    let hashed = web::block(move || auth::hash_password(&text)).await;
-    let Ok(Ok(password)) = hashed else { return Err(Problem::fault("the password could not be hashed")) };
+    let password = passwords::hash_new(app, Queue::Operators, secret.expose().to_owned()).await?;
     propose(app, MetaCommand::SetOperatorPassword { password }).await?;
     Ok(secret)
 }

@@ -2,17 +2,17 @@
 //! another one.
 //! Invariant: every step may be repeated, so that whoever was cut off goes on.
 
-use super::accounts::{AgentView, id_of};
+use super::accounts::id_of;
 use super::desk::{desk_of, set};
 use super::sessions::{SessionsAsk, found_in, of};
 use super::{Answer, propose, read_meta};
-use crate::api::{change_account, forget_visitor, remove_resources};
+use crate::api::{change_account, forget_visitor, remove_profile, remove_resources};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::run::App;
 use actix_web::web::{Data, Json, Query};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use proto::ids::{SessionId, SiteId};
+use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{AccountChange, ChangedBy, Command, MetaCommand, SiteChange};
 use proto::model::desk::SiteRules;
 use proto::model::email::EmailRules;
@@ -64,8 +64,8 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
 /// Removes the people and systems of a site, and their secrets.
 async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
     let (agents, commands) = read_meta(app, |state| {
-        let agents = state.agents.iter().filter(|(_, row)| row.site == site);
-        let agents: Vec<AgentView> = agents.filter_map(|(agent, _)| AgentView::of(state, *agent)).collect();
+        let agents: Vec<(AgentId, bool)> =
+            state.agents_of(site).map(|agent| (agent, state.is_removed(agent))).collect();
         let webhooks = state.webhooks.iter().filter(|(_, row)| row.site == site);
         let api_keys = state.api_keys.values().filter(|row| row.site == site);
         let identity_keys = state.identity_keys.get(&site).into_iter().flat_map(|row| &row.keys);
@@ -78,8 +78,11 @@ async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
             .collect();
         (agents, commands)
     })?;
-    for AgentView { agent, .. } in agents {
-        change_account(app, agent, ChangedBy::Operator, AccountChange::Removed).await?;
+    for (agent, is_removed) in agents {
+        if !is_removed {
+            change_account(app, agent, ChangedBy::Operator, AccountChange::Removed).await?;
+        }
+        remove_profile(app, site, agent).await?;
     }
     for command in commands {
         propose(app, command).await?;

@@ -1,41 +1,34 @@
-//! The routes for agents' accounts: passwords, logins, suspension and links. The meta group checks who may do what when it applies a change.
+//! The routes for agents' accounts: passwords, logins, suspension and removal. The meta group checks who may do what when it applies a change.
 //! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
 
 use super::access::{Caller, Who};
+use super::password_links;
 use super::people::{OfAgent, above};
+use super::resources;
 use super::seat::call_agent;
-use crate::admin::accounts::{MadeAgent, hashed};
+use crate::admin::accounts::MadeAgent;
 use crate::admin::ask::{Ask, ask, leader_of};
 use crate::admin::sessions::{led, read_led};
 use crate::admin::{Answer, propose, read_meta, unexpected};
 use crate::audit;
 use crate::auth::{self, same_hash};
-use crate::gateway::{Account, NewLogin, device_of, new_token, tell_of};
+use crate::gateway::{Account, NewLogin, Queue, device_of, new_token, tell_of};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
+use crate::passwords::{self, busy};
 use crate::run::App;
 use actix_web::http::StatusCode;
-use actix_web::web::{self, Data, Json, Path, ReqData};
+use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
-use cluster::shard::now_ms;
 use proto::ids::{AgentId, SiteId};
-use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaCommand, Target, TokenHash};
+use proto::log::command::{AccountChange, AgentRole, ChangedBy, Command, MetaCommand, SiteChange, Target, TokenHash};
 use proto::model::agent::{AgentChange, login_name};
 use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
-
-/// The route that takes a link.
-pub const LINK_PATH: &str = "/v1/agents/password";
-/// How long a link for setting a password is valid, in milliseconds.
-const LINK_MS: u64 = 3 * 86_400_000;
-/// Longest wait until this node knows a link that another node created.
-const LINK_KNOWN_WITHIN: Duration = Duration::from_secs(3);
-/// The first word of such a link.
-const LINK_KIND: &str = "invite";
 
 /// Who is recorded as having changed the account.
 pub fn changed_by(caller: &Caller) -> ChangedBy {
@@ -54,7 +47,7 @@ fn me(caller: &Caller) -> Result<AgentId, Problem> {
 
 /// The agent of a path, if they belong to the caller's site and their role is not above the caller's. The meta group checks it again when it
 /// applies the change.
-fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Problem> {
+pub(super) fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Problem> {
     let no_agent = || Problem::not_found("no such agent");
     let agent = agent_of(app, Some(caller.site), &of.agent)?;
     let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
@@ -76,13 +69,17 @@ pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountCha
     if leaves && read_meta(app, |state| is_last_owner(state, agent))? {
         return Err(Problem::refused("the site would have no owner: make somebody else its owner first"));
     }
+    if read_meta(app, |state| state.demotes_peer(agent, by, &change))? {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "you can lower only a role that is below yours"));
+    }
+    password_links::revoke_before(app, agent, &change).await?;
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await.map(drop)
 }
 
 fn is_last_owner(state: &MetaState, agent: AgentId) -> bool {
     let owner = |agent| state.active_agent(agent).filter(|row| row.role == AgentRole::Owner);
     let Some(site) = owner(agent).map(|row| row.site) else { return false };
-    !state.agents.keys().any(|other| *other != agent && owner(*other).is_some_and(|row| row.site == site))
+    !state.agents_of(site).any(|other| other != agent && owner(other).is_some())
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -91,7 +88,7 @@ pub struct PasswordBody {
     /// Your current password.
     #[schema(max_length = 1024, format = "password", write_only)]
     pub old: String,
-    /// Your new password, 8 to 1024 bytes.
+    /// Your new password: at least 8 characters, and not a common one.
     #[schema(max_length = 1024, format = "password", write_only)]
     pub new: String,
 }
@@ -116,18 +113,17 @@ pub async fn set_password(
     let PasswordBody { old, new } = body.into_inner();
     let address = crate::client_address::of(&request, &app.trusted_proxies);
     let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(wait_for)?;
-    let Some(turn) = app.logins.turn().await else {
+    let Some(turn) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return Err(busy());
     };
     let stored = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
-    let is_right = web::block(move || auth::verify_password(&old, stored.as_deref())).await;
-    if !matches!(is_right, Ok(Ok(true))) {
+    let is_right = turn.run(move || auth::verify_password(&old, stored.as_deref())).await;
+    if !matches!(is_right, Some(Ok(true))) {
         return Err(Problem::refused("old: this is not your password"));
     }
     app.logins.passed(&attempt, Instant::now());
-    let new = hashed(new).await?;
-    drop(turn);
+    let new = passwords::hash_new(&app, Queue::Site(caller.site), new).await?;
     change(&app, agent, ChangedBy::Agent(agent), AccountChange::Password(new)).await?;
     log_in(&app, agent, &request).await
 }
@@ -140,10 +136,6 @@ fn wait_for(wait: Duration) -> Problem {
 pub fn too_many(detail: &str, wait: Duration) -> Problem {
     let wait_ms = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
     Problem { retry_after_ms: Some(wait_ms), ..Problem::new(StatusCode::TOO_MANY_REQUESTS, detail) }
-}
-
-pub fn busy() -> Problem {
-    Problem::unavailable("too many passwords are checked at once, try again")
 }
 
 /// Logs in an agent who has just set a password without a login. The audit log records it if their role needs that.
@@ -289,74 +281,38 @@ pub async fn suspend(
 /// Removes an agent for good. Conversations keep the agent's name.
 pub async fn remove(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Result<HttpResponse, Problem> {
     let agent = of_site(&app, &caller, &of)?;
-    change(&app, agent, changed_by(&caller), AccountChange::Removed).await?;
+    remove_agent(&app, agent, changed_by(&caller)).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// A link by which an agent sets their own password.
-#[derive(Debug, Serialize, ToSchema)]
-pub struct MadeLink {
-    /// Give this to the agent, who sends it to `POST /v1/agents/password`. It works once, and is shown only here.
-    pub link: String,
-    /// When the link expires, in milliseconds since 1970.
-    pub until_ms: u64,
-}
-
-/// Creates a link by which the agent sets a new password. An earlier link stops working.
+/// Removes an agent, with their display name, picture, and personal canned replies and views.
 /// # Errors
-/// The caller may not do this for that agent.
-pub async fn new_link(app: &App, agent: AgentId, by: ChangedBy) -> Result<MadeLink, Problem> {
-    let link = auth::mint_plain_token(LINK_KIND).map_err(|_| Problem::fault("no randomness"))?;
-    let until_ms = now_ms() + LINK_MS;
-    change(app, agent, by, AccountChange::Link { link: link.hash(), until_ms }).await?;
-    Ok(MadeLink { link: link.expose().to_owned(), until_ms })
-}
-
-pub async fn make_link(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Answer<MadeLink> {
-    let agent = of_site(&app, &caller, &of)?;
-    Ok(Json(new_link(&app, agent, changed_by(&caller)).await?))
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LinkBody {
-    /// The link that somebody made for you, or its last part.
-    link: String,
-    /// Your new password, 8 to 1024 bytes.
-    #[schema(max_length = 1024, format = "password", write_only)]
-    password: String,
-}
-
-/// `POST /v1/agents/password`: sets the password of the agent who has the link, and logs them in.
-pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Answer<LoggedIn> {
-    let LinkBody { link, password } = body.into_inner();
-    let link = auth::hash_token(&link);
-    // Hashing a password takes much time and memory, so it is done only for a valid link.
-    let is_known = || read_meta(&app, |state| state.agent_of_link(now_ms(), &link).is_some());
-    if !is_known()? {
-        let node = app.cluster.clone();
-        let is_current = app.on_raft(async move { node.meta_catch_up(LINK_KNOWN_WITHIN).await }).await;
-        if is_current != Some(true) {
-            return Err(Problem::unavailable("this node cannot tell just now whether the link is good, try again"));
-        }
-        if !is_known()? {
-            return Err(Problem::refused("this link was used already, or has expired: ask for a new one"));
-        }
+/// The caller may not do this.
+pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<(), Problem> {
+    change(app, agent, by, AccountChange::Removed).await?;
+    let site = read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))?.ok_or_else(unexpected)?;
+    let deleted = async {
+        remove_profile(app, site, agent).await?;
+        resources::remove_of_agent(app, site, agent).await
+    };
+    // The removal must not depend on the shard of the desk. Leftovers are never shown, and the next write of a canned reply or view deletes those of its kind.
+    if let Err(problem) = deleted.await {
+        tracing::warn!(%agent, reason = problem.detail, "the data of a removed agent could not be deleted");
     }
-    let turn = app.logins.turn().await.ok_or_else(busy)?;
-    let password = hashed(password).await?;
-    drop(turn);
-    let command = MetaCommand::UseLink { link, password };
-    match propose(&app, command).await? {
-        MetaReply::Agent { agent } => {
-            let address = audit::address_text(crate::client_address::of(&request, &app.trusted_proxies));
-            tracing::info!(%agent, %address, "a password was set by a link");
-            let known = read_meta(&app, |state| state.active_agent(agent).map(|row| (agent, row.site, row.role)))?;
-            let known = known.ok_or_else(|| Problem::not_found("no such agent"))?;
-            log_in_after_password(&app, known, &request, LINK_PATH).await
-        }
-        _ => Err(unexpected()),
+    Ok(())
+}
+
+/// Deletes an agent's display name and the address of their picture.
+/// # Errors
+/// The meta group has no leader.
+pub async fn remove_profile(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+    let profile = read_meta(app, |state| state.profiles.get(&agent).cloned())?.unwrap_or_default();
+    let name = profile.name.map(|_| SiteChange::AgentName { agent, name: None });
+    let picture = profile.picture.map(|_| SiteChange::AgentPicture { agent, picture: None });
+    for change in name.into_iter().chain(picture) {
+        propose(app, MetaCommand::ConfigureSite { site, change }).await?;
     }
+    Ok(())
 }
 
 /// Adds an agent to the caller's site. Without a password, the agent must first set one by a link.
@@ -370,7 +326,7 @@ pub async fn add(
     role: AgentRole,
 ) -> Answer<MadeAgent> {
     let password = match password {
-        Some(password) => hashed(password).await?,
+        Some(password) => passwords::hash_new(app, Queue::Site(caller.site), password).await?,
         None => String::new(),
     };
     let by = changed_by(caller);

@@ -1,6 +1,6 @@
 //! The routes for the keys with which other systems use a site's API. Invariant: a key is shown once. The meta group stores only its hash.
 
-use super::access::SCOPES;
+use super::access::{SCOPES, Scope};
 use super::guard::KEY_PREFIX;
 use crate::admin::tokens::expires_ms;
 use crate::admin::{Answer, Tenant, propose, read_meta};
@@ -16,6 +16,21 @@ use proto::log::command::MetaCommand;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
+
+/// Stored with the scopes of a new key that has `people:write`. Keys from older builds lack it, and keep the right to set passwords. It grants
+/// nothing, so older builds can store it too.
+const NO_PASSWORDS: &str = "-passwords";
+
+/// Whether a key with these stored scopes can add an agent with a password, and so log in as them.
+pub fn can_set_passwords(scopes: &[String]) -> bool {
+    let has = |name: &str| scopes.iter().any(|scope| scope == name);
+    Scope::WritePeople.name().is_some_and(has) && !has(NO_PASSWORDS)
+}
+
+/// The stored scopes of a key, as the API shows them.
+pub fn shown_scopes(scopes: &[String]) -> Vec<String> {
+    scopes.iter().filter(|scope| *scope != NO_PASSWORDS).cloned().collect()
+}
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -52,6 +67,8 @@ pub struct KeyView {
     pub created_ms: u64,
     pub expires_ms: Option<u64>,
     pub expired: bool,
+    /// True for an older key with `people:write` that can still add agents with a password. Replace the key to remove that right.
+    pub can_set_passwords: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -75,6 +92,9 @@ pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) ->
         let known: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         return Err(Problem::refused(format!("scopes: some of {}", known.join(", "))));
     }
+    if can_set_passwords(&scopes) {
+        scopes.push(NO_PASSWORDS.to_owned());
+    }
     let secret = auth::mint_plain_token("key").map_err(|_| Problem::fault("no randomness"))?;
     assert!(secret.expose().starts_with(KEY_PREFIX));
     let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
@@ -87,7 +107,8 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
     let mut keys: Vec<KeyView> = read_meta(&app, |state| {
         let view = |row: &ApiKeyRow| KeyView {
             name: row.name.clone(),
-            scopes: row.scopes.clone(),
+            scopes: shown_scopes(&row.scopes),
+            can_set_passwords: can_set_passwords(&row.scopes),
             created_ms: row.created_ms,
             expires_ms: row.expires_ms,
             expired: row.expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms),
@@ -104,4 +125,16 @@ pub async fn revoke(app: Data<App>, Tenant(site): Tenant, of: Path<OfKey>) -> Re
     }
     propose(&app, MetaCommand::RevokeApiKey { site, name: of.name.clone() }).await?;
     Ok(HttpResponse::NoContent().finish())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_keys_stored_by_older_builds_can_set_passwords() {
+        let can = |scopes: &[&str]| can_set_passwords(&scopes.iter().map(ToString::to_string).collect::<Vec<_>>());
+        assert!(can(&["desk:read", "people:write"]));
+        assert!(!can(&["people:write", "-passwords"]) && !can(&["people:read"]));
+    }
 }

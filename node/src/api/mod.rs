@@ -29,6 +29,7 @@ mod mail;
 mod mail_replies;
 mod notices;
 mod online;
+mod password_links;
 mod people;
 mod report_rows;
 mod report_time;
@@ -47,9 +48,7 @@ mod visitors;
 mod guide_tests;
 
 pub use access::{Access, Caller, SCOPES, Scope, Who, role_name};
-pub(crate) use accounts::{
-    LINK_PATH, LinkBody, LoggedIn, MadeLink, SuspendBody, change as change_account, new_link, use_link,
-};
+pub(crate) use accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
 pub use accounts::{Logins, logins_here};
 pub use appearance::{Appearance, has_tag, of_site as appearance_of, tag_of};
 pub(crate) use conversation_writes::{Holder, settled};
@@ -57,6 +56,9 @@ pub(crate) use conversations::done;
 pub(crate) use dry_run::{DryRunBody, dry_run_here};
 pub use guard::caller_of;
 pub use online::{OnlineAsk, OnlineFound, on_this_node};
+pub(crate) use password_links::{
+    LINK_PATH, LinkBody, MadeLink, new_link, revoke_before as revoke_link_before, use_link,
+};
 pub use profile::{ProfileView, number_of as picture_number};
 pub use reports::median_response_ms;
 pub(crate) use resources::remove_all as remove_resources;

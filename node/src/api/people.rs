@@ -1,16 +1,17 @@
 //! The routes for a site's agents and for the caller themselves. Invariant: nobody gives anybody a higher role than their own.
 
 use super::access::{Caller, Who};
-use super::accounts;
+use super::{accounts, keys};
 use crate::admin::accounts::{AgentView, Agents, MadeAgent, Role, RoleBody, agents_of, make_agent};
 use crate::admin::{Answer, Tenant, catch_up, propose, read_meta};
-use crate::gateway::cluster_page;
+use crate::gateway::{Queue, cluster_page};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::run::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::node::UPGRADE_FIRST;
+use cluster::shard::now_ms;
 use proto::ids::AgentId;
 use proto::log::command::{AccountChange, AgentRole, MetaCommand};
 use serde::{Deserialize, Serialize};
@@ -29,6 +30,8 @@ pub struct Me {
     /// Address of the operators' pages about the cluster, at the node that answers. Only owners are told. It may be reachable from that machine only.
     #[schema(example = "http://127.0.0.1:9080/cluster/")]
     pub cluster_page: Option<String>,
+    /// Set while somebody holds a link that can set your password: when it expires, in milliseconds since 1970. `DELETE /v1/me/logins` revokes it.
+    pub password_link_expires_ms: Option<u64>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -44,10 +47,12 @@ pub async fn me(app: Data<App>, caller: ReqData<Caller>) -> Answer<Me> {
     Ok(Json(match who {
         Who::Agent { agent, role } => {
             let cluster_page = if role == AgentRole::Owner { cluster_page_here(&app)? } else { None };
-            Me { site: name, agent: of(agent)?, key: None, cluster_page }
+            let password_link_expires_ms = read_meta(&app, |state| state.link_expires_ms(now_ms(), agent))?;
+            Me { site: name, agent: of(agent)?, key: None, cluster_page, password_link_expires_ms }
         }
         Who::Key { name: key, scopes } => {
-            Me { site: name, agent: None, key: Some(KeyOfMine { name: key, scopes }), cluster_page: None }
+            let key = Some(KeyOfMine { name: key, scopes: keys::shown_scopes(&scopes) });
+            Me { site: name, agent: None, key, cluster_page: None, password_link_expires_ms: None }
         }
     }))
 }
@@ -78,7 +83,8 @@ pub struct NewPerson {
     /// 1 to 64 characters: letters, digits or -_.@
     #[schema(min_length = 1, max_length = 64, example = "ann")]
     pub name: String,
-    /// Password of 8 to 1024 bytes. Without one, the agent sets it by a link: see `POST /v1/agents/{agent}/link`.
+    /// The password: at least 8 characters, and not a common one. Without one, the agent sets it by a link: see `POST /v1/agents/{agent}/link`.
+    /// An API key must leave it out, unless the key has `can_set_passwords`.
     #[serde(default)]
     #[schema(max_length = 1024, format = "password", write_only, nullable = false)]
     pub password: Option<String>,
@@ -95,6 +101,10 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPe
     if role > caller.role() {
         return Err(Problem::new(StatusCode::FORBIDDEN, "that role is higher than yours"));
     }
+    if password.is_some() && matches!(&caller.who, Who::Key { scopes, .. } if !keys::can_set_passwords(scopes)) {
+        let detail = "API keys cannot set passwords: leave out the password, and have an admin create a link";
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
+    }
     catch_up(&app).await;
     if read_meta(&app, |state| state.agent_by_name(caller.site, &name).is_some())? {
         return Err(Problem::conflict(format!(
@@ -102,6 +112,7 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPe
              POST /v1/agents/{{agent}}/link"
         )));
     }
+    read_meta(&app, |state| state.check_site_limit(caller.site))?.map_err(Problem::refused)?;
     if app.cluster.version() >= 2 {
         return accounts::add(&app, &caller, name, password, role).await;
     }
@@ -109,7 +120,7 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPe
     let site = read_meta(&app, |state| state.sites.get(&caller.site).map(|row| row.name.clone()))?;
     let site = site.ok_or_else(|| Problem::not_found("no such site"))?;
     let Some(password) = password else { return Err(Problem::unavailable(UPGRADE_FIRST)) };
-    make_agent(&app, site, name, password).await
+    make_agent(&app, Queue::Site(caller.site), site, name, password).await
 }
 
 pub(super) fn above() -> Problem {
@@ -122,7 +133,7 @@ pub struct OfAgent {
     pub agent: String,
 }
 
-/// Changes an agent's role. Nobody gives or takes a role above their own.
+/// Changes an agent's role. You can assign roles up to your own, and lower only your own role or one below it.
 pub async fn set_role(
     app: Data<App>,
     caller: ReqData<Caller>,

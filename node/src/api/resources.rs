@@ -2,12 +2,13 @@
 //! Invariant: entries that this build cannot read are left out, and not changed.
 
 use super::conversations::done;
+use crate::admin::read_meta;
 use crate::admin::sessions::call_shard;
 use crate::http::problem::Problem;
 use crate::run::App;
 use chat::text::known;
 use cluster::node::UPGRADE_FIRST;
-use proto::ids::SiteId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
@@ -56,22 +57,50 @@ pub async fn put<T: Serialize>(
     if kind.version() > app.cluster.version() {
         return Err(Problem::refused(UPGRADE_FIRST));
     }
-    let stored = items(app, site, kind).await?;
+    let stored = remove_orphans(app, site, kind).await?;
     let name = known(stored.iter().map(|item| item.name.as_str()), &name).map_or(name.clone(), str::to_owned);
+    if let Some(text) = text.clone() {
+        chat::check_personal_limits(kind, &stored, &Item { name: name.clone(), text }).map_err(Problem::refused)?;
+    }
+    write(app, site, kind, name.clone(), text).await.map(|()| name)
+}
+
+async fn write(app: &App, site: SiteId, kind: ItemKind, name: String, text: Option<String>) -> Result<(), Problem> {
     let shard = app.cluster.router.shard_of(Target::Desk(site));
-    let command = Command::PutResource { site, kind, name: name.clone(), text };
-    done(call_shard(app, shard, ShardCall::Propose(command)).await).map(|_| name)
+    let command = Command::PutResource { site, kind, name, text };
+    done(call_shard(app, shard, ShardCall::Propose(command)).await).map(drop)
+}
+
+/// Deletes the picture and the personal entries of an agent who was removed.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_of_agent(app: &App, site: SiteId, agent: AgentId) -> Result<(), Problem> {
+    write(app, site, ItemKind::Picture, agent.to_string(), None).await?;
+    remove_orphans(app, site, ItemKind::Canned).await?;
+    remove_orphans(app, site, ItemKind::View).await.map(drop)
+}
+
+/// Deletes the personal entries of all removed agents, and returns the other entries of the kind.
+async fn remove_orphans(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
+    let stored = items(app, site, kind).await?;
+    let (orphans, kept): (Vec<Item>, Vec<Item>) = read_meta(app, |state| {
+        let is_orphan =
+            |item: &Item| chat::resource_owner(kind, &item.name).is_some_and(|agent| state.is_removed(agent));
+        stored.into_iter().partition(is_orphan)
+    })?;
+    for Item { name, .. } in orphans {
+        write(app, site, kind, name, None).await?;
+    }
+    Ok(kept)
 }
 
 /// Removes everything of every kind.
 /// # Errors
 /// The shard of the site's desk has no leader.
 pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
-    let shard = app.cluster.router.shard_of(Target::Desk(site));
     for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
         for Item { name, .. } in items(app, site, kind).await? {
-            let command = Command::PutResource { site, kind, name, text: None };
-            done(call_shard(app, shard, ShardCall::Propose(command)).await)?;
+            write(app, site, kind, name, None).await?;
         }
     }
     Ok(())

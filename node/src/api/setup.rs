@@ -1,12 +1,12 @@
 //! `POST /v1/setup`: creates the first site and its owner with the link of the first start, and logs the owner in.
 //! Invariant: one link creates one owner, however many nodes are asked at the same time. Nobody can keep the right link out with wrong ones.
 
-use super::accounts::{LoggedIn, busy, log_in_after_password, too_many};
-use crate::admin::accounts::hashed;
+use super::accounts::{LoggedIn, log_in_after_password, too_many};
 use crate::admin::{Answer, propose, read_meta, unexpected};
 use crate::audit;
-use crate::gateway::Account;
+use crate::gateway::{Account, Queue};
 use crate::http::problem::Problem;
+use crate::passwords;
 use crate::run::App;
 use crate::setup_link;
 use actix_web::HttpRequest;
@@ -33,7 +33,7 @@ pub struct SetupBody {
     site: String,
     /// Name of your login, 1 to 64 letters, digits or -_.@
     name: String,
-    /// Your password, 8 to 1024 bytes.
+    /// Your password: at least 8 characters, and not a common one.
     #[schema(max_length = 1024, format = "password", write_only)]
     password: String,
 }
@@ -45,9 +45,7 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
     check_link(&app, &request, &link).await?;
     // Keyboards of phones put a blank behind a word, and no name has one.
     let (site, name) = (checked("site", &site)?, checked("name", &name)?);
-    let turn = app.logins.turn().await.ok_or_else(busy)?;
-    let password = hashed(password).await?;
-    drop(turn);
+    let password = passwords::hash_new(&app, Queue::Operators, password).await?;
     let claim = Claim::of(&app, link).await?;
     let created = create_owner(&app, &link, site, name, password).await;
     claim.end(&app, created.is_ok()).await;

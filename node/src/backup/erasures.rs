@@ -1,15 +1,18 @@
-//! Writes next to the backups who was erased, and which agents were removed or suspended. A restore applies this again. Only ids are written.
+//! Writes next to the backups who was erased and when, which agents were removed or suspended, and the agents' roles. A restore applies this again.
+//! No names are written.
 //! Invariant: whoever was erased once stays on the list, even after the cluster has forgotten it.
 //!
 //! Each node writes its own object, `erasures/CLUSTER-NODE.json`, to every place where it made a backup.
 
-use super::{BackupError, Place};
+use super::{BackupError, Manifest, Place};
+use crate::admin::accounts::Role;
 use cluster::meta::{AccountRow, MetaState};
 use cluster::node::ClusterNode;
+use cluster::offline::Erasure;
 use cluster::shard::now_ms;
 use proto::ids::{AgentId, ClusterId, SessionId};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -20,26 +23,32 @@ const PLACES_MAX: usize = 16;
 /// Time between two checks for new erasures.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
 /// Longest list, in bytes. This is enough for half a million people.
-const BYTES_MAX: u64 = 32 << 20;
-/// The format that this build writes, and the newest that it can read.
+const BYTES_MAX: u64 = 64 << 20;
+/// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not know.
 const FORMAT: u16 = 1;
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Erasures {
     format: u16,
     sessions: BTreeSet<SessionId>,
+    /// When each session was last erased, in milliseconds since 1970. Older builds did not write this.
+    #[serde(default)]
+    erased_ms: BTreeMap<SessionId, u64>,
     /// `None`: written by a build that did not list agents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     agents: Option<AgentsOut>,
 }
 
-/// The agents who were not allowed to work at some moment.
+/// The agents' access at some moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentsOut {
     /// That moment, in milliseconds since 1970.
     at_ms: u64,
     pub removed: BTreeSet<AgentId>,
     pub suspended: BTreeSet<AgentId>,
+    /// Older builds did not write this.
+    #[serde(default)]
+    pub roles: BTreeMap<AgentId, Role>,
 }
 
 impl AgentsOut {
@@ -48,20 +57,34 @@ impl AgentsOut {
             state.accounts.iter().filter(|(_, account)| is_so(account)).map(|(agent, _)| *agent).collect()
         };
         let suspended = which(|account| account.suspended && !account.removed);
-        AgentsOut { at_ms: 0, removed: which(|account| account.removed), suspended }
+        let current = state.agents.iter().filter(|(agent, _)| !state.is_removed(**agent));
+        let roles = current.map(|(agent, row)| (*agent, row.role.into())).collect();
+        AgentsOut { at_ms: 0, removed: which(|account| account.removed), suspended, roles }
     }
 
     fn is_same(&self, other: &AgentsOut) -> bool {
-        self.removed == other.removed && self.suspended == other.suspended
+        self.removed == other.removed && self.suspended == other.suspended && self.roles == other.roles
     }
 }
 
 /// What happened after a backup was made, as far as its place knows.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Since {
-    pub erased: BTreeSet<SessionId>,
+    /// The erased sessions, each with the time of its last erasure if a list has it.
+    pub erased: BTreeMap<SessionId, Option<u64>>,
     /// The newest list of agents, if it is from after the backup.
     pub agents: AgentsOut,
+}
+
+/// Places an erasure relative to a backup. `listed_ms` is its time in the lists, and `state` is the meta group of the backup.
+pub fn erasure_of(session: SessionId, listed_ms: Option<u64>, manifest: &Manifest, state: &MetaState) -> Erasure {
+    match listed_ms.max(state.erasures.get(&session).map(|row| row.at_ms)) {
+        Some(at_ms) if at_ms < manifest.started_ms => Erasure::Before(at_ms),
+        Some(at_ms) if at_ms <= manifest.finished_ms => Erasure::During(at_ms),
+        None if state.may_lack_erasures() => Erasure::Unknown,
+        // The meta group is read last, so an erasure that it does not know is later than the data of every shard.
+        Some(_) | None => Erasure::After,
+    }
 }
 
 fn folder_path(cluster: ClusterId, node: &str) -> String {
@@ -70,7 +93,7 @@ fn folder_path(cluster: ClusterId, node: &str) -> String {
 
 async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
     let Some(bytes) = place.get(path, BYTES_MAX).await? else {
-        return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), agents: None });
+        return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), erased_ms: BTreeMap::new(), agents: None });
     };
     let damaged = |why: String| BackupError::Damaged(format!("{path}, which says who was erased, {why}"));
     let told: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
@@ -80,19 +103,25 @@ async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
     Ok(told)
 }
 
-/// Reads who was erased from a cluster of that name, and the newest list of removed and suspended agents, if it is from after the backup.
+/// Reads who was erased from a cluster of that name, and the newest list of agents, if it is from after the backup.
 /// # Errors
 /// `Place`, `Damaged`.
 pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Since, BackupError> {
-    let mut since = Since::default();
+    let (mut since, mut lists) = (Since::default(), Vec::new());
     for object in place.list("erasures/").await? {
         if object.starts_with(&name.to_string()) && object.ends_with(".json") {
             let told = read(place, &format!("erasures/{object}")).await?;
-            since.erased.extend(told.sessions);
-            let newer = told.agents.filter(|agents| agents.at_ms > backup_ms.max(since.agents.at_ms));
-            since.agents = newer.unwrap_or(since.agents);
+            for session in told.sessions {
+                let at_ms = since.erased.entry(session).or_default();
+                *at_ms = told.erased_ms.get(&session).copied().max(*at_ms);
+            }
+            lists.extend(told.agents.filter(|agents| agents.at_ms > backup_ms));
         }
     }
+    lists.sort_by_key(|agents| agents.at_ms);
+    // The newest list has no roles if an older build wrote it.
+    let roles = lists.iter().flat_map(|agents| agents.roles.clone()).collect();
+    since.agents = AgentsOut { roles, ..lists.pop().unwrap_or_default() };
     Ok(since)
 }
 
@@ -100,22 +129,30 @@ pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Sin
 async fn write(node: &ClusterNode, place: &Place, now: &Now) -> Result<(), BackupError> {
     let Some(name) = node.with_meta(|state| state.name()).flatten() else { return Ok(()) };
     let path = folder_path(name, &node.me.to_string());
-    let Erasures { mut sessions, agents, .. } = read(place, &path).await?;
-    let known = sessions.len();
-    sessions.extend(&now.erased);
-    if sessions.len() == known && agents.is_some_and(|agents| agents.is_same(&now.agents)) {
+    let Erasures { mut sessions, mut erased_ms, agents, .. } = read(place, &path).await?;
+    let is_listed = now.erased.iter().all(|(session, at_ms)| erased_ms.get(session) == Some(at_ms));
+    if is_listed && agents.is_some_and(|agents| agents.is_same(&now.agents)) {
         return Ok(());
     }
+    sessions.extend(now.erased.keys());
+    erased_ms.extend(&now.erased);
     let agents = Some(AgentsOut { at_ms: now_ms(), ..now.agents.clone() });
-    let told = Erasures { format: FORMAT, sessions, agents };
+    let told = Erasures { format: FORMAT, sessions, erased_ms, agents };
     place.put(&path, serde_json::to_vec(&told).expect("ids become JSON")).await
 }
 
 /// The state that this node knows.
 #[derive(PartialEq, Eq)]
 struct Now {
-    erased: BTreeSet<SessionId>,
+    erased: BTreeMap<SessionId, u64>,
     agents: AgentsOut,
+}
+
+impl Now {
+    fn of(state: &MetaState) -> Now {
+        let erased = state.erasures.iter().map(|(session, row)| (*session, row.at_ms)).collect();
+        Now { erased, agents: AgentsOut::of(state) }
+    }
 }
 
 fn places(node: &ClusterNode) -> Vec<String> {
@@ -142,9 +179,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         tokio::time::sleep(LOOK_EVERY).await;
         let Some(node) = node.upgrade() else { return };
         let places = places(&node);
-        let now = node
-            .with_meta(|state| Now { erased: state.erasures.keys().copied().collect(), agents: AgentsOut::of(state) });
-        let Some(now) = now.filter(|_| !places.is_empty()) else { continue };
+        let Some(now) = (!places.is_empty()).then(|| node.with_meta(Now::of)).flatten() else { continue };
         if written.as_ref().is_some_and(|(known, there)| *known == now && *there == places) {
             continue;
         }
@@ -173,12 +208,21 @@ mod tests {
         let place = Place::open(dir.path().to_str().unwrap(), true).unwrap();
         let (mine, other) = (ClusterId(7), ClusterId(8));
         for (cluster, node, id) in [(mine, "n1", 1), (mine, "n2", 2), (other, "n1", 3)] {
-            let agents = AgentsOut { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into() };
-            let told = Erasures { format: FORMAT, sessions: [SessionId(id)].into(), agents: Some(agents) };
+            // Only the first node has a build that lists times and roles.
+            let roles = (id == 1).then_some((AgentId(5), Role::Viewer)).into_iter().collect();
+            let erased_ms = (id == 1).then_some((SessionId(1), 9)).into_iter().collect();
+            let agents =
+                AgentsOut { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
+            let sessions = [SessionId(1), SessionId(id)].into();
+            let told = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents) };
             place.put(&folder_path(cluster, node), serde_json::to_vec(&told).unwrap()).await.unwrap();
         }
         let told = since(&place, mine, 0).await.unwrap();
-        assert_eq!((told.erased, told.agents.removed), ([SessionId(1), SessionId(2)].into(), [AgentId(2)].into()));
+        assert_eq!(told.erased, [(SessionId(1), Some(9)), (SessionId(2), None)].into());
+        assert_eq!(
+            (told.agents.removed, told.agents.roles),
+            ([AgentId(2)].into(), [(AgentId(5), Role::Viewer)].into())
+        );
         let told = since(&place, mine, 2).await.unwrap();
         assert_eq!((told.erased.len(), told.agents), (2, AgentsOut::default()), "the backup knows the agents better");
         place.put(&folder_path(mine, "n3"), b"{".to_vec()).await.unwrap();

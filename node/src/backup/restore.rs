@@ -1,13 +1,15 @@
 //! Restores a backup into a new data directory, which `cluster::offline` writes.
 //! Invariant: every chunk is checked against its name before it is used.
 
+use super::erasures::erasure_of;
 use super::manifest::{self, Group, Manifest};
 use super::verify::{READS_MAX, fetch};
 use super::{BackupError, Place, since};
+use crate::setup_link;
 use cluster::meta::{Fresh, MetaState};
-use cluster::offline::{Draft, Drafted, OfflineError};
+use cluster::offline::{Draft, Drafted, ErasureOutcome, OfflineError};
 use futures_util::StreamExt;
-use proto::ids::META_SHARD;
+use proto::ids::{META_SHARD, SessionId};
 use proto::log::command::Target;
 use proto::peer::LogPoint;
 use std::path::Path;
@@ -18,8 +20,14 @@ pub struct Restored {
     pub drafted: Drafted,
     /// Sessions in the backup that had been erased after it was made. They were erased again.
     pub erased: u64,
+    /// Sessions that keep events from after an erasure, although their list has no time: they may have been erased again after the backup.
+    pub maybe_erased: Vec<SessionId>,
     /// Names of agents who had been removed or suspended after the backup was made. This was applied again.
     pub agents_out: Vec<String>,
+    /// Names of agents whose role had been lowered after the backup was made. This was applied again.
+    pub agents_demoted: Vec<String>,
+    /// Names of agents whose password link was revoked.
+    pub links_revoked: Vec<String>,
 }
 
 /// Creates a cluster of one node in `dir` from the backup `id`, or from the newest one. This uses blocking calls, so do not run it on a
@@ -44,7 +52,14 @@ pub async fn restore(place: &Place, id: Option<&str>, dir: &Path, fresh: &Fresh)
     rows(place, of_meta, load).await?;
     let since = since(place, manifest.name, manifest.started_ms).await?;
     let agents_out = state.keep_out(&since.agents.removed, &since.agents.suspended);
-    let mut erased = 0;
+    let agents_demoted =
+        state.lower_roles(&since.agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect());
+    // A link works once, and any of them may have been used since. So they end even if other credentials are kept.
+    let links_revoked = state.revoke_links(fresh.at_ms);
+    state.apply(fresh.at_ms, setup_link::revoke());
+    let erasures = since.erased.iter().map(|(id, at_ms)| (*id, erasure_of(*id, *at_ms, &manifest, &state)));
+    let erasures: Vec<_> = erasures.collect();
+    let (mut erased, mut maybe_erased) = (0, Vec::new());
     let mut draft = Draft::begin(dir, state, at(of_meta), fresh)?;
     let shards: Vec<_> = draft.data_shards().collect();
     if shards.len() as u32 != manifest.shards {
@@ -55,13 +70,18 @@ pub async fn restore(place: &Place, id: Option<&str>, dir: &Path, fresh: &Fresh)
         let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} lacks {shard}")))?;
         let mut filling = draft.shard(shard)?;
         rows(place, group, |key, value| Ok(filling.put(key, value)?)).await?;
-        for session in since.erased.iter().filter(|id| Target::Session(**id).shard(manifest.shards) == shard) {
-            erased += u64::from(filling.erase(*session, fresh.at_ms)?);
+        for (session, erasure) in erasures.iter().filter(|(id, _)| Target::Session(*id).shard(manifest.shards) == shard)
+        {
+            match filling.erase(*session, *erasure, fresh.at_ms)? {
+                ErasureOutcome::Erased => erased += 1,
+                ErasureOutcome::Kept if since.erased[session].is_none() => maybe_erased.push(*session),
+                ErasureOutcome::Kept | ErasureOutcome::Unchanged => {}
+            }
         }
         draft.filled(filling, Some(at(group)))?;
     }
     let drafted = draft.finish()?;
-    Ok(Restored { manifest, drafted, erased, agents_out })
+    Ok(Restored { manifest, drafted, erased, maybe_erased, agents_out, agents_demoted, links_revoked })
 }
 
 fn at(group: &Group) -> LogPoint {

@@ -52,7 +52,7 @@ pub enum BackupCommand {
         /// The data directory to create. It must not exist yet, or be empty.
         #[arg(long)]
         data_dir: PathBuf,
-        /// Keep the backup's API tokens, site keys, agents' logins and admin password valid, even those that were revoked since.
+        /// Keep the backup's API tokens, site keys, agents' logins and admin password valid, even those that were revoked since. Password links always end.
         #[arg(long)]
         keep_credentials: bool,
     },
@@ -172,15 +172,7 @@ async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials:
     let (restored, password) = new.finish(restore_into(&place, id, &dir, keeps_credentials).await)?;
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
     super::print_drafted(&restored.drafted, &dir);
-    if restored.erased > 0 {
-        println!("{} visitors who were erased after this backup were erased again", restored.erased);
-    }
-    if !restored.agents_out.is_empty() {
-        println!(
-            "agents who were removed or suspended after this backup are removed or suspended again: {}",
-            restored.agents_out.join(", ")
-        );
-    }
+    print_repeated(&restored);
     for site in &restored.drafted.without_identity_keys {
         println!("{}", new_identity_key(site));
     }
@@ -193,6 +185,27 @@ async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials:
         None => println!("All other credentials are those of the backup, including those that were revoked since."),
     }
     Ok(())
+}
+
+/// Prints the changes from after the backup that the restore applied again.
+fn print_repeated(restored: &Restored) {
+    if restored.erased > 0 {
+        println!("{} visitors who were erased after this backup were erased again", restored.erased);
+    }
+    let maybe_erased: Vec<String> = restored.maybe_erased.iter().map(ToString::to_string).collect();
+    for (text, names) in [
+        (
+            "sessions that keep messages from after an erasure. An older build listed them without a time, so check whether they were erased again",
+            &maybe_erased,
+        ),
+        ("agents who were removed or suspended after this backup are removed or suspended again", &restored.agents_out),
+        ("agents whose role was lowered after this backup have the lower role again", &restored.agents_demoted),
+        ("agents whose password link was revoked", &restored.links_revoked),
+    ] {
+        if !names.is_empty() {
+            println!("{text}: {}", names.join(", "));
+        }
+    }
 }
 
 /// Fills the directory. Returns the new admin password, unless credentials are kept.

@@ -5,6 +5,7 @@ use crate::audit;
 use crate::auth::{self, Bearer};
 use crate::connection::error_of;
 use crate::run::App;
+use crate::telemetry::excerpt;
 use actix_web::web::{Data, Json};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::node::ClusterNode;
@@ -28,6 +29,12 @@ pub struct Login {
     password: String,
 }
 
+impl Login {
+    fn log_refusal(&self, address: &str, reason: &str) {
+        tracing::warn!(site = excerpt(&self.site), name = excerpt(&self.name), %address, "login refused: {reason}");
+    }
+}
+
 /// `POST /v1/agents/login`
 pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> HttpResponse {
     let Login { site, name, password } = login.into_inner();
@@ -39,11 +46,11 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         Ok(attempt) => attempt,
         Err(wait) => {
             let address = audit::address_text(client);
-            tracing::warn!(site = %login.site, name = %login.name, %address, "login refused: too many have failed");
+            login.log_refusal(&address, "too many have failed");
             return refuse_with(ErrorInfo::retry(ErrorCode::RateLimited, "too many failed logins", wait));
         }
     };
-    let Some(_turn) = app.logins.turn().await else {
+    let Some(turn) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return refuse(ErrorCode::Overloaded, "too many logins at once");
     };
@@ -62,10 +69,10 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
             .flatten();
         // An invited agent has no password yet.
         let stored = found.as_ref().map(|(.., stored)| stored.clone()).filter(|stored| !stored.is_empty());
-        let password = login.password;
-        let checked = tokio::task::spawn_blocking(move || auth::verify_password(&password, stored.as_deref())).await;
-        let (Ok(Ok(true)), Some((agent, site, role, generation, name, _))) = (checked, found) else {
-            tracing::warn!(site = %login.site, name = %login.name, %address, "login refused: name or password is wrong");
+        let password = login.password.clone();
+        let checked = turn.run(move || auth::verify_password(&password, stored.as_deref())).await;
+        let (Some(Ok(true)), Some((agent, site, role, generation, name, _))) = (checked, found) else {
+            login.log_refusal(&address, "name or password is wrong");
             return Err(ErrorInfo::new(ErrorCode::Unauthorized, "name or password is wrong"));
         };
         tracing::info!(%site, %agent, %address, "logged in");

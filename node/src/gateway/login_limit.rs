@@ -5,18 +5,20 @@
 use crate::auth;
 use crate::client_address::network_of;
 use parking_lot::Mutex;
-use proto::ids::AgentId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::TokenHash;
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Most failed logins of one account from one address per window. Further ones are refused until the window ends.
 const FAILURES_MAX: u32 = 10;
 /// The same for all addresses together where the account has never logged in, against guessing from many places.
 const FAILURES_OF_ALL_MAX: u32 = 100;
+/// The same for one address over all accounts that have never logged in there. Logins in progress count, so it exceeds what an office sends at once.
+const FAILURES_OF_ADDRESS_MAX: u32 = 200;
 /// A window starts with the first failure.
 const WINDOW: Duration = Duration::from_secs(60);
 /// Most counters that are kept, about 2 MiB: more than the password checks of one window can touch.
@@ -27,8 +29,10 @@ const KNOWN_FOR: Duration = Duration::from_secs(30 * 86_400);
 const KNOWN_MAX: usize = 16_384;
 /// Most password checks at once: each takes 19 MiB and 30 ms of a core.
 const CHECKS_MAX: usize = 4;
-/// Most logins that wait for a check, e.g. of a team that begins at nine.
-const WAITING_MAX: usize = 256;
+/// Most checks that wait or run in one queue, e.g. of a team that begins at nine.
+const QUEUED_MAX: usize = 256;
+/// The same for all queues together.
+const QUEUED_OF_ALL_MAX: usize = 2_048;
 /// Longest wait for a check.
 const TURN_WITHIN: Duration = Duration::from_secs(10);
 
@@ -67,8 +71,9 @@ pub struct LoginLimit {
     failed: Mutex<HashMap<TokenHash, Failures>>,
     /// When an account last logged in from an address.
     known: Mutex<HashMap<TokenHash, Instant>>,
-    checks: Semaphore,
-    waiting: AtomicUsize,
+    checks: Arc<Semaphore>,
+    /// Each check that waits or runs holds one reference to its queue.
+    queues: Mutex<HashMap<Queue, Weak<Semaphore>>>,
 }
 
 impl Default for LoginLimit {
@@ -76,8 +81,8 @@ impl Default for LoginLimit {
         LoginLimit {
             failed: Mutex::default(),
             known: Mutex::default(),
-            checks: Semaphore::new(CHECKS_MAX),
-            waiting: AtomicUsize::new(0),
+            checks: Arc::new(Semaphore::new(CHECKS_MAX)),
+            queues: Mutex::default(),
         }
     }
 }
@@ -94,6 +99,36 @@ pub struct Attempt {
     here: TokenHash,
     /// The counter of the account at all addresses; `None` when it has logged in from here before.
     everywhere: Option<TokenHash>,
+    /// The counter of the address over all agents' accounts; `None` for other accounts, and when this one has logged in from here before.
+    address: Option<TokenHash>,
+}
+
+/// Where a password check waits. Queues take turns, so a long one does not delay the others.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Queue {
+    /// Attempts that share this counter.
+    Attempts(TokenHash),
+    /// New passwords of a site's agents.
+    Site(SiteId),
+    /// New passwords that operators set.
+    Operators,
+}
+
+/// The right to check or hash one password.
+pub struct Turn {
+    _queue: OwnedSemaphorePermit,
+    _check: OwnedSemaphorePermit,
+}
+
+impl Turn {
+    /// Runs `work` on a blocking thread. The turn lasts until it ends, also if the client disconnects. Returns `None` if it panics.
+    pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+        let work = move || {
+            let _turn = self;
+            work()
+        };
+        tokio::task::spawn_blocking(work).await.ok()
+    }
 }
 
 impl LoginLimit {
@@ -104,15 +139,18 @@ impl LoginLimit {
         let address = address.map(|address| network_of(address).to_string()).unwrap_or_default();
         let here = account.hash(&address);
         let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_FOR);
-        let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")) };
+        let is_stranger = !is_known && matches!(account, Account::Agent { .. });
+        let address = is_stranger.then(|| auth::hash_token(&format!("address/{address}")));
+        let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")), address };
+        let added = attempt.keys().count();
         let mut failed = self.failed.lock();
-        if failed.len() + 2 > COUNTS_MAX {
+        if failed.len() + added > COUNTS_MAX {
             failed.retain(|_, failures| now.duration_since(failures.since) < WINDOW);
-            if failed.len() + 2 > COUNTS_MAX && !is_known && !failed.contains_key(&here) {
+            if failed.len() + added > COUNTS_MAX && !is_known && !failed.contains_key(&here) {
                 return Err(WINDOW);
             }
         }
-        // Both limits are checked before either counter grows: a refused attempt must not use up what others have.
+        // All limits are checked before any counter grows: a refused attempt must not use up what others have.
         for (key, most) in attempt.keys() {
             let age = failed.get(&key).map(|failures| (now.duration_since(failures.since), failures.count));
             if let Some((age, count)) = age
@@ -136,6 +174,7 @@ impl LoginLimit {
     pub fn passed(&self, attempt: &Attempt, now: Instant) {
         self.failed.lock().remove(&attempt.here);
         self.undo_in(attempt.everywhere);
+        self.undo_in(attempt.address);
         let mut known = self.known.lock();
         if known.len() >= KNOWN_MAX && !known.contains_key(&attempt.here) {
             let oldest = known.iter().min_by_key(|(_, at)| **at).map(|(key, _)| *key);
@@ -146,8 +185,7 @@ impl LoginLimit {
 
     /// The password was not checked, so the attempt does not count.
     pub fn undo(&self, attempt: &Attempt) {
-        self.undo_in(Some(attempt.here));
-        self.undo_in(attempt.everywhere);
+        attempt.keys().for_each(|(key, _)| self.undo_in(Some(key)));
     }
 
     fn undo_in(&self, key: Option<TokenHash>) {
@@ -161,38 +199,48 @@ impl LoginLimit {
         }
     }
 
-    /// Waits for a place to check a password; `None` when too many wait already, or when it takes too long.
-    pub async fn turn(&self) -> Option<SemaphorePermit<'_>> {
-        let waits = Waits(&self.waiting);
-        if self.waiting.fetch_add(1, Ordering::AcqRel) >= WAITING_MAX {
+    /// Waits for a turn to check or hash a password; `None` when too many wait already, or when it takes too long.
+    pub async fn turn(&self, queue: Queue) -> Option<Turn> {
+        let queue = self.join(queue)?;
+        let turn = async {
+            let queue = queue.acquire_owned().await.ok()?;
+            Some(Turn { _queue: queue, _check: self.checks.clone().acquire_owned().await.ok()? })
+        };
+        tokio::time::timeout(TURN_WITHIN, turn).await.ok()?
+    }
+
+    fn join(&self, queue: Queue) -> Option<Arc<Semaphore>> {
+        let mut queues = self.queues.lock();
+        queues.retain(|_, queue| queue.strong_count() > 0);
+        let total: usize = queues.values().map(Weak::strong_count).sum();
+        let entry = queues.entry(queue).or_default();
+        if entry.strong_count() >= QUEUED_MAX || total >= QUEUED_OF_ALL_MAX {
             return None;
         }
-        let turn = tokio::time::timeout(TURN_WITHIN, self.checks.acquire()).await;
-        drop(waits);
-        turn.ok()?.ok()
+        let joined = entry.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(CHECKS_MAX)));
+        *entry = Arc::downgrade(&joined);
+        Some(joined)
     }
 }
 
 impl Attempt {
+    /// The queue of the address. An account that has logged in from there before has a queue of its own.
+    pub fn queue(&self) -> Queue {
+        Queue::Attempts(self.address.unwrap_or(self.here))
+    }
+
     /// The counters of the attempt, each with its limit.
     fn keys(&self) -> impl Iterator<Item = (TokenHash, u32)> {
         let everywhere = self.everywhere.map(|key| (key, FAILURES_OF_ALL_MAX));
-        std::iter::once((self.here, FAILURES_MAX)).chain(everywhere)
-    }
-}
-
-/// Counts one waiting login until it is dropped, also when the client goes away.
-struct Waits<'a>(&'a AtomicUsize);
-
-impl Drop for Waits<'_> {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::AcqRel);
+        let address = self.address.map(|key| (key, FAILURES_OF_ADDRESS_MAX));
+        std::iter::once((self.here, FAILURES_MAX)).chain(everywhere).chain(address)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use futures_util::future::join_all;
 
     const ANN: Account<'_> = Account::Agent { site: "demo", name: "ann" };
 
@@ -250,41 +298,53 @@ mod tests {
     }
 
     #[test]
+    fn an_address_is_limited_over_all_names_except_known_accounts() {
+        let (limit, now) = (LoginLimit::default(), Instant::now());
+        limit.passed(&limit.admit(ANN, at("192.0.2.1"), now).unwrap(), now);
+        let try_name = |name: &str, address| fail(&limit, Account::Agent { site: "demo", name }, address, now);
+        let guesses = (0..1_000).filter(|number| try_name(&number.to_string(), "192.0.2.1").is_ok()).count();
+        assert_eq!(guesses, FAILURES_OF_ADDRESS_MAX as usize);
+        assert_eq!((try_name("bob", "192.0.2.1"), try_name("bob", "192.0.2.2")), (Err(WINDOW), Ok(())));
+        assert_eq!(fail(&limit, ANN, "192.0.2.1", now), Ok(()), "ann has logged in here before");
+        assert_eq!(fail(&limit, Account::Operator, "192.0.2.1", now), Ok(()));
+    }
+
+    #[test]
     fn the_tables_are_bounded_and_make_room_when_a_window_has_passed() {
         let (limit, now) = (LoginLimit::default(), Instant::now());
-        let try_name = |name: &str, now| fail(&limit, Account::Agent { site: "demo", name }, "192.0.2.1", now);
-        for number in 0..COUNTS_MAX / 2 {
-            assert_eq!(try_name(&number.to_string(), now), Ok(()));
-        }
-        assert_eq!(try_name("one more", now), Err(WINDOW));
-        assert_eq!(try_name("7", now), Ok(()), "a known name is counted on");
-        assert_eq!(try_name("one more", now + WINDOW), Ok(()));
-        assert_eq!(limit.failed.lock().len(), 2);
+        let try_number = |number: usize, now| {
+            let account = Account::Agent { site: "demo", name: &number.to_string() };
+            fail(&limit, account, &format!("10.0.{}.{}", number / 256, number % 256), now)
+        };
+        let admitted = (0..).take_while(|number| try_number(*number, now).is_ok()).count();
+        assert_eq!(admitted, COUNTS_MAX / 3);
+        assert_eq!(try_number(7, now), Ok(()), "a known name is counted on");
+        assert_eq!(try_number(admitted, now + WINDOW), Ok(()));
+        assert_eq!(limit.failed.lock().len(), 3);
     }
 
     #[tokio::test]
     async fn a_team_that_logs_in_at_once_waits_for_its_turn() {
-        let limit = LoginLimit::default();
-        let checked = AtomicUsize::new(0);
-        let logins = (0..50).map(|_| async {
-            let _turn = limit.turn().await.expect("nobody is refused");
-            tokio::time::sleep(Duration::from_millis(2)).await;
-            checked.fetch_add(1, Ordering::Relaxed);
-        });
-        futures_util::future::join_all(logins).await;
-        assert_eq!((checked.into_inner(), limit.waiting.load(Ordering::Relaxed)), (50, 0));
+        let limit = &LoginLimit::default();
+        let logins = (0..50).map(|number| async move { limit.turn(Queue::Operators).await?.run(move || number).await });
+        let checked: Vec<u32> = join_all(logins).await.into_iter().flatten().collect();
+        assert_eq!((checked.len(), limit.checks.available_permits()), (50, CHECKS_MAX));
     }
 
     #[tokio::test]
-    async fn a_queue_for_passwords_that_is_full_refuses_at_once() {
-        let limit = LoginLimit::default();
-        let _busy = futures_util::future::join_all((0..CHECKS_MAX).map(|_| limit.turn())).await;
-        let mut waiting: Vec<_> = (0..WAITING_MAX).map(|_| Box::pin(limit.turn())).collect();
+    async fn a_full_queue_refuses_at_once_and_does_not_delay_others() {
+        let (limit, flooded) = (LoginLimit::default(), Queue::Site(SiteId(1)));
+        let mut running = join_all((0..CHECKS_MAX).map(|_| limit.turn(flooded))).await;
+        let mut waiting: Vec<_> = (CHECKS_MAX..QUEUED_MAX).map(|_| Box::pin(limit.turn(flooded))).collect();
         for turn in &mut waiting {
             assert!(futures_util::poll!(turn).is_pending());
         }
-        assert!(limit.turn().await.is_none());
-        drop(waiting);
-        assert_eq!(limit.waiting.load(Ordering::Relaxed), 0, "those who went away wait no longer");
+        assert!(limit.turn(flooded).await.is_none());
+        let mut other = Box::pin(limit.turn(Queue::Operators));
+        assert!(futures_util::poll!(&mut other).is_pending());
+        running.pop();
+        assert!(other.await.is_some(), "it gets the next free turn");
+        drop((waiting, running));
+        assert!(limit.queues.lock().values().all(|queue| queue.strong_count() == 0));
     }
 }

@@ -16,7 +16,7 @@ mod widget;
 
 pub use cors::{allow as allow_origins, allow_members, allow_operators_pages};
 pub use login::{NewLogin, device_of, new_token, tell_of};
-pub use login_limit::{Account, LoginLimit};
+pub use login_limit::{Account, LoginLimit, Queue};
 pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
 pub use pictures::kept as kept_picture;

@@ -24,7 +24,9 @@ pub async fn picture(app: Data<App>, path: Path<(String, String)>) -> Result<Htt
     let (agent, number) = path.into_inner();
     let agent: AgentId = agent.parse().map_err(|_| unknown())?;
     let number = u64::from_str_radix(&number, 16).ok().filter(|_| number.len() == 16).ok_or_else(unknown)?;
-    let bytes = match app.hub.public_sites.picture((agent, number)) {
+    // The cache can hold a picture that was deleted or replaced since.
+    let is_current = read_meta(&app, |state| state.profile(agent).and_then(|row| row.picture) == Some(number))?;
+    let bytes = match app.hub.public_sites.picture((agent, number)).filter(|_| is_current) {
         Some(bytes) => bytes,
         None => read(&app, agent, number).await?,
     };
@@ -38,7 +40,9 @@ pub async fn picture(app: Data<App>, path: Path<(String, String)>) -> Result<Htt
 }
 
 async fn read(app: &Data<App>, agent: AgentId, number: u64) -> Result<Bytes, Problem> {
-    let site = read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))?.ok_or_else(unknown)?;
+    let site =
+        read_meta(app, |state| state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.site))?;
+    let site = site.ok_or_else(unknown)?;
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     let text: Option<String> = ask(app, leader, &Ask::Picture { site, agent }).await?;
     let bytes = text.and_then(|text| Base64::decode_vec(&text).ok()).ok_or_else(unknown)?;

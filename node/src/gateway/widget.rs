@@ -11,7 +11,6 @@ use crate::run::App;
 use actix_web::http::header;
 use actix_web::web::{Data, Path};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
-use cluster::meta::AgentProfileRow;
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId, TeamId};
 use serde::Serialize;
@@ -96,16 +95,13 @@ async fn look(app: &Data<App>, site: SiteId) -> Result<WidgetView, Problem> {
     let online: BTreeSet<AgentId> =
         desk.seats.iter().filter(|seat| matches!(seat.state, State::Online)).map(|seat| seat.agent).collect();
     let mut agents = read_meta(app, |state| {
-        let of_site = state.profiles.iter().filter(|(agent, row)| {
-            row.name.is_some() && state.agents.get(*agent).is_some_and(|account| account.site == site)
-        });
-        let view = |(agent, row): (&AgentId, &AgentProfileRow)| AgentOfWidget {
-            profile: ProfileView::of(*agent, Some(row)),
-            online: online.contains(agent),
+        let view = |agent: AgentId| {
+            let row = state.active_agent(agent).and(state.profile(agent)).filter(|row| row.name.is_some())?;
+            Some(AgentOfWidget { profile: ProfileView::of(agent, Some(row)), online: online.contains(&agent) })
         };
-        of_site.map(view).collect::<Vec<_>>()
+        state.agents_of(site).filter_map(view).collect::<Vec<_>>()
     })?;
-    agents.sort_by_key(|agent| !agent.online);
+    agents.sort_by_key(|agent| (!agent.online, agent.profile.agent));
     agents.truncate(AGENTS_MAX);
     let pace = app.hub.public_sites.pace(site, async {
         let median_ms = median_response_ms(app, site).await?;

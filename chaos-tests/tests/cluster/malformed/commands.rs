@@ -147,7 +147,7 @@ const REQUESTS: &[Case] = &[
         &["agent", "add", "--site", "demo", "--name", "ann", "--password-stdin", "--data-dir", "DATA"],
         "",
         1,
-        "a password has 8 to 1024 bytes",
+        "a password must have at least 8 characters and at most 1024 bytes",
     ),
     (
         "a password that is not UTF-8",

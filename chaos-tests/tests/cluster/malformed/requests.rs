@@ -247,7 +247,7 @@ const FOR_ADMINS: &[Case] = &[
         AGENTS,
         JSON,
         r#"{"site":"demo","name":"ann","password":"short"}"#,
-        "422 a password has 8 to 1024 bytes",
+        "422 a password must have at least 8 characters and at most 1024 bytes",
     ),
 ];
 

@@ -76,7 +76,7 @@ impl There {
             "teams set" => json!({ "name": "by somebody else" }),
             "seats set" => json!({ "capacity": 77 }),
             "agents add" => {
-                json!({ "name": format!("mallory-{}", MADE.fetch_add(1, Ordering::Relaxed)), "password": PASSWORD })
+                json!({ "name": format!("mallory-{}", MADE.fetch_add(1, Ordering::Relaxed)) })
             }
             "agents set-role" => json!({ "role": "agent" }),
             "agents suspend" => json!({ "suspended": true }),

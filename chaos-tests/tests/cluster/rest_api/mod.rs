@@ -2,6 +2,8 @@
 
 /// Who may use which route.
 mod access;
+/// Limits on passwords, logins, keys and personal entries.
+mod account_limits;
 /// Access that ends when an account changes.
 mod accounts;
 /// Archived conversations.
@@ -21,6 +23,8 @@ mod inbox;
 mod injection;
 /// What people and programs ordinarily send.
 mod ordinary;
+/// When password links end.
+mod password_links;
 /// Reports.
 mod reports;
 mod search;

@@ -2,7 +2,7 @@
 
 use crate::admin::Route;
 use crate::api::access::{Access, Scope};
-use crate::api::accounts;
+use crate::api::{accounts, password_links};
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Viewer};
 
@@ -59,10 +59,10 @@ pub fn of_accounts() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::Nothing),
             "agents link",
             "Make a link by which somebody sets a new password",
-            || web::post().to(accounts::make_link),
+            || web::post().to(password_links::make_link),
         )
         .audited()
-        .answers::<accounts::MadeLink>(200)
+        .answers::<password_links::MadeLink>(200)
         .secret(),
     ]
 }

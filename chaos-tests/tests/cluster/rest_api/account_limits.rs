@@ -1,0 +1,131 @@
+//! Tests the limits on passwords, logins, API keys and personal entries, and what ends with an agent's removal.
+
+use super::*;
+use chaos_tests::cluster::rss_bytes_of;
+use chaos_tests::http::Connection;
+use futures_util::future::try_join_all;
+use std::time::Duration;
+
+#[tokio::test]
+async fn a_new_key_adds_agents_but_cannot_get_a_login() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (olga, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let scopes = ["conversations:read", "people:write"];
+    let key = key(&cluster.node(1).client, &owner, "hr", &scopes).await?;
+    let made = done_by_any(&cluster, &key, "POST", "/v1/agents", Some(json!({ "name": "ben" }))).await?;
+    let ben = made["agent"].as_str().context("no agent")?;
+    for (method, path, body) in [
+        ("POST", "/v1/agents".to_owned(), Some(json!({ "name": "eve", "password": PASSWORD }))),
+        ("POST", format!("/v1/agents/{ben}/link"), None),
+        ("PUT", format!("/v1/agents/{ben}/role"), Some(json!({ "role": "supervisor" }))),
+        ("DELETE", format!("/v1/agents/{olga}"), None),
+        ("POST", "/v1/keys".to_owned(), Some(json!({ "name": "more", "scopes": ["conversations:read"] }))),
+    ] {
+        let answer = ask_any(&cluster, &key, method, &path, body).await?;
+        ensure!(answer.status == 403, "{method} {path}: {} {}", answer.status, answer.text());
+    }
+    ensure!(http::login(&cluster.node(1).client, SITE, "ben", "").await.is_err());
+    let listed = done_by_any(&cluster, &owner, "GET", "/v1/keys", None).await?["keys"][0].clone();
+    ensure!(listed["can_set_passwords"] == false && listed["scopes"] == json!(scopes), "{listed}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_refused_login_is_one_short_log_line() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let name = format!("x\nINFO forged \u{1b}[2J{}", "y".repeat(10_000));
+    ensure!(http::login(&cluster.node(1).client, SITE, &name, PASSWORD).await.is_err());
+    let log = std::fs::read_to_string(&cluster.node(1).log)?;
+    let line = log.lines().find(|line| line.contains("forged")).context("the login is not logged")?;
+    ensure!(line.contains("login refused") && line.len() < 300 && !line.contains(char::is_control), "{line}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn every_way_to_set_a_password_refuses_a_common_one() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (node, operator, weak) = (cluster.node(1), cluster.admin_token()?, "password1");
+    let refuses = async |addr: &str, token: &str, method: &str, path: &str, body: Value| {
+        let answer = ask(addr, token, method, path, Some(&body)).await?;
+        ensure!(answer.status == 422 && answer.text().contains("easy to guess"), "{path}: {}", answer.text());
+        Ok(())
+    };
+    let link = std::fs::read_to_string(node.data_dir.join("setup-link"))?;
+    let setup = json!({ "link": link, "site": SITE, "name": "olga", "password": weak });
+    refuses(&node.client, "", "POST", "/v1/setup", setup).await?;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (ann, _) = person(&cluster, SITE, "ann", "agent").await?;
+    let link = password_links::create_link(&cluster, &owner, ann).await?;
+    refuses(&node.client, "", "POST", "/v1/agents/password", json!({ "link": link, "password": weak })).await?;
+    refuses(&node.client, &owner, "POST", "/v1/agents", json!({ "name": "ben", "password": weak })).await?;
+    refuses(&node.client, &owner, "PUT", "/v1/me/password", json!({ "old": PASSWORD, "new": weak })).await?;
+    let agent = json!({ "site": SITE, "name": "ben", "password": weak });
+    refuses(&node.admin, &operator, "POST", "/admin/v1/agents", agent).await?;
+    let renewed = cluster.command(&["admin", "credentials", "renew", "password", "--secret-stdin"], weak).await;
+    ensure!(renewed.is_err_and(|error| format!("{error:#}").contains("easy to guess")));
+    Ok(())
+}
+
+#[tokio::test]
+async fn adding_many_agents_at_once_needs_bounded_memory() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let pid = cluster.pids()[0];
+    let (before, mut peak) = (rss_bytes_of(pid), 0);
+    let body = |number: u32| Some(json!({ "name": format!("n{number}"), "password": PASSWORD }));
+    let adds = try_join_all((0..50).map(|number| done_by_any(&cluster, &owner, "POST", "/v1/agents", body(number))));
+    let mut adds = std::pin::pin!(adds);
+    let added = loop {
+        peak = peak.max(rss_bytes_of(pid));
+        if let Ok(added) = tokio::time::timeout(Duration::from_millis(5), &mut adds).await {
+            break added?;
+        }
+    };
+    // Each hash takes 19 MiB, so 50 at once would take 950 MiB.
+    let grown_mib = peak.saturating_sub(before) >> 20;
+    ensure!(added.len() == 50 && grown_mib < 400, "the node grew by {grown_mib} MiB");
+    Ok(())
+}
+
+#[tokio::test]
+async fn personal_replies_are_limited_and_end_with_their_agent() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let put = async |token: &str, number: usize, mine: bool| {
+        let body = json!({ "text": "x".repeat(8_000), "mine": mine });
+        ask_any(&cluster, token, "PUT", &format!("/v1/canned/r{number}"), Some(body)).await
+    };
+    let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
+    for number in 0..16 {
+        ensure!(put(&anns, number, true).await?.status == 200);
+    }
+    let refused = put(&anns, 16, true).await?;
+    ensure!(refused.status == 422 && refused.text().contains("personal entries"), "{}", refused.text());
+    done_by_any(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    // These fit only if ann's replies were deleted.
+    for number in 0..125 {
+        ensure!(put(&owner, number, false).await?.status == 200, "reply {number}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_removed_agents_name_and_picture_are_not_public() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
+    done_by_any(&cluster, &anns, "PUT", "/v1/me/profile", Some(json!({ "name": "Fern" }))).await?;
+    let bearer = format!("Bearer {anns}");
+    let headers = [("Authorization", bearer.as_str()), ("Content-Type", "image/png")];
+    let mut connection = Connection::open(&cluster.node(1).client).await?;
+    let profile = json_of(&connection.request("PUT", "/v1/me/picture", &headers, &attachments::png(4, 4)).await?)?;
+    let picture = profile["picture"].as_str().context("no picture")?;
+    let widget = format!("/v1/sites/{SITE}/widget");
+    let get = async |path: &str| ask_any(&cluster, "", "GET", path, None).await;
+    ensure!(get(picture).await?.status == 200 && get(&widget).await?.text().contains("Fern"));
+
+    done_by_any(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    ensure!(get(picture).await?.status == 404, "the picture is still served");
+    let is_unnamed = async || json_of(&get(&widget).await.ok()?).ok()?["agents"].is_null().then_some(());
+    wait::until("the widget names nobody", SOON, is_unnamed).await
+}

@@ -1,0 +1,56 @@
+//! Tests of how far a restore repeats an erasure.
+
+use super::*;
+use chat::HistoryRange;
+use proto::ids::{ReplicaId, SiteId, VisitorId};
+use proto::log::command::EventBody;
+use storage::{RocksEngine, RocksOptions};
+
+const SESSION: SessionId = SessionId(1);
+
+fn send(n: u64, text: &str) -> Command {
+    let (device, cid, text) = ("d".into(), format!("c{n}").into(), text.into());
+    Command::Send { session: SESSION, from: Party::Visitor, device, n, cid, text, reply_to: None, attachments: vec![] }
+}
+
+/// Restores a visitor who wrote "old" at 100 ms and "new" at 300 ms. With `is_applied`, the backup includes an erasure at 200 ms.
+/// Returns the outcome and the messages that are left.
+fn restore(is_applied: bool, erasure: Erasure) -> (ErasureOutcome, String) {
+    let dir = tempfile::tempdir().unwrap();
+    let engine = RocksEngine::open(dir.path(), RocksOptions::default()).unwrap();
+    let (table, _) = StateTable::open(engine, ReplicaId(1)).unwrap();
+    let mut draft = ShardDraft::new(ShardId(1), 1, table);
+    let mut apply = |now_ms, commands| draft.replay(&codec::encode(&Batch { now_ms, commands })).unwrap();
+    let open = Command::OpenSession { session: SESSION, site: SiteId(1), visitor: VisitorId(1), token: [7; 32] };
+    apply(100, vec![open, send(1, "old")]);
+    if is_applied {
+        let close = Command::Close { session: SESSION, by: Party::System };
+        apply(200, vec![close, Command::Erase { session: SESSION, upto: u64::MAX, forget: true }]);
+    }
+    apply(300, vec![send(2, "new")]);
+    let outcome = draft.erase(SESSION, erasure, 1_000).unwrap();
+    let (state, rows) = (draft.state.as_ref().unwrap(), TableRows(&draft.table));
+    let page = state.history(&rows, SESSION, HistoryRange::After(0), 100, usize::MAX).unwrap().unwrap();
+    let texts = page.events.iter().filter_map(|event| match &event.body {
+        EventBody::Message { text, .. } => Some(text.to_string()),
+        _ => None,
+    });
+    (outcome, texts.collect())
+}
+
+#[test]
+fn an_erasure_is_repeated_up_to_its_own_time() {
+    use ErasureOutcome::{Erased, Kept};
+    for (is_applied, erasure, outcome, left) in [
+        (true, Erasure::Before(200), Kept, "new"),
+        (true, Erasure::During(200), Kept, "new"),
+        (true, Erasure::Unknown, Kept, "new"),
+        (true, Erasure::During(400), Erased, ""),
+        (true, Erasure::After, Erased, ""),
+        (false, Erasure::Before(200), Erased, "new"),
+        (false, Erasure::During(200), Erased, "new"),
+        (false, Erasure::Unknown, Erased, ""),
+    ] {
+        assert_eq!(restore(is_applied, erasure), (outcome, left.to_owned()), "{is_applied} {erasure:?}");
+    }
+}

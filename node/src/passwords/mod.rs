@@ -1,0 +1,64 @@
+//! Checks and hashes new passwords. Stored passwords are not checked again, so they stay valid.
+//! Invariant: hashing takes a turn, like a login, so the memory that it needs is bounded.
+
+use crate::auth;
+use crate::gateway::Queue;
+use crate::http::problem::Problem;
+use crate::run::App;
+
+/// Shortest new password, in characters.
+const CHARS_MIN: usize = 8;
+/// Longest password, in bytes.
+const BYTES_MAX: usize = 1024;
+/// Common passwords in lowercase, one per line. See `common.LICENSE` for their source.
+const COMMON: &str = include_str!("common.txt");
+
+/// Returns the hash to store for a new password.
+/// # Errors
+/// 422: the password is not allowed. 503: too many passwords are waiting.
+pub async fn hash_new(app: &App, queue: Queue, password: String) -> Result<String, Problem> {
+    check(&password).map_err(Problem::refused)?;
+    let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
+    let hash = turn.run(move || auth::hash_password(&password)).await;
+    hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
+}
+
+/// The response when there is no turn.
+pub fn busy() -> Problem {
+    Problem::unavailable("too many passwords are checked at once, try again")
+}
+
+fn check(password: &str) -> Result<(), &'static str> {
+    if password.len() > BYTES_MAX || password.chars().count() < CHARS_MIN {
+        return Err("a password must have at least 8 characters and at most 1024 bytes");
+    }
+    let lowercase = password.trim().to_lowercase();
+    let chars: Vec<char> = lowercase.chars().collect();
+    // The list lacks most repetitions such as `abababab`, and runs such as `23456789`.
+    let repeats = (1..=chars.len() / 2).take(CHARS_MIN).any(|period| chars[period..] == chars[..chars.len() - period]);
+    let is_run = chars.windows(2).all(|pair| u32::from(pair[0]).abs_diff(u32::from(pair[1])) <= 1);
+    if repeats || is_run || COMMON.lines().any(|common| common == lowercase) {
+        return Err("this password is too easy to guess: choose a less common one");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_and_common_passwords_are_refused() {
+        for short in ["", "s3cr3t!", "密码好", &"é1".repeat(400)] {
+            assert!(check(short).is_err_and(|reason| reason.contains("8 characters")), "{short}");
+        }
+        for common in
+            ["password", "PassWord1", "12345678", "qwertyuiop", "passwordpassword", "xyxyxyxyx", "cdefghij", "        "]
+        {
+            assert!(check(common).is_err_and(|reason| reason.contains("easy to guess")), "{common}");
+        }
+        for good in ["a long password", "correct horse battery staple", "k7#pq2vz", "春眠不觉晓处处闻"] {
+            assert_eq!(check(good), Ok(()), "{good}");
+        }
+    }
+}
