@@ -19,6 +19,7 @@ mod mem_disk;
 mod priority;
 mod raft_log;
 mod raft_log_open;
+mod record_types;
 mod rocks;
 mod rocks_view;
 mod row_format;

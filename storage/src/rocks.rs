@@ -88,6 +88,7 @@ impl RocksEngine {
         let families = Family::ALL
             .map(|family| ColumnFamilyDescriptor::new(name(family), family_options(family, &options, &cache)));
         start_compaction_thread()?;
+        crate::record_types::repair(dir)?;
         let db = DB::open_cf_descriptors(&db_options(&options), dir, families)
             .map_err(|error| from_rocks("open", &error))?;
         Ok(Arc::new(RocksEngine::new(db)))
@@ -97,6 +98,7 @@ impl RocksEngine {
     /// # Errors
     /// Those of [`RocksEngine::open`], and `Io` when there is no database.
     pub fn open_read_only(dir: &Path) -> Result<Arc<dyn View>, StorageError> {
+        crate::record_types::check(dir)?;
         let options = RocksOptions::default();
         let cache = Cache::new_lru_cache(options.block_cache_bytes);
         let families = Family::ALL

@@ -31,6 +31,8 @@ pub enum DamageKind {
     /// The file is cut off at some byte.
     Truncate,
     Delete,
+    /// One bit is flipped in the type of a record, in the format of RocksDB's logs. Other files get any flipped bit.
+    RecordType,
 }
 
 /// The damage that was done, for the log and to repeat a run.
@@ -64,9 +66,23 @@ pub fn corrupt(data_dir: &Path, kind: Kind, harm: DamageKind, seed: u64) -> anyh
     let at = usize::try_from(dice.below(files.len() as u64))?;
     let (file, length) =
         files.into_iter().nth(at).with_context(|| format!("no file of {kind:?} in {}", data_dir.display()))?;
-    let damage = Damage { file, harm, offset: dice.below(length), bit: dice.below(8) as u8, length };
+    let mut damage = Damage { file, harm, offset: dice.below(length), bit: dice.below(8) as u8, length };
+    if harm == DamageKind::RecordType && matches!(kind, Kind::Wal | Kind::Manifest) {
+        // This bit turns the usual type into that of a recycled log.
+        (damage.offset, damage.bit) = (type_byte_at(&std::fs::read(&damage.file)?, damage.offset as usize) as u64, 2);
+    }
     damage.inflict().with_context(|| format!("damage {}", damage.file.display()))?;
     Ok(damage)
+}
+
+/// The offset of the type of the record that holds this byte. Blocks have 32 KiB; a header ends with the length (2 bytes) and the type.
+fn type_byte_at(log: &[u8], offset: usize) -> usize {
+    let (mut at, mut found) = (offset - offset % (32 << 10), offset);
+    while let Some(&[.., low, high, _]) = log.get(at..at + 7).filter(|_| at <= offset) {
+        found = at + 6;
+        at += 7 + usize::from(u16::from_le_bytes([low, high]));
+    }
+    found
 }
 
 impl Kind {
@@ -88,7 +104,7 @@ impl Damage {
         match self.harm {
             DamageKind::Delete => std::fs::remove_file(&self.file)?,
             DamageKind::Truncate => open()?.set_len(self.offset)?,
-            DamageKind::FlipBit => {
+            DamageKind::FlipBit | DamageKind::RecordType => {
                 let file = open()?;
                 let mut byte = [0];
                 file.read_exact_at(&mut byte, self.offset)?;
@@ -145,7 +161,9 @@ mod tests {
                 let left = std::fs::read(&damage.file).ok();
                 let changed = left.as_ref().map(|bytes| bytes.iter().filter(|&&byte| byte != 7).count());
                 match harm {
-                    DamageKind::FlipBit => assert_eq!((left.map(|bytes| bytes.len()), changed), (Some(1000), Some(1))),
+                    DamageKind::FlipBit | DamageKind::RecordType => {
+                        assert_eq!((left.map(|bytes| bytes.len()), changed), (Some(1000), Some(1)))
+                    }
                     DamageKind::Truncate => assert_eq!(left.map(|bytes| bytes.len() as u64), Some(damage.offset)),
                     DamageKind::Delete => assert_eq!(left, None),
                 }

@@ -220,7 +220,7 @@ fn a_node_with_damaged_files_comes_back_or_says_what_is_wrong() -> anyhow::Resul
         return Ok(());
     }
     let mut rig = Rig::started(3)?;
-    let harms = [DamageKind::FlipBit, DamageKind::Truncate, DamageKind::Delete];
+    let harms = [DamageKind::FlipBit, DamageKind::Truncate, DamageKind::Delete, DamageKind::RecordType];
     let kinds = [Kind::Wal, Kind::Manifest, Kind::Current, Kind::Watermarks, Kind::Sst];
     let saved = rig.dir.path().join("saved");
     let data = rig.node(3).data_dir.clone();

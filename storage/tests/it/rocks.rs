@@ -227,3 +227,18 @@ fn compactions_have_a_lower_priority_and_flushes_do_not() {
     assert_eq!(nice_of("(rocksdb:high)"), [own]);
     assert_eq!(nice_of("(rocksdb:low)"), [(own + storage::BACKGROUND_NICE).min(19)]);
 }
+
+#[test]
+fn a_record_with_the_type_of_a_recycled_log_does_not_hang_the_start() {
+    for kind in [5, 6, 7, 8, 11, 131] {
+        let dir = used();
+        let file = wal_files(dir.path()).into_iter().max().unwrap();
+        let mut bytes = std::fs::read(&file).unwrap();
+        let tenth = (0..10).fold(0, |at, _| at + 7 + usize::from(u16::from_le_bytes([bytes[at + 4], bytes[at + 5]])));
+        assert_eq!(std::mem::replace(&mut bytes[tenth + 6], kind), 1);
+        std::fs::write(&file, bytes).unwrap();
+        let refused = RocksEngine::open_read_only(&dir.path().join("db")).err().unwrap().to_string();
+        assert!(refused.contains(".log at byte") && refused.contains("start the node once"), "{refused}");
+        assert_eq!(Node::rocks(dir.path()).log().all().len(), 50, "type {kind}");
+    }
+}

@@ -42,7 +42,8 @@ pub fn corrupt(stage: &mut Stage) -> anyhow::Result<()> {
         corrupt::Kind::Watermarks,
     ];
     let first = stage.dice.below(kinds.len());
-    let harm = [DamageKind::FlipBit, DamageKind::Truncate, DamageKind::Delete][stage.dice.below(3)];
+    let harms = [DamageKind::FlipBit, DamageKind::Truncate, DamageKind::Delete, DamageKind::RecordType];
+    let harm = harms[stage.dice.below(harms.len())];
     let data_dir = stage.machine(victim).data_dir.clone();
     // A new node has no SST files yet, so another kind of file is damaged.
     let damage = (0..kinds.len()).find_map(|step| {
