@@ -168,6 +168,7 @@ fn main() -> anyhow::Result<()> {
     let args = Args::parse();
     // A socket is an open file. The nodes inherit the limit.
     rlimit::increase_nofile_limit(u64::MAX)?;
+    eprintln!("Rate limits are off on the nodes that this benchmark starts.");
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let local = tokio::task::LocalSet::new();
     let result = runtime.block_on(local.run_until(async {

@@ -28,6 +28,11 @@ pub fn network_of(address: IpAddr) -> IpAddr {
     }
 }
 
+/// The network by which a client is limited. Private addresses have none: they are often a proxy that was not named.
+pub fn public_network(address: IpAddr) -> Option<IpAddr> {
+    crate::geo::is_public(address.to_canonical()).then(|| network_of(address))
+}
+
 /// The nearest address that is not a trusted proxy. `hops`: the addresses as they were written, the nearest last.
 fn behind(peer: IpAddr, hops: &[&str], trusted: &[IpNet]) -> IpAddr {
     let mut address = peer.to_canonical();

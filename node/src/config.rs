@@ -38,6 +38,9 @@ pub struct Config {
     /// Number of data shards of a new cluster. It can never be changed later.
     #[arg(long, env = "EVERDESK_SHARDS", default_value_t = 6)]
     pub shards: u32,
+    /// Whether a new cluster enforces its rate limits. To change this later, use the setting `rate_limits`.
+    #[arg(long, env = "EVERDESK_RATE_LIMITS", value_name = "MODE", value_enum, default_value = "enforce")]
+    pub rate_limits: crate::rate_limits::Mode,
     /// How often a leader shows its followers that it is alive, in milliseconds.
     #[arg(long, env = "EVERDESK_HEARTBEAT_MS", default_value_t = 100)]
     pub heartbeat_ms: u64,

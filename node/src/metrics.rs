@@ -29,6 +29,8 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_connections_opened_total", Unit::Count, "Client sockets that said hello"),
     (Counter, "chat_connections_dropped_total", Unit::Count, "Client sockets closed because they read too slowly"),
     (Counter, "chat_errors_sent_total", Unit::Count, "Error frames sent to clients, by code"),
+    (Counter, "chat_rate_limited_total", Unit::Count, "Requests above a rate limit, by limit and mode"),
+    (Counter, "chat_http_bodies_refused_total", Unit::Count, "Request bodies that were late or exceeded the budget"),
     (Histogram, "chat_message_process_seconds", Unit::Seconds, "From a send's last byte to its ack, at the gateway"),
     (Histogram, "chat_stage_decode_seconds", Unit::Seconds, "Stage 1: reading a client frame"),
     (
@@ -223,6 +225,7 @@ fn register() {
             Histogram => {}
         }
     }
+    crate::rate_limits::register_metrics();
     for (name, label, values) in labelled() {
         for value in values {
             metrics::counter!(name, label => value).absolute(0);

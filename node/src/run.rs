@@ -11,9 +11,11 @@ use crate::email::Mailer;
 use crate::founding;
 use crate::gateway::LoginLimit;
 use crate::geo::{self, Geo};
+use crate::http::body_budget::{BodyBudget, limit_body};
 use crate::http::clients_server;
 use crate::listener::{Capacity, KEEP_ALIVE, protect};
 use crate::push::{Hub, SocketLimits};
+use crate::rate_limits;
 use crate::retention::Aging;
 use crate::search::Indexes;
 use crate::shard_calls::{NodeHooks, Outside};
@@ -64,6 +66,7 @@ pub struct App {
     pub backups: crate::backup::Jobs,
     pub admin: crate::admin::Shared,
     pub audit: crate::audit::Audit,
+    pub(crate) bodies: BodyBudget,
     pub uploads: crate::attachments::Uploads,
     pub geo: Arc<Geo>,
     /// `None` when this node sends no e-mails.
@@ -146,6 +149,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         backups: Default::default(),
         admin: crate::admin::Shared::new(config.allow_drills, allowed),
         audit: Default::default(),
+        bodies: BodyBudget::default(),
         uploads: Default::default(),
         geo: Arc::new(geo),
         mailer,
@@ -164,6 +168,8 @@ fn spawn_watchers(app: &App) {
     app.runtime.spawn(crate::backup::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(crate::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(crate::disk_watch::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(crate::storage_quota::watch(Arc::downgrade(&app.hub)));
     app.runtime.spawn(crate::leader_history::watch_meta(Arc::downgrade(&app.hub)));
 }
 
@@ -227,6 +233,9 @@ fn start_cluster(
         anyhow::Ok(ClusterNode::start(node_config, None, listener.into(), make_hooks, password).await?)
     });
     let node = started.with_context(|| format!("data directory {}", config.data_dir.display()))?;
+    if node.founded() {
+        handle.block_on(rate_limits::set_first_mode(&node, config.rate_limits));
+    }
     founding::announce(&node, &config.data_dir, &addresses, &password, handle)?;
     Ok(node)
 }
@@ -248,6 +257,7 @@ fn operators_server(app: Data<App>, listener: TcpListener) -> std::io::Result<ac
     let server = HttpServer::new(move || {
         HttpApp::new()
             .app_data(app.clone())
+            .wrap(from_fn(limit_body))
             .wrap(from_fn(crate::gateway::allow_operators_pages))
             .wrap(from_fn(protect))
             .configure(crate::admin::configure)

@@ -454,7 +454,7 @@ impl Cluster {
     /// The node does not answer.
     pub async fn figure(&self, number: u64, name: &str) -> anyhow::Result<f64> {
         let text = http::get(&self.node(number).client, "/metrics", &[("Connection", "close")]).await?.text();
-        let of_name = |line: &&str| line.split(['{', ' ']).next() == Some(name);
+        let of_name = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']));
         let values = text.lines().filter(of_name).filter_map(|line| line.rsplit_once(' ')?.1.parse::<f64>().ok());
         Ok(values.sum())
     }

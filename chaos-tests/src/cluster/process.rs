@@ -44,6 +44,8 @@ impl NodeProcess {
         let mut line = before.chain([binary.as_os_str().to_owned()]).chain(args.iter().map(OsString::from));
         let child = Command::new(line.next().unwrap_or_default())
             .args(line)
+            // Tests and benchmarks write far faster than people. `--rate-limits` overrides this.
+            .env("EVERDESK_RATE_LIMITS", "off")
             .stdin(Stdio::null())
             .stdout(open()?)
             .stderr(open()?)

@@ -10,6 +10,7 @@ mod kills;
 mod planned;
 
 mod presence;
+mod socket_rights;
 
 mod deposed;
 
@@ -28,6 +29,8 @@ mod recover;
 mod malformed;
 
 mod figures;
+
+mod limits;
 
 mod listeners;
 

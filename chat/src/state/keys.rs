@@ -219,6 +219,14 @@ pub(crate) fn block(session: SessionId, first_seq: u64) -> Vec<u8> {
     key(b'E', &[&session.0.to_be_bytes(), &first_seq.to_be_bytes()])
 }
 
+/// The prefix of all sessions' blocks.
+pub(crate) const BLOCKS: &[u8] = b"E";
+
+/// The session from a block's key.
+pub(crate) fn block_session(key: &[u8]) -> Option<SessionId> {
+    Some(SessionId(u128::from_be_bytes(*key.get(1..)?.first_chunk()?)))
+}
+
 /// All blocks of a session.
 pub(crate) fn blocks(session: SessionId) -> Vec<u8> {
     key(b'E', &[&session.0.to_be_bytes()])

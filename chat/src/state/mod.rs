@@ -10,3 +10,4 @@ pub(crate) mod session_scan;
 pub(crate) mod side_rows;
 pub(crate) mod state_hash;
 pub(crate) mod timers;
+mod usage;

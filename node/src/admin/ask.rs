@@ -111,6 +111,12 @@ pub enum Ask {
     InboxChanges(ChangesAsk),
     /// The visitors of a site who have a page open.
     Online(OnlineAsk),
+    /// Those of these sessions whose visitor is blocked, in the shards that the node leads.
+    Blocked {
+        sessions: Vec<SessionId>,
+    },
+    /// What sites with a quota store in the shards that the node leads.
+    StorageUsage,
     /// The pages that loaded a site's widget from this node.
     EmbeddingPages {
         site: SiteId,
@@ -191,6 +197,8 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> Told {
         }
         Ask::InboxChanges(ask) => told::<Changes>(&read(node, move |node| changes_here(node, &ask)).await?),
         Ask::Online(ask) => told::<OnlineFound>(&crate::api::on_this_node(local, &ask)),
+        Ask::Blocked { sessions } => told(&read(node, move |node| Ok(crate::api::blocked_here(node, sessions))).await?),
+        Ask::StorageUsage => told(&local.hub.storage_quotas.measured()),
         Ask::EmbeddingPages { site } => told(&local.hub.embedding_pages.of_site(site)),
         Ask::Deliveries { webhook } => told(&local.hub.deliveries.of(webhook)),
         Ask::Present { session } => told(&crate::email::on_this_node(&local.hub, session)),

@@ -5,6 +5,7 @@ use crate::audit::{self, Actor};
 use crate::auth;
 use crate::credentials::{Credential, Permit};
 use crate::gateway::Account;
+use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
 use crate::http::route::{Route, role_name};
@@ -13,7 +14,7 @@ use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
 use actix_web::middleware::Next;
-use actix_web::web::{self, Data};
+use actix_web::web::Data;
 use actix_web::{HttpMessage, HttpRequest, ResponseError};
 use base64ct::{Base64, Encoding};
 use proto::log::command::{Role, TokenHash};
@@ -61,6 +62,7 @@ impl Guard for Role {
             let denied = Problem::new(StatusCode::FORBIDDEN, detail);
             return Ok(request.into_response(denied.error_response()));
         }
+        body_budget::set_sender(request.request(), Sender::Member);
         request.extensions_mut().insert(Permit::of_operators(bearer.credential, route.access));
         request.extensions_mut().insert(bearer.role);
         Box::pin(audit::pass_on(&app, route, actor, &bearer.hash, request, next)).await
@@ -105,8 +107,9 @@ async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer>
     let password = password_of(encoded)?;
     let address = request.peer_addr().map(|address| address.ip());
     let attempt = app.logins.admit(Account::Operator, address, Instant::now()).ok()?;
-    let verified = web::block(move || auth::verify_password(&password, Some(&stored))).await;
-    if !matches!(verified, Ok(Ok(true))) {
+    let turn = app.logins.turn(attempt.queue()).await?;
+    let verified = turn.run(move || auth::verify_password(&password, Some(&stored))).await;
+    if !matches!(verified, Some(Ok(true))) {
         tracing::warn!(address = %crate::audit::address_text(address), "somebody sent a wrong admin password");
         return None;
     }

@@ -115,7 +115,11 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let causes: Vec<WarningView> =
         of_nodes.chain(of_links).chain(founder).map(|(node, what)| WarningView::new(node, what)).collect();
     texts.extend(causes.iter().map(|cause| cause.text.clone()));
-    let health = Verdict { causes, ..judge(&nodes, &shards, texts) };
+    let mut health = Verdict { causes, ..judge(&nodes, &shards, texts) };
+    if let Some(advice) = crate::rate_limits::advice(&app.cluster) {
+        health.summary = format!("{} {advice}", health.summary);
+        health.advice.push(advice);
+    }
     let (node, cluster) = (app.cluster.me, app.cluster.cluster.to_string());
     let name = app.cluster.with_meta(|state| state.name()).flatten().map(|name| name.to_string());
     Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards }))

@@ -7,6 +7,7 @@ use super::{
 };
 use crate::admin::{agent_routes, cluster_routes};
 use crate::http::route::Route;
+use crate::storage_quota::{self, QuotaBody, StorageView};
 use crate::webhooks::delivery_log;
 use actix_web::web;
 use proto::log::command::Role::{Admin, Monitor, Operator, Viewer};
@@ -17,6 +18,7 @@ pub fn table() -> Vec<Route> {
     table.extend(cluster_routes::of_shards());
     table.extend(cluster_routes::of_newcomers());
     table.extend(of_accounts());
+    table.extend(of_quotas());
     table.extend(agent_routes::of_agents());
     table.extend(of_sessions());
     table.extend(of_desks());
@@ -27,6 +29,20 @@ pub fn table() -> Vec<Route> {
     table.extend(of_backups_and_builds());
     table.extend(of_the_audit_log());
     table
+}
+
+fn of_quotas() -> Vec<Route> {
+    let path = "/admin/v1/sites/{site}/quota";
+    vec![
+        Route::get(path, Monitor, "sites quota", "Get a site's storage use and quota", || {
+            web::get().to(storage_quota::show)
+        })
+        .answers::<StorageView>(200),
+        Route::put(path, Admin, "sites set-quota", "Set a site's storage quota", || web::put().to(storage_quota::set))
+            .audited()
+            .takes::<QuotaBody>()
+            .answers::<StorageView>(200),
+    ]
 }
 
 fn of_accounts() -> Vec<Route> {

@@ -23,18 +23,19 @@ pub const WATCHERS_MAX: usize = 32;
 const STILL_THERE: Duration = Duration::from_secs(15);
 
 /// The type of a setting, and its limits.
-enum Kind {
+pub(crate) enum Kind {
     Number { least: u64, most: u64 },
     Filter,
+    Choice(&'static [&'static str]),
 }
 
 /// A setting that exists.
-struct Setting {
-    name: &'static str,
-    kind: Kind,
+pub(crate) struct Setting {
+    pub name: &'static str,
+    pub kind: Kind,
     /// `None` when each node's own flag decides.
-    default: Option<&'static str>,
-    about: &'static str,
+    pub default: Option<&'static str>,
+    pub about: &'static str,
 }
 
 const SETTINGS: &[Setting] = &[
@@ -80,7 +81,23 @@ const SETTINGS: &[Setting] = &[
         default: Some("60"),
         about: "Seconds without a call after which a session's actor leaves memory.",
     },
+    Setting {
+        name: crate::disk_watch::FREE_PERCENT_MIN,
+        kind: Kind::Number { least: 0, most: 100 },
+        default: Some("5"),
+        about: "Percent of free disk space below which a node warns, and refuses new visitors and uploads.",
+    },
+    Setting {
+        name: crate::rate_limits::MODE,
+        kind: Kind::Choice(&["off", "observe", "enforce"]),
+        default: Some("observe"),
+        about: "Whether rate limits are ignored (off), only counted in the metrics (observe), or enforced (enforce).",
+    },
 ];
+
+fn known() -> impl Iterator<Item = &'static Setting> {
+    SETTINGS.iter().chain(crate::rate_limits::SETTINGS)
+}
 
 impl Setting {
     fn check(&self, value: &str) -> Result<(), Problem> {
@@ -89,6 +106,10 @@ impl Setting {
                 Ok(number) if (least..=most).contains(&number) => Ok(()),
                 _ => Err(Problem::refused(format!("{} must be a number from {least} to {most}", self.name))),
             },
+            Kind::Choice(choices) if choices.contains(&value) => Ok(()),
+            Kind::Choice(choices) => {
+                Err(Problem::refused(format!("{} must be one of {}", self.name, choices.join(", "))))
+            }
             Kind::Filter if value.len() > super::log::FILTER_BYTES_MAX => {
                 Err(Problem::refused("a log filter must have at most 256 bytes"))
             }
@@ -107,18 +128,22 @@ pub(crate) fn check(name: &str, value: &str) -> Result<(), Problem> {
 }
 
 fn of_name(name: &str) -> Result<&'static Setting, Problem> {
-    SETTINGS
-        .iter()
+    known()
         .find(|setting| setting.name == name)
         .ok_or_else(|| Problem::not_found("no such setting: `everdesk admin settings list` lists them"))
 }
 
 /// The current value of a setting that is a number and has a default.
 pub fn number(node: &ClusterNode, name: &'static str) -> u64 {
-    let setting = SETTINGS.iter().find(|setting| setting.name == name).expect("callers name settings of the list");
+    text(node, name).parse().expect("callers name settings that are numbers")
+}
+
+/// The current value of a setting that has a default.
+pub fn text(node: &ClusterNode, name: &'static str) -> String {
+    let setting = of_name(name).expect("callers name settings of the list");
     let set = node.with_meta(|state| state.setting(name).map(str::to_owned)).flatten();
     let set = set.filter(|value| setting.check(value).is_ok());
-    set.as_deref().or(setting.default).and_then(|value| value.parse().ok()).expect("a default of the list is a number")
+    set.unwrap_or_else(|| setting.default.expect("callers name settings with a default").to_owned())
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -127,6 +152,8 @@ pub enum SettingType {
     Number,
     /// A log filter.
     Filter,
+    /// One of the words that `about` lists.
+    Choice,
 }
 
 /// A setting of the cluster.
@@ -154,6 +181,7 @@ fn view(setting: &Setting, value: Option<String>) -> SettingView {
     let (kind, least, most) = match setting.kind {
         Kind::Number { least, most } => (SettingType::Number, Some(least), Some(most)),
         Kind::Filter => (SettingType::Filter, None, None),
+        Kind::Choice(_) => (SettingType::Choice, None, None),
     };
     let default = setting.default.map(str::to_owned);
     SettingView { name: setting.name.into(), value, default, kind, least, most, about: setting.about.into() }
@@ -162,7 +190,7 @@ fn view(setting: &Setting, value: Option<String>) -> SettingView {
 fn all(app: &App) -> Result<Settings, Problem> {
     read_meta(app, |state| {
         let value = |setting: &Setting| state.setting(setting.name).map(str::to_owned);
-        Settings { settings: SETTINGS.iter().map(|setting| view(setting, value(setting))).collect() }
+        Settings { settings: known().map(|setting| view(setting, value(setting))).collect() }
     })
 }
 
@@ -271,7 +299,7 @@ mod tests {
 
     #[test]
     fn every_setting_takes_its_default_and_its_bounds_and_nothing_beyond() {
-        for setting in SETTINGS {
+        for setting in known() {
             assert!(setting.default.is_none_or(|value| setting.check(value).is_ok()), "{}", setting.name);
             if let Kind::Number { least, most } = setting.kind {
                 assert!(setting.check(&least.to_string()).is_ok() && setting.check(&most.to_string()).is_ok());

@@ -43,6 +43,8 @@ pub struct Verdict {
     pub warnings: Vec<String>,
     /// The causes of the warnings, for pages that say them in another language. Those of nodes with an earlier version are missing.
     pub causes: Vec<WarningView>,
+    /// Recommended steps that do not affect the state.
+    pub advice: Vec<String>,
 }
 
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -102,7 +104,16 @@ pub fn judge(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) ->
     });
     summary.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
     let summary = summary.join(" ");
-    Verdict { state, summary, nodes_down, shards_without_majority, shards_electing, warnings, causes: Vec::new() }
+    Verdict {
+        state,
+        summary,
+        nodes_down,
+        shards_without_majority,
+        shards_electing,
+        warnings,
+        causes: Vec::new(),
+        advice: Vec::new(),
+    }
 }
 
 /// Says why nothing can be written to a shard: it has no majority, and did not get one within `MAJORITY_WITHIN`. `None` when it has one, as far as

@@ -8,8 +8,10 @@ use crate::admin::sessions::call_shard;
 use crate::audit::{self, Actor};
 use crate::auth::{self, Bearer};
 use crate::credentials::{Credential, Permit};
+use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
+use crate::rate_limits::{Key, Limit};
 use crate::run::App;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -55,12 +57,19 @@ impl Guard for Access {
             let denied = Problem::new(StatusCode::FORBIDDEN, denial(route.access, &caller.who));
             return Ok(request.into_response(denied.error_response()));
         }
-        if let Who::Agent { agent, .. } = caller.who
-            && route.method.is_write()
-            && route.path.starts_with("/v1/conversations/")
-        {
-            app.hub.notices.acts(agent);
+        if route.writes_conversation() {
+            let (limit, key) = match caller.who {
+                Who::Agent { agent, .. } => {
+                    app.hub.notices.acts(agent);
+                    (Limit::AgentSends, Key::from(agent))
+                }
+                Who::Key { .. } => (Limit::KeySends, Key::from(&caller.hash)),
+            };
+            if let Err(limited) = app.hub.rate_limits.take(limit, key, 1) {
+                return Ok(request.into_response(Problem::from(limited).error_response()));
+            }
         }
+        body_budget::set_sender(request.request(), Sender::Member);
         let hash = caller.hash;
         request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
         request.extensions_mut().insert(caller);

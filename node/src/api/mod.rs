@@ -55,7 +55,7 @@ pub(crate) use conversation_writes::{Holder, settled};
 pub(crate) use conversations::done;
 pub(crate) use dry_run::{DryRunBody, dry_run_here};
 pub use guard::caller_of;
-pub use online::{OnlineAsk, OnlineFound, on_this_node};
+pub use online::{OnlineAsk, OnlineFound, blocked_here, on_this_node};
 pub(crate) use password_links::{
     LINK_PATH, LinkBody, MadeLink, new_link, revoke_before as revoke_link_before, use_link,
 };

@@ -8,7 +8,9 @@ use crate::http::problem::Problem;
 use crate::run::App;
 use crate::shard_calls::Local;
 use actix_web::web::{Data, Json, Query};
+use cluster::node::ClusterNode;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
+use proto::log::command::Target;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::UNIX_EPOCH;
@@ -111,9 +113,35 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
         }
     }
     let is_cut = all.len() > limit;
-    let visitors: Vec<Online> = all.into_values().take(limit).collect();
+    let mut visitors: Vec<Online> = all.into_values().take(limit).collect();
+    hide_visits_of_blocked(&app, &mut visitors).await;
     let next = visitors.last().map(|online| online.session).filter(|_| is_cut);
     Ok(Json(OnlineView { visitors, count, next, partial }))
+}
+
+/// Removes the addresses and titles that blocked visitors sent. Only the leaders of their sessions know who is blocked.
+async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
+    let sessions: Vec<SessionId> = visitors.iter().filter(|one| one.visit.is_some()).map(|one| one.session).collect();
+    if sessions.is_empty() {
+        return;
+    }
+    let found = ask_all::<Vec<SessionId>>(app, || Ask::Blocked { sessions: sessions.clone() }).await;
+    let blocked: Vec<SessionId> = found.into_iter().flat_map(|(_, blocked)| blocked).collect();
+    for visitor in visitors.iter_mut().filter(|one| blocked.contains(&one.session)) {
+        (visitor.visit, visitor.campaign) = (None, BTreeMap::new());
+    }
+}
+
+/// Those of the sessions whose visitor is blocked, in the shards that this node leads.
+pub fn blocked_here(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<SessionId> {
+    let (shards, now_ms) = (node.router.locals(), cluster::shard::now_ms());
+    sessions.retain(|session| {
+        let id = node.router.shard_of(Target::Session(*session));
+        let shard = shards.iter().find(|shard| shard.id == id && shard.serving().is_some());
+        let view = shard.and_then(|shard| shard.peek(|state, rows| state.session(rows, *session)).ok()?);
+        view.and_then(|view| view.blocked_ms).is_some_and(|until_ms| now_ms < until_ms)
+    });
+    sessions
 }
 
 /// The visitors who are connected to this node.

@@ -4,7 +4,7 @@
 use super::access::{Caller, Who};
 use crate::admin::sessions::call_shard;
 use crate::admin::{Answer, catch_up, propose, read_meta};
-use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, file_in, portrait};
+use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, file_in, portrait};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::run::App;
@@ -121,7 +121,7 @@ pub async fn set_my_picture(
     body: Payload,
 ) -> Answer<ProfileView> {
     let agent = own(&caller)?;
-    repaint(&app, caller.site, agent, &request, body).await
+    repaint(&app, &caller, agent, &request, body).await
 }
 
 pub async fn set_picture(
@@ -132,13 +132,13 @@ pub async fn set_picture(
     body: Payload,
 ) -> Answer<ProfileView> {
     let agent = named(&app, &caller, &of, true).await?;
-    repaint(&app, caller.site, agent, &request, body).await
+    repaint(&app, &caller, agent, &request, body).await
 }
 
 /// Stores the body as the agent's picture. An empty body removes the picture.
 async fn repaint(
     app: &Data<App>,
-    site: SiteId,
+    caller: &Caller,
     agent: AgentId,
     request: &HttpRequest,
     body: Payload,
@@ -146,6 +146,8 @@ async fn repaint(
     if ItemKind::Picture.version() > app.cluster.version() {
         return Err(Problem::refused(UPGRADE_FIRST));
     }
+    let site = caller.site;
+    let mut room = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
     let too_large = || {
         let detail = format!("a picture has at most {PORTRAIT_UPLOAD_BYTES_MAX} bytes: make it smaller");
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
@@ -155,7 +157,7 @@ async fn repaint(
     let bytes = reading.await.map_err(late)?.map_err(|_| too_large())?;
     let bytes = bytes.map_err(|_| Problem::bad_request("the body ends early"))?;
     let (_, bytes) = file_in(request, bytes.into())?;
-    let picture = if bytes.is_empty() { None } else { Some(portrait(app, bytes.into()).await?) };
+    let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes.into()).await?) };
     let number = picture.as_deref().map(number_of);
     let text = picture.map(|bytes| Base64::encode_string(&bytes));
     // A new picture is stored before its address is published. An old one is deleted after its address was removed.

@@ -4,7 +4,7 @@
 use crate::client_address::network_of;
 use crate::http::problem::Problem;
 use parking_lot::Mutex;
-use proto::ids::SessionId;
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::TokenHash;
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -47,25 +47,38 @@ enum Whose {
     Session(SessionId),
     Address(IpAddr),
     Credential(TokenHash),
+    /// The visitors of a site, or its agents and keys.
+    Site(Option<SiteId>, bool),
+}
+
+/// The uploads under way of one sender, address or site.
+struct UnderWay {
+    count: usize,
+    /// Lets only one of their images wait for the encoder, so that senders and sites take turns.
+    queue: Arc<Semaphore>,
 }
 
 /// The limits that all uploads of a node share.
 pub struct Uploads {
     visitors: Share,
     agents: Share,
-    under_way: Mutex<HashMap<Whose, usize>>,
-    /// Lets one image be re-encoded at a time: a large one takes a processor and a few hundred MiB.
-    pub(super) studio: Semaphore,
+    under_way: Mutex<HashMap<Whose, UnderWay>>,
 }
 
 struct Share {
     bytes: Arc<Semaphore>,
     work: Semaphore,
+    /// Lets one image be re-encoded at a time: a large one takes a processor and a few hundred MiB.
+    encoder: Arc<Semaphore>,
 }
 
 impl Share {
     fn new(bytes: usize) -> Share {
-        Share { bytes: Arc::new(Semaphore::new(bytes)), work: Semaphore::new(WORKING_MAX) }
+        Share {
+            bytes: Arc::new(Semaphore::new(bytes)),
+            work: Semaphore::new(WORKING_MAX),
+            encoder: Arc::new(Semaphore::new(1)),
+        }
     }
 }
 
@@ -75,7 +88,6 @@ impl Default for Uploads {
             visitors: Share::new(VISITORS_BYTES_MAX),
             agents: Share::new(AGENTS_BYTES_MAX),
             under_way: Mutex::default(),
-            studio: Semaphore::new(1),
         }
     }
 }
@@ -96,14 +108,9 @@ impl Uploads {
         let whose = [Some((one, OF_ONE_MAX)), address.map(|at| (Whose::Address(at), OF_ADDRESS_MAX))];
         let mut room = Room { uploads: self, sender, counted: Vec::new(), held: None };
         for (whose, most) in whose.into_iter().flatten() {
-            let mut under_way = self.under_way.lock();
-            let count = under_way.entry(whose).or_default();
-            if *count >= most {
-                drop(under_way);
+            if room.count(whose).0 > most {
                 return Err(busy("you have as many uploads under way as you can, try again when one is done"));
             }
-            *count += 1;
-            room.counted.push(whose);
         }
         room.take_bytes(BYTES_MIN)?;
         Ok(room)
@@ -119,6 +126,40 @@ pub struct Room<'a> {
 }
 
 impl<'a> Room<'a> {
+    /// Counts this upload for somebody. Returns the number of their uploads, and their queue.
+    fn count(&mut self, whose: Whose) -> (usize, Arc<Semaphore>) {
+        let mut all = self.uploads.under_way.lock();
+        let theirs = all.entry(whose).or_insert_with(|| UnderWay { count: 0, queue: Arc::new(Semaphore::new(1)) });
+        theirs.count += 1;
+        self.counted.push(whose);
+        (theirs.count, theirs.queue.clone())
+    }
+
+    /// Decodes or encodes an image, when it is the turn of this sender and site.
+    /// # Errors
+    /// 503: too many images wait, or the node is stopping.
+    pub async fn encode<T: Send + 'static>(
+        &mut self,
+        site: Option<SiteId>,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Problem> {
+        let of_sender = self.uploads.under_way.lock()[&self.counted[0]].queue.clone();
+        let (_, of_site) = self.count(Whose::Site(site, matches!(self.sender, Sender::Visitor { .. })));
+        let queues = [of_sender, of_site, self.uploads.share(self.sender).encoder.clone()];
+        let waiting = async {
+            let mut turns = Vec::new();
+            for queue in queues {
+                turns.push(queue.acquire_owned().await);
+            }
+            turns
+        };
+        let turns = tokio::time::timeout(TURN_WITHIN, waiting).await;
+        let turns = turns.map_err(|_| busy("this node has too many images to process, try again"))?;
+        // The turn ends with the work, even if the request has ended before.
+        let done = tokio::task::spawn_blocking(move || (work(), turns).0).await;
+        done.map_err(|_| Problem::unavailable("the node is stopping"))
+    }
+
     /// Reserves memory for bytes that have arrived.
     /// # Errors
     /// 503: other uploads use all the memory for them.
@@ -148,9 +189,9 @@ impl Drop for Room<'_> {
     fn drop(&mut self) {
         let mut under_way = self.uploads.under_way.lock();
         for whose in &self.counted {
-            if let Some(count) = under_way.get_mut(whose) {
-                *count -= 1;
-                if *count == 0 {
+            if let Some(theirs) = under_way.get_mut(whose) {
+                theirs.count -= 1;
+                if theirs.count == 0 {
                     under_way.remove(whose);
                 }
             }
@@ -185,6 +226,28 @@ mod tests {
         drop((open, more));
         assert!(uploads.under_way.lock().is_empty(), "a refused one is not counted either");
         assert!(uploads.begin(visitor(1, "192.0.2.1")).is_ok());
+    }
+
+    #[tokio::test]
+    async fn one_visitor_s_images_delay_other_visitors_by_one_and_agents_by_none() {
+        let (uploads, order) = (Uploads::default(), Arc::new(Mutex::new(Vec::new())));
+        let (release, released) = std::sync::mpsc::sync_channel::<()>(1);
+        let encode = async |sender, name: &'static str, wait: Option<std::sync::mpsc::Receiver<()>>| {
+            let order = order.clone();
+            let work = move || {
+                wait.iter().for_each(|wait| wait.recv().unwrap());
+                order.lock().push(name);
+            };
+            uploads.begin(sender).ok().unwrap().encode(Some(SiteId(1)), work).await.unwrap();
+        };
+        let flood = visitor(1, "192.0.2.1");
+        let agent = async {
+            encode(AGENT, "agent", None).await;
+            release.send(()).unwrap();
+        };
+        let other = encode(visitor(2, "192.0.2.2"), "other", None);
+        tokio::join!(encode(flood, "first", Some(released)), encode(flood, "second", None), other, agent);
+        assert_eq!(*order.lock(), ["agent", "first", "other", "second"]);
     }
 
     #[tokio::test]

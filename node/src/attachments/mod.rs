@@ -17,7 +17,7 @@ mod address;
 mod serve;
 
 pub use address::for_client;
-pub use admission::Uploads;
+pub use admission::{Sender, Uploads};
 pub use form::{field_in, file_in, is_form};
 pub use portrait::{UPLOAD_BYTES_MAX as PORTRAIT_UPLOAD_BYTES_MAX, portrait};
 pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_email};
@@ -58,7 +58,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
         .takes_file()
         .answers::<Uploaded>(200)
         .once()
-        .refuses(&[400, 401, 403, 404, 409, 413, 422, 429, 503]),
+        .refuses(&[400, 401, 403, 404, 409, 413, 422, 429, 503, 507]),
         read(image, "attachments image", "An image, to be shown", || web::get().to(serve::image), IMAGES),
         read(
             "/v1/images/{session}/{attachment}/thumbnail",

@@ -1,14 +1,14 @@
 //! Turns an uploaded image into an agent's picture: a square of 256 pixels.
 //! Invariant: the result contains only pixels, and is small enough to be stored with the site's resources.
 
+use super::admission::Room;
 use super::picture::{decoded, jpeg};
 use crate::http::problem::Problem;
-use crate::run::App;
-use actix_web::web::{Bytes, Data};
+use actix_web::web::Bytes;
 use chat::limits::RESOURCE_PICTURE_BYTES_MAX;
 use image::DynamicImage;
 use image::imageops::FilterType;
-use tokio::sync::Semaphore;
+use proto::ids::SiteId;
 
 /// Longest upload, in bytes.
 pub const UPLOAD_BYTES_MAX: usize = 5 << 20;
@@ -19,16 +19,12 @@ const QUALITIES: [u8; 4] = [88, 75, 55, 30];
 /// The picture is stored as Base64, in which three bytes take four characters.
 const BYTES_MAX: usize = RESOURCE_PICTURE_BYTES_MAX / 4 * 3;
 
-/// Lets one picture be made at a time: a large image takes a processor and up to a few hundred MiB.
-static STUDIO: Semaphore = Semaphore::const_new(1);
-
 /// # Errors
 /// The upload is not an image, or is too large to be decoded.
-pub async fn portrait(app: &Data<App>, bytes: Bytes) -> Result<Vec<u8>, Problem> {
-    let _place = STUDIO.acquire().await.map_err(|_| Problem::fault("no studio"))?;
+pub async fn portrait(room: &mut Room<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
+    room.take_bytes(bytes.len() as u32)?;
     // If a decoder panics, the image is treated as one that cannot be decoded.
-    let made = app.runtime.spawn_blocking(move || std::panic::catch_unwind(|| made(&bytes)).ok().flatten()).await;
-    let made = made.map_err(|_| Problem::unavailable("the node is stopping"))?;
+    let made = room.encode(Some(site), move || std::panic::catch_unwind(|| made(&bytes)).ok().flatten()).await?;
     made.ok_or_else(|| Problem::refused("the picture is no PNG, JPEG, WebP or GIF of up to 52 megapixels"))
 }
 

@@ -9,17 +9,18 @@ use crate::admin::sessions::{call_shard, of};
 use crate::api::Caller;
 use crate::api::conversations::{OfSession, done, own};
 use crate::connection::is_heard;
-use crate::http::idempotency;
 use crate::http::problem::Problem;
+use crate::http::{body_budget, idempotency};
+use crate::rate_limits::Limit;
 use crate::run::App;
-use crate::visitor_login;
+use crate::{client_address, storage_quota, visitor_login};
 use actix_web::HttpRequest;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ReqData};
 use futures_util::StreamExt;
 use proto::client;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
-use proto::ids::{AttachmentId, SessionId};
+use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes, Target, TokenHash};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, UrlSecret, Variant};
 use proto::peer::{Refused, ShardCall, ShardReply};
@@ -96,6 +97,8 @@ impl From<client::Attachment<'_>> for Uploaded {
 /// An upload: the session it is for, and who sends it.
 struct Upload<'a> {
     app: &'a Data<App>,
+    /// `None` for the files of e-mails, which share one queue.
+    site: Option<SiteId>,
     session: SessionId,
     by: Party,
     sender: Sender,
@@ -116,14 +119,36 @@ pub async fn of_visitor(
     let id = id_of(&request, session, Party::Visitor, &hash)?;
     let known = look(&app, session, id, Some(hash)).await?;
     let name = query.into_inner().name();
-    let address = crate::client_address::of(&request, &app.trusted_proxies);
-    check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
+    let address = client_address::of(&request, &app.trusted_proxies);
+    let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
+    if known.is_none() {
+        storage_quota::check_room(&app, site)?;
+        count_upload(&app, &request, session, address)?;
+    }
+    body_budget::set_sender(&request, body_budget::Sender::Visitor);
     let sender = Sender::Visitor { session, address };
-    let upload = Upload { app: &app, session, by: Party::Visitor, sender, id, name };
+    let upload = Upload { app: &app, site: Some(site), session, by: Party::Visitor, sender, id, name };
     upload.take(&request, known, body).await
 }
 
+/// Applies the rate limits to a visitor's upload, before its body is read.
+fn count_upload(app: &App, request: &HttpRequest, session: SessionId, address: Option<IpAddr>) -> Result<(), Problem> {
+    let limits = &app.hub.rate_limits;
+    limits.take(Limit::VisitorUploads, session.into(), 1)?;
+    if let Some(network) = address.and_then(client_address::public_network) {
+        let bytes = content_length(request).unwrap_or(u64::MAX).min(ATTACHMENT_BYTES_MAX as u64);
+        limits.take(Limit::AddressUploads, network.into(), 1)?;
+        limits.take(Limit::AddressUploadBytes, network.into(), bytes.div_ceil(1 << 20) as u32)?;
+    }
+    Ok(())
+}
+
+fn content_length(request: &HttpRequest) -> Option<u64> {
+    request.headers().get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
+}
+
 /// Checks that this text or name of a file would be accepted from the visitor over a socket. The same rules hold for files and for e-mails.
+/// Returns the visitor's site.
 /// # Errors
 /// The site is closed, or takes nothing like this from the visitor.
 pub async fn check_visitor(
@@ -131,7 +156,7 @@ pub async fn check_visitor(
     address: Option<IpAddr>,
     session: SessionId,
     name: &str,
-) -> Result<(), Problem> {
+) -> Result<SiteId, Problem> {
     let started = Instant::now();
     let view = loop {
         match of(app, session).await {
@@ -152,7 +177,7 @@ pub async fn check_visitor(
         let why = "this visitor is blocked or must prove who they are first, or the site does not allow a word of this";
         return Err(Problem::new(StatusCode::FORBIDDEN, why));
     }
-    Ok(())
+    Ok(site)
 }
 
 /// `POST /v1/conversations/{session}/attachments`: an upload of an agent or an API key.
@@ -167,9 +192,12 @@ pub async fn of_agent(
     let session = own(&app, caller.site, &path.session).await?.session;
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
     let known = look(&app, session, id, None).await?;
+    if known.is_none() {
+        storage_quota::check_room(&app, caller.site)?;
+    }
     let name = query.into_inner().name();
     let sender = Sender::Agent { credential: caller.hash };
-    let upload = Upload { app: &app, session, by: caller.party(), sender, id, name };
+    let upload = Upload { app: &app, site: Some(caller.site), session, by: caller.party(), sender, id, name };
     upload.take(&request, known, body).await
 }
 
@@ -191,10 +219,9 @@ pub async fn of_email(
     let sender = Sender::Visitor { session, address: None };
     let mut room = app.uploads.begin(sender)?;
     room.take_bytes(bytes.len() as u32)?;
-    let _turn = room.turn().await?;
     let source: TokenHash = Sha256::digest(&bytes).into();
-    let upload = Upload { app, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
-    upload.keep(bytes, source).await?;
+    let upload = Upload { app, site: None, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
+    upload.keep(&mut room, bytes, source).await?;
     Ok(id)
 }
 
@@ -246,11 +273,10 @@ impl Upload<'_> {
             }
             self.name = Some(name);
         }
-        let _turn = room.turn().await?;
         let source: TokenHash = Sha256::digest(&bytes).into();
         let state = match known {
             Some(state) => state,
-            None => self.keep(bytes, source).await?,
+            None => self.keep(&mut room, bytes, source).await?,
         };
         if state.source != source || state.by != self.by {
             return Err(Problem::refused("the key was used for another file").of_kind("key-reused"));
@@ -259,9 +285,10 @@ impl Upload<'_> {
     }
 
     /// Processes the file and stores it in the shard. Returns its state there.
-    async fn keep(&self, bytes: Vec<u8>, source: TokenHash) -> Result<AttachmentState, Problem> {
+    async fn keep(&self, room: &mut Room<'_>, bytes: Vec<u8>, source: TokenHash) -> Result<AttachmentState, Problem> {
         let started = Instant::now();
-        let Prepared { name, media, bytes, width, height, thumbnail } = self.prepared(bytes).await?;
+        let Prepared { name, media, bytes, width, height, thumbnail } = self.prepared(room, bytes).await?;
+        let _turn = room.turn().await?;
         self.put(Variant::Whole, &bytes).await?;
         self.put(Variant::Thumbnail, &thumbnail).await?;
         let attachment = Attachment {
@@ -283,18 +310,12 @@ impl Upload<'_> {
         look(self.app, session, self.id, None).await?.ok_or_else(|| Problem::conflict("the upload went away meanwhile"))
     }
 
-    async fn prepared(&self, bytes: Vec<u8>) -> Result<Prepared, Problem> {
-        let stopping = |_| Problem::unavailable("the node is stopping");
-        let is_picture = picture::is_picture(&bytes);
-        let _room = match is_picture {
-            true => Some(self.app.uploads.studio.acquire().await.map_err(|_| Problem::fault("no studio"))?),
-            false => None,
-        };
+    async fn prepared(&self, room: &mut Room<'_>, bytes: Vec<u8>) -> Result<Prepared, Problem> {
         let name = self.name.clone().unwrap_or_else(|| name::clean(""));
-        if !is_picture {
+        if !picture::is_picture(&bytes) {
             return Ok(picture::as_file(name, bytes));
         }
-        self.app.runtime.spawn_blocking(move || picture::anew(name, bytes)).await.map_err(stopping)
+        room.encode(self.site, move || picture::anew(name, bytes)).await
     }
 
     /// Stores the file piece by piece, so that none delays the shard's messages for long.
@@ -341,9 +362,8 @@ fn check_size(file: &[u8]) -> Result<(), Problem> {
 
 /// Reads the whole body, but never more than a file and its form may have.
 async fn read(request: &HttpRequest, mut body: web::Payload, room: &mut Room<'_>) -> Result<Vec<u8>, Problem> {
-    let told = request.headers().get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());
     let most = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
-    if told.and_then(|text| text.parse::<u64>().ok()).is_some_and(|told| told > most as u64) {
+    if content_length(request).is_some_and(|length| length > most as u64) {
         return Err(too_large());
     }
     let mut bytes = Vec::new();

@@ -70,6 +70,8 @@ pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket
     let user_agent = header.map(|text| text.chars().take(USER_AGENT_CHARS_MAX).collect());
     let address = crate::client_address::of(request, &app.trusted_proxies);
     let socket = Socket::new(app.hub.clone(), address, user_agent, app.geo.place(address));
+    let page = crate::gateway::ForeignPage::of(app, request);
+    socket.with(|state| state.page = page);
     if !app.hub.opened(&socket) {
         return Err(ErrorInfo::new(ErrorCode::Overloaded, "this node has as many sockets as it can have"));
     }

@@ -96,6 +96,11 @@ async fn visitor(
     let after = ask.resume.get(&session).map(|(seq, _)| seq + skipped);
     let found =
         hub.attach_session(socket, session, Some(ask.token), after, false).await.map_err(|reply| refused(&reply))?;
+    if let Some(page) = socket.with(|state| state.page.clone())
+        && !page.is_allowed(found.site).await.ok_or_else(|| error_of(&ShardReply::Unknown))?
+    {
+        return Err(ErrorInfo::new(ErrorCode::Forbidden, "the site does not allow this page's origin"));
+    }
     if let Some(router) = hub.router() {
         let (list, hold) = hub.blocklists.hold(&router, found.site).await;
         socket.with(|state| state.site_list = hold);

@@ -20,6 +20,9 @@ use std::time::{Duration, Instant};
 /// Frames are sent in parts of about this many bytes.
 const PART_BYTES: usize = 32 << 10;
 
+/// How long a client without a hello has to fetch the error that says so.
+const LAST_POLL_WITHIN: Duration = Duration::from_millis(500);
+
 /// How frames reach the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Way {
@@ -207,6 +210,8 @@ async fn supervise(name: String, connection: Weak<HttpConnection>) {
         && !connection.socket.with(|state| state.hello_said)
     {
         connection.socket.error(None, ErrorInfo::new(ErrorCode::HelloTimeout, "no hello within 5 s"));
+        tokio::time::sleep(LAST_POLL_WITHIN).await;
+        return connection.socket.hub.http_connections.close(&name);
     }
     loop {
         tokio::time::sleep(PING_EVERY).await;

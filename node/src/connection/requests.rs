@@ -2,6 +2,7 @@
 
 /// Requests of agents about the queue and offers, and what a page says about its visitor.
 mod agent;
+mod limits;
 /// Which page a visitor is on, and the triggers that fire there.
 mod visitor;
 
@@ -11,7 +12,7 @@ use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
 use crate::admin::ask::{Ask, ask_node};
 use crate::admin::sessions::SessionView;
 use crate::auth;
-use crate::connection::client_view::{client_event, client_party, with_names};
+use crate::connection::client_view::{client_event, with_names};
 use crate::connection::{moderation, watch};
 use crate::label_names;
 use crate::push::Hub;
@@ -23,7 +24,6 @@ use proto::client::{
 };
 use proto::ids::{SessionId, ShardId, VisitorId};
 use proto::log::command::{Command, Target};
-use proto::model::action::Act;
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use std::borrow::Cow;
@@ -68,6 +68,11 @@ fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         let wait = Duration::from_millis(50);
         return socket.error(Some(id), ErrorInfo::retry(ErrorCode::Unavailable, "the welcome is not out yet", wait));
     };
+    if let Err(limited) = limits::count(socket, who, &frame.verb) {
+        // A typing indicator is not worth sending again.
+        let body = if matches!(frame.verb, Verb::Typing(_)) { Reply::Ok } else { Reply::Error(limited.into()) };
+        return socket.write(&ServerFrame { id: Some(id), body });
+    }
     if let Who::Agent { agent, .. } = who
         && is_work(&frame.verb)
     {
@@ -196,12 +201,7 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
 /// Whether what the visitor sends is accepted.
 fn is_heard(socket: &Socket, who: Who, content: &Content<'_>) -> bool {
     let Who::Visitor { site, is_identified, .. } = who else { return true };
-    let text = match content {
-        Content::Text { text, .. } => &**text,
-        Content::Act(Act::Edit { text, .. } | Act::Rate { comment: text, .. }) => text.as_str(),
-        Content::Act(_) => "",
-    };
-    moderation::is_heard(&socket.hub, site, is_identified, socket.address, text)
+    moderation::is_heard(&socket.hub, site, is_identified, socket.address, limits::text_of(content))
 }
 
 /// The text that a visitor is typing, for the agents. Empty if it would not be accepted as a message.
@@ -373,16 +373,15 @@ fn foreign_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, 
 fn cursor(socket: &Arc<Socket>, who: Who, id: u64, ask: Cursor) {
     let session = ask.session;
     let (received, read) = (ask.received.unwrap_or(0), ask.read.unwrap_or(0));
-    let Some(visitor) = socket.with(|state| state.subscription(session).and_then(|sub| sub.visitor)) else {
-        return socket.error(
-            Some(id),
-            if may_ask(who, session) { error_of(&ShardReply::Refused(Refused::NotYours)) } else { forbidden() },
-        );
+    // The leader decides whose conversation this is. The socket may not follow it yet.
+    let from = match who {
+        Who::Visitor { visitor, .. } => proto::client::Party::Visitor(visitor),
+        Who::Agent { agent, .. } => proto::client::Party::Agent(agent),
     };
     let call = ShardCall::Propose(Command::Cursor { session, party: who.party(), received, read });
     ask_shard(socket, who, id, session, call, move |reply| {
         let ShardReply::Cursor { received, read } = *reply else { return Reply::Ok };
-        Reply::Cursor(CursorState { session, from: client_party(who.party(), visitor), received, read })
+        Reply::Cursor(CursorState { session, from, received, read })
     });
 }
 

@@ -6,6 +6,7 @@ use crate::connection::client_view::{client_event, client_party, with_names};
 use crate::connection::delivery::{Frames, Item, Pumped, Subscription, WAITING_BYTES_MAX};
 use crate::connection::page_visit::Visited;
 use crate::connection::sent::Sent;
+use crate::gateway::ForeignPage;
 use crate::geo::Place;
 use crate::message_trace::Step;
 use crate::push::Hub;
@@ -50,6 +51,8 @@ impl Who {
 pub struct State {
     pub who: Option<Who>,
     pub hello_said: bool,
+    /// The page that opened the socket, if it has another origin than the chat.
+    pub page: Option<Arc<ForeignPage>>,
     /// The welcome is queued: events and new subscriptions may follow it.
     pub welcomed: bool,
     /// An agent's token, and the generation of the account for which it was issued.

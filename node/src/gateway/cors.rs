@@ -14,8 +14,9 @@ use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderMap, HeaderValue};
 use actix_web::middleware::Next;
 use actix_web::web::{Data, Path};
-use actix_web::{FromRequest, HttpResponse};
+use actix_web::{FromRequest, HttpRequest, HttpResponse};
 use proto::ids::{SessionId, SiteId};
+use std::sync::Arc;
 
 /// Methods of the routes for visitors.
 const METHODS: &str = "GET, POST";
@@ -68,6 +69,31 @@ pub async fn allow_operators_pages<B: MessageBody + 'static>(
         |origin: &HeaderValue| operators_origins(&app).iter().any(|known| known.as_bytes() == origin.as_bytes());
     let allowed = other_origin(&request).filter(is_known);
     answer(request, next, ALL_METHODS, allowed).await
+}
+
+/// A page of another origin that has opened a socket. CORS does not apply to WebSockets, so the hello checks it.
+pub struct ForeignPage {
+    app: Data<App>,
+    origin: String,
+}
+
+impl ForeignPage {
+    /// Returns `None` for the cluster's own pages, and for clients that are no browsers.
+    pub fn of(app: &Data<App>, request: &HttpRequest) -> Option<Arc<ForeignPage>> {
+        let origin = request.headers().get(header::ORIGIN).filter(|origin| !is_member(app, origin))?;
+        let origin = String::from_utf8_lossy(origin.as_bytes()).into_owned();
+        let host = origin.split_once("://").map_or("", |(_, host)| host);
+        // Proxies may drop the port from `Host`, or pass the public name in a header of their own.
+        let names = [host, host.rsplit_once(':').map_or(host, |(name, _)| name)];
+        let mut own = ["host", "x-forwarded-host"].into_iter().filter_map(|name| request.headers().get(name));
+        let is_own = own.any(|own| names.iter().any(|name| own == name));
+        (!is_own).then(|| Arc::new(ForeignPage { app: app.clone(), origin }))
+    }
+
+    /// Whether the site allows this page. `None`: its list cannot be read now.
+    pub async fn is_allowed(&self, site: SiteId) -> Option<bool> {
+        Some(self.app.hub.public_sites.appearance(&self.app, site).await.ok()?.allows(&self.origin))
+    }
 }
 
 /// The origin of the page that asks, unless this listener served it.

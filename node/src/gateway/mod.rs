@@ -14,7 +14,7 @@ mod pictures;
 mod public_sites;
 mod widget;
 
-pub use cors::{allow as allow_origins, allow_members, allow_operators_pages};
+pub use cors::{ForeignPage, allow as allow_origins, allow_members, allow_operators_pages};
 pub use login::{NewLogin, device_of, new_token, tell_of};
 pub use login_limit::{Account, LoginLimit, Queue};
 pub use open_routes::open_routes;
@@ -45,7 +45,11 @@ use std::time::Duration;
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 /// Turns an error into a response. 429 and 503 always say when to try again.
-pub fn refuse_with(mut info: ErrorInfo<'_>) -> HttpResponse {
+pub fn refuse_with(info: ErrorInfo<'_>) -> HttpResponse {
+    refuse_with_challenge(info, None)
+}
+
+fn refuse_with_challenge(mut info: ErrorInfo<'_>, challenge: Option<&altcha::Challenge>) -> HttpResponse {
     let status = StatusCode::from_u16(info.code.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     if info.retry_after_ms.is_none() && matches!(status.as_u16(), 429 | 503) {
         info = ErrorInfo::retry(info.code, info.message, RETRY_AFTER);
@@ -61,6 +65,7 @@ pub fn refuse_with(mut info: ErrorInfo<'_>) -> HttpResponse {
         detail: &info.message,
         retry_after_ms: info.retry_after_ms,
         error: &info,
+        challenge,
     })
 }
 
@@ -75,6 +80,9 @@ struct Refusal<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     retry_after_ms: Option<u64>,
     error: &'a ErrorInfo<'a>,
+    /// The work that gets a new visitor in at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    challenge: Option<&'a altcha::Challenge>,
 }
 
 pub fn refuse(code: ErrorCode, message: &'static str) -> HttpResponse {

@@ -153,9 +153,7 @@ async fn ancestors(app: &Data<App>, request: &HttpRequest, site: Option<String>)
             None => state.sites.keys().next().copied().filter(|_| state.sites.len() == 1),
         }
     };
-    let Some(found) = app.cluster.with_meta(find).flatten() else {
-        return if site.is_some() { OWN.to_owned() } else { "*".to_owned() };
-    };
+    let Some(found) = app.cluster.with_meta(find).flatten() else { return OWN.to_owned() };
     app.hub.embedding_pages.note(found, request.headers());
     match app.hub.public_sites.appearance(app, found).await {
         Ok(appearance) if appearance.origins.is_empty() => "*".to_owned(),

@@ -1,12 +1,13 @@
 //! Creates visitors and logs them out, and says whether a site is open. Invariant: a token is sent only once its session is durable.
 
-use super::{read_body, refuse, refuse_with};
+use super::{read_body, refuse, refuse_with, refuse_with_challenge};
 use crate::admin::sessions::{call_shard, of};
 use crate::auth::{self, Bearer, IdentityKey, Secret};
 use crate::backup::chunk::hex;
 use crate::connection::error_of;
 use crate::run::App;
 use crate::visitor_identity::{self, Given, Proven};
+use crate::{client_address, rate_limits, storage_quota};
 use actix_web::web::{Bytes, Data, Path};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::limits::MERGED_MAX;
@@ -35,6 +36,9 @@ pub struct NewVisitor {
     identity: Option<Given>,
     /// The token that the page had before. Its session is merged into the visitor's own.
     was: Option<String>,
+    /// The `challenge` of a 429 answer and its `solution`, in the format of ALTCHA version 2.
+    #[schema(value_type = Option<Object>)]
+    altcha: Option<serde_json::Value>,
 }
 
 /// `POST /v1/sites/{site}/visitors`
@@ -44,7 +48,7 @@ pub async fn create(
     site: Path<String>,
     body: Result<Bytes, actix_web::Error>,
 ) -> HttpResponse {
-    let NewVisitor { identity: given, was } = match read_body(&request, body) {
+    let NewVisitor { identity: given, was, altcha } = match read_body(&request, body) {
         Ok(body) => body,
         Err(error) => return refuse_with(error),
     };
@@ -54,7 +58,14 @@ pub async fn create(
     let name = site.into_inner();
     let made = match admit(&app, &request, &name, given).await {
         Ok((site, Some(proven))) => known_visitor(&app, site, proven, was.as_deref()).await,
-        Ok((_, None)) => {
+        Ok((site, None)) => {
+            if let Err(full) = storage_quota::check_room(&app, site) {
+                return refuse_with(ErrorInfo::retry(ErrorCode::Overloaded, full.detail, storage_quota::RETRY_AFTER));
+            }
+            let network = client_address::of(&request, &app.trusted_proxies).and_then(client_address::public_network);
+            if let Err((limited, challenge)) = rate_limits::admit_visitor(&app, site, network, altcha).await {
+                return refuse_with_challenge(limited.into(), challenge.as_deref());
+            }
             let cluster = app.cluster.clone();
             app.on_raft(async move { new_visitor(&cluster, &name).await }).await.unwrap_or_else(|| Err(fault()))
         }
@@ -80,7 +91,7 @@ async fn admit(
     name: &str,
     given: Option<Given>,
 ) -> Result<(SiteId, Option<Proven>), ErrorInfo<'static>> {
-    let address = crate::client_address::of(request, &app.trusted_proxies);
+    let address = client_address::of(request, &app.trusted_proxies);
     let (site, proven) = prove(app, name, given).await?;
     let (hub, router) = (app.hub.clone(), app.cluster.router.clone());
     let list = app.on_raft(async move { hub.blocklists.ensure(&router, site).await }).await.unwrap_or_default();

@@ -1,5 +1,6 @@
 //! The HTTP server for clients: visitors, agents and their pages. Connections that become WebSockets go on in `upgraded`.
 
+use super::body_budget::limit_body;
 use super::upgraded;
 use crate::listener::{KEEP_ALIVE, protect};
 use crate::run::App;
@@ -69,7 +70,8 @@ fn routes(
     app: Data<App>,
 ) -> impl ServiceFactory<Request, Config = (), Response = Response<BoxBody>, Error = Response<BoxBody>, InitError = ()>
 {
-    let routes = HttpApp::new().app_data(app).wrap(from_fn(protect)).configure(crate::gateway::routes);
+    let routes = HttpApp::new().app_data(app).wrap(from_fn(limit_body)).wrap(from_fn(protect));
+    let routes = routes.configure(crate::gateway::routes);
     let routes = map_config(routes, |()| AppConfig::default());
     routes
         .map(|response: ServiceResponse<_>| Response::from(response).map_into_boxed_body())

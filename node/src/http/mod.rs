@@ -1,6 +1,7 @@
 //! What the APIs of sites and of operators share: routes, problems, repeated requests.
 
 pub(crate) mod body;
+pub(crate) mod body_budget;
 pub(crate) mod clients_server;
 pub(crate) mod idempotency;
 pub(crate) mod names;

@@ -263,6 +263,11 @@ impl<A> Route<A> {
         self.method.is_write() && self.audit != Some(false)
     }
 
+    /// Whether the route writes into a conversation, and so counts as a send for the rate limits.
+    pub fn writes_conversation(&self) -> bool {
+        self.method.is_write() && self.path.starts_with("/v1/conversations/")
+    }
+
     /// The names in braces.
     pub fn path_parameters(&self) -> impl Iterator<Item = &'static str> + use<A> {
         self.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'))
@@ -286,6 +291,10 @@ impl<A> Route<A> {
         }
         if self.body.is_some() {
             statuses.insert(415);
+        }
+        if self.writes_conversation() {
+            statuses.insert(429);
+            statuses.extend(self.has_file.then_some(507));
         }
         statuses
     }

@@ -1,16 +1,17 @@
 //! Limits the open sockets of a node: in all, per address, per token, and of clients that have not said hello.
 //! Invariant: each open socket is counted once, and a closed one is not counted.
 
-use crate::client_address::network_of;
-use crate::geo::is_public;
+use crate::client_address::public_network;
 use crate::sparse_map::shrink_if_sparse;
 use proto::log::command::TokenHash;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 /// Open sockets of one token, i.e. the tabs of one visitor or agent.
 const OF_TOKEN_MAX: usize = 16;
+/// Sockets without a hello from one public address. A real client sends its hello within a round trip.
+const NEW_OF_ADDRESS_MAX: usize = 128;
 /// A new socket may replace the oldest one of its token only this often. Otherwise too many tabs that reconnect would replace each
 /// other for ever.
 const GIVES_WAY_EVERY: Duration = Duration::from_secs(60);
@@ -19,10 +20,17 @@ const GIVES_WAY_EVERY: Duration = Duration::from_secs(60);
 #[derive(Debug, Default)]
 pub(super) struct Admission {
     open: HashMap<u64, Entry>,
-    /// The number of sockets that have not said hello.
-    new: usize,
-    networks: HashMap<IpAddr, usize>,
+    /// The sockets that have not said hello, oldest first.
+    new: BTreeSet<u64>,
+    networks: HashMap<IpAddr, Counts>,
     tokens: HashMap<u64, Tabs>,
+}
+
+/// The sockets of one network: all, and those without a hello.
+#[derive(Debug, Clone, Copy, Default)]
+struct Counts {
+    all: usize,
+    new: usize,
 }
 
 #[derive(Debug)]
@@ -57,20 +65,37 @@ pub(super) enum Introduced {
 }
 
 impl Admission {
+    /// When sockets without a hello hold all of their places, stops counting the oldest one and returns it. The caller must close it.
+    pub fn make_room(&mut self, address: Option<IpAddr>, limits: SocketLimits) -> Option<u64> {
+        let is_needed = self.is_crowded(limits) && self.has_room_for(address.and_then(public_network), limits);
+        let oldest = self.new.first().copied().filter(|_| is_needed)?;
+        self.close(oldest);
+        Some(oldest)
+    }
+
     /// Counts a new socket. False: a limit is reached, and the socket is refused and not counted.
     pub fn open(&mut self, number: u64, address: Option<IpAddr>, limits: SocketLimits) -> bool {
-        let network = address.filter(|address| is_public(address.to_canonical())).map(network_of);
-        let of_network = network.and_then(|network| self.networks.get(&network)).copied().unwrap_or(0);
-        // Sockets without a hello get at most half of the places, so that idle connections cannot keep clients out.
-        if self.open.len() >= limits.all || self.new >= limits.all.div_ceil(2) || of_network >= limits.of_address {
+        let network = address.and_then(public_network);
+        if self.is_crowded(limits) || !self.has_room_for(network, limits) {
             return false;
         }
         if let Some(network) = network {
-            *self.networks.entry(network).or_default() += 1;
+            let counts = self.networks.entry(network).or_default();
+            *counts = Counts { all: counts.all + 1, new: counts.new + 1 };
         }
-        self.new += 1;
+        self.new.insert(number);
         self.open.insert(number, Entry { network, token: None });
         true
+    }
+
+    /// Sockets without a hello get at most half of the places, so that idle connections cannot keep clients out.
+    fn is_crowded(&self, limits: SocketLimits) -> bool {
+        self.open.len() >= limits.all || self.new.len() >= limits.all.div_ceil(2)
+    }
+
+    fn has_room_for(&self, network: Option<IpAddr>, limits: SocketLimits) -> bool {
+        let counts = network.and_then(|network| self.networks.get(&network)).copied().unwrap_or_default();
+        counts.all < limits.of_address && counts.new < NEW_OF_ADDRESS_MAX
     }
 
     /// Counts the socket for its token, after a hello with a valid token.
@@ -91,7 +116,10 @@ impl Admission {
         }
         tabs.numbers.push(number);
         entry.token = Some(token);
-        self.new -= 1;
+        self.new.remove(&number);
+        if let Some(counts) = entry.network.and_then(|network| self.networks.get_mut(&network)) {
+            counts.new -= 1;
+        }
         introduced
     }
 
@@ -100,16 +128,16 @@ impl Admission {
         let Some(Entry { network, token }) = self.open.remove(&number) else { return };
         shrink_if_sparse(&mut self.open);
         if let Some(network) = network
-            && let Some(count) = self.networks.get_mut(&network)
+            && let Some(counts) = self.networks.get_mut(&network)
         {
-            *count -= 1;
-            if *count == 0 {
+            *counts = Counts { all: counts.all - 1, new: counts.new - usize::from(token.is_none()) };
+            if counts.all == 0 {
                 self.networks.remove(&network);
                 shrink_if_sparse(&mut self.networks);
             }
         }
         let Some(token) = token else {
-            self.new -= 1;
+            self.new.remove(&number);
             return;
         };
         if let Some(tabs) = self.tokens.get_mut(&token) {
@@ -167,6 +195,16 @@ mod tests {
     }
 
     #[test]
+    fn the_oldest_socket_without_a_hello_makes_room_and_an_address_has_few() {
+        let (mut admission, limits) = (Admission::default(), SocketLimits { all: 400, of_address: 400 });
+        assert_eq!((0..400).take_while(|number| admission.open(*number, from("8.8.8.8"), limits)).count(), 128);
+        assert!((400..472).all(|number| admission.open(number, None, limits)));
+        assert_eq!(admission.make_room(from("8.8.8.8"), limits), None, "it would be refused anyway");
+        assert_eq!(admission.make_room(from("8.8.4.4"), limits), Some(0));
+        assert!(admission.open(500, from("8.8.4.4"), limits));
+    }
+
+    #[test]
     fn one_address_of_the_internet_has_its_share_and_proxies_have_all() {
         let mut admission = Admission::default();
         let mut number = 0;
@@ -192,6 +230,6 @@ mod tests {
             admission.close(number);
         }
         assert!(admission.open.is_empty() && admission.networks.is_empty() && admission.tokens.is_empty());
-        assert_eq!(admission.new, 0);
+        assert!(admission.new.is_empty());
     }
 }

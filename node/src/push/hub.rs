@@ -13,9 +13,11 @@ use crate::metrics::StageMetrics;
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
 use crate::push::queue_position::Places;
+use crate::rate_limits::RateLimits;
 use crate::recent_figures::RecentFigures;
 use crate::site_lists::SiteLists;
 use crate::sparse_map::shrink_if_sparse;
+use crate::storage_quota::StorageQuotas;
 use crate::triggers::Triggers;
 use crate::webhooks::DeliveryLog;
 use cluster::node::ClusterNode;
@@ -73,6 +75,8 @@ pub struct Hub {
     pub(crate) embedding_pages: EmbeddingPages,
     pub(crate) deliveries: Arc<DeliveryLog>,
     pub(crate) http_connections: HttpConnections,
+    pub(crate) rate_limits: RateLimits,
+    pub(crate) storage_quotas: StorageQuotas,
     pub(super) maps: Mutex<Maps>,
     pub(super) places: Places,
     pub(crate) inboxes: InboxFollowers,
@@ -102,6 +106,8 @@ impl Hub {
             embedding_pages: EmbeddingPages::default(),
             deliveries: Arc::default(),
             http_connections: HttpConnections::default(),
+            rate_limits: RateLimits::default(),
+            storage_quotas: StorageQuotas::default(),
             maps: Mutex::default(),
             places: Places::default(),
             inboxes: InboxFollowers::default(),
@@ -171,7 +177,15 @@ impl Hub {
     /// Registers a new socket. False: this node or the client's address has too many sockets.
     pub fn opened(&self, socket: &Arc<Socket>) -> bool {
         let limits = *self.limits.read();
-        if !self.admission.lock().open(socket.number, socket.address, limits) {
+        let mut admission = self.admission.lock();
+        let replaced = admission.make_room(socket.address, limits);
+        let is_open = admission.open(socket.number, socket.address, limits);
+        drop(admission);
+        if let Some(replaced) = replaced.and_then(|number| self.all.lock().get(&number)?.upgrade()) {
+            replaced.error(None, ErrorInfo::new(ErrorCode::Overloaded, "too many sockets have not sent a hello yet"));
+            replaced.close(CloseCode::TryAgain);
+        }
+        if !is_open {
             return false;
         }
         let mut all = self.all.lock();

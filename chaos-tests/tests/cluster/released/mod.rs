@@ -63,17 +63,23 @@ fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Checks that everything that a release stored is there, and that the credentials that it issued are valid.
-async fn opens_whole(version: u16) -> anyhow::Result<()> {
+/// Starts today's build on the data directory of a release.
+pub async fn start(version: u16) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::empty(&[])?;
     unpack(version, cluster.dir())?;
     let number = cluster.add_node(Some(cluster.dir().join("data")))?;
     cluster.run(number).await?;
     cluster.wait_settled().await?;
+    Ok(cluster)
+}
+
+/// Checks that everything that a release stored is there, and that the credentials that it issued are valid.
+async fn opens_whole(version: u16) -> anyhow::Result<()> {
+    let cluster = start(version).await?;
     let answers: Vec<fill::Recorded> = serde_json::from_slice(&std::fs::read(released(version).join("answers.json"))?)?;
     ensure!(answers.len() > 20, "only {} answers were kept", answers.len());
     for fill::Recorded { operators, token, path, answer } in &answers {
-        let node = cluster.node(number);
+        let node = cluster.node(1);
         let address = if *operators { &node.admin } else { &node.client };
         let mut last = String::new();
         // The search index is rebuilt first.

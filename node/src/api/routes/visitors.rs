@@ -207,6 +207,14 @@ pub fn of_settings() -> Vec<Route<Access>> {
             || web::get().to(site::show),
         )
         .answers::<site::SettingsView>(200),
+        Route::get(
+            "/v1/storage",
+            Access::new(Admin, Scope::ReadDesk),
+            "storage show",
+            "Get the storage use and quota",
+            || web::get().to(crate::storage_quota::show),
+        )
+        .answers::<crate::storage_quota::StorageView>(200),
         Route::put("/v1/settings", write, "settings set", "Set what holds for the whole site", || {
             web::put().to(site::set)
         })

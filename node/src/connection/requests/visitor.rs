@@ -12,12 +12,12 @@ use std::time::Duration;
 
 /// Remembers which page the visitor is on, for as long as the socket is open.
 pub fn visit(socket: &Arc<Socket>, who: Who, id: u64, ask: Visit<'_>) {
-    let Who::Visitor { site, .. } = who else { return socket.error(Some(id), forbidden()) };
+    let Who::Visitor { site, is_identified, .. } = who else { return socket.error(Some(id), forbidden()) };
     if !may_ask(who, ask.session) {
         return socket.error(Some(id), forbidden());
     }
     // Agents read titles and addresses: a visitor must not use them to send blocked words.
-    let is_blocked = |text: &str| moderation::is_blocked(&socket.hub, site, socket.address, text);
+    let is_blocked = |text: &str| !moderation::is_heard(&socket.hub, site, is_identified, socket.address, text);
     let is_shown = !ask.trail.iter().any(|page| is_blocked(&page.title) || is_blocked(&page.url));
     if is_shown {
         let visit = Box::new(Visited::of(ask));

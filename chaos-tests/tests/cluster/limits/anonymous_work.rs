@@ -1,0 +1,83 @@
+//! Tests that callers without a token cannot hold a node's memory or its places for sockets.
+
+use super::*;
+use futures_util::future::join_all;
+
+/// Sends most of a body, and waits for the answer.
+async fn stall(addr: &str, path: &str, headers: &str, length: usize) -> anyhow::Result<Answer> {
+    let head = format!("POST {path} HTTP/1.1\r\nHost: x\r\n{headers}Content-Length: {length}\r\n\r\n");
+    Connection::open(addr).await?.raw(&[head.into_bytes(), vec![b' '; length - 1]].concat()).await
+}
+
+#[tokio::test]
+async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    let node = cluster.node(1);
+    let from = format!("X-Forwarded-For: {ADDRESS}\r\n");
+    let operator = format!("Authorization: Bearer {}\r\n", cluster.admin_token()?);
+    let flood = join_all((0..40).map(|_| stall(&node.client, "/v1/poll", &from, 256 << 10)));
+    let others = join_all([
+        stall(&node.client, "/v1/agents/login", &from, 100),
+        stall(&node.client, "/v1/poll", "Connection: upgrade\r\nUpgrade: websocket\r\n", 100),
+        stall(&node.admin, "/admin/v1/sites", &operator, 100),
+    ]);
+    let empty = json!({});
+    let (flood, others, visitor) = tokio::join!(flood, others, new_visitor(&cluster, ADDRESS, &empty));
+    ensure!(visitor?.status == 200, "a small body passes meanwhile");
+    let statuses: Vec<u16> = flood.into_iter().flatten().map(|answer| answer.status).collect();
+    let count = |status| statuses.iter().filter(|one| **one == status).count();
+    ensure!(count(400) <= 16 && count(503) > 0, "4 MiB wait for their deadline, the rest is refused: {statuses:?}");
+    for answer in others {
+        let answer = answer?;
+        ensure!(answer.status == 400 && answer.text().contains("did not arrive in time"), "{}", answer.text());
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn polls_without_a_hello_make_room_and_end_after_five_seconds() -> anyhow::Result<()> {
+    // With 512 files the node has 360 places, half of them for sockets without a hello.
+    let cluster = Cluster::start_one_behind(&["/usr/bin/prlimit", "--nofile=512"], &["--shards", "1"]).await?;
+    let addr = &cluster.node(1).client;
+    let visitor = http::create_visitor(addr, SITE).await?;
+    let mut connection = Connection::open(addr).await?;
+    for _ in 0..400 {
+        connection.request("POST", "/v1/poll", &[], b"").await?;
+    }
+    let _socket = Socket::hello(addr, &visitor.token, None).await.context("a visitor during the flood")?;
+    wait::until("only the visitor is left", Duration::from_secs(12), async || {
+        (cluster.figure(1, "chat_active_connections").await.ok()? < 1.5).then_some(())
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_page_outside_the_site_s_list_gets_no_frame_and_no_welcome() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    let addr = &cluster.node(1).client;
+    operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "other" })).await?;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let origins = json!({ "origins": ["https://shop.example"] });
+    ensure!(ask(addr, &owner, "PUT", "/v1/appearance", Some(&origins)).await?.status == 200);
+    for path in ["/widget/", "/widget/?site=demo&site=demo", "/widget/?site=", "/widget/index.html"] {
+        let page = ask(addr, "", "GET", path, None).await?;
+        ensure!(page.head.contains("frame-ancestors 'self'") && !page.head.contains("shop"), "{path}: {}", page.head);
+    }
+    let token = http::create_visitor(addr, SITE).await?.token;
+    let hello = json!({ "id": 1, "hello": { "token": token, "device": "d" } });
+    let own = format!("http://{addr}");
+    for (origin, expected) in
+        [("https://evil.example", "forbidden"), ("https://shop.example", "welcome"), (&own, "welcome")]
+    {
+        let mut socket = Socket::open_with(addr, &[("origin", origin)]).await?;
+        let answer = socket.ask(&hello, SOON, &mut Vec::new()).await?.to_string();
+        ensure!(answer.contains(expected), "{origin}: {answer}");
+        let mut connection = Connection::open(addr).await?;
+        let opened =
+            connection.request("POST", "/v1/poll", &[("Origin", origin)], hello.to_string().as_bytes()).await?;
+        let path = format!("/v1/poll/{}", json_of(&opened)?["connection"].as_str().context("no connection")?);
+        let answer = connection.request("GET", &path, &[], b"").await?.text();
+        ensure!(answer.contains(expected), "{origin} by polling: {answer}");
+    }
+    Ok(())
+}

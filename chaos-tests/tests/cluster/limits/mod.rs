@@ -1,0 +1,53 @@
+//! Tests what keeps one client from using up a node: budgets for bodies and sockets, rate limits, and storage quotas.
+//! The nodes trust loopback as their proxy, so a test names a public client address in a header.
+
+mod anonymous_work;
+mod rates;
+mod storage;
+
+use crate::asks::{ask, json_of};
+use crate::rest_api::{key, operate, person};
+use anyhow::{Context, ensure};
+use chaos_tests::cluster::{Cluster, SITE};
+use chaos_tests::http::{Answer, Connection};
+use chaos_tests::person::{Person, SOON};
+use chaos_tests::socket::Socket;
+use chaos_tests::wait;
+use everdesk_client::http;
+use serde_json::{Value, json};
+use std::time::Duration;
+
+const ADDRESS: &str = "203.0.113.7";
+const VISITORS: &str = "/v1/sites/demo/visitors";
+
+/// Starts a node with the limits that a new cluster has.
+async fn start() -> anyhow::Result<Cluster> {
+    let defaults = ["/usr/bin/env", "-u", "EVERDESK_RATE_LIMITS"];
+    Cluster::start_one_behind(&defaults, &["--shards", "1", "--trusted-proxy", "127.0.0.1"]).await
+}
+
+async fn set(cluster: &Cluster, name: &str, value: &str) -> anyhow::Result<()> {
+    operate(cluster, "PUT", &format!("/admin/v1/settings/{name}"), &json!({ "value": value })).await.map(drop)
+}
+
+async fn new_visitor(cluster: &Cluster, address: &str, body: &Value) -> anyhow::Result<Answer> {
+    let headers = [("X-Forwarded-For", address), ("Content-Type", "application/json")];
+    let mut connection = Connection::open(&cluster.node(1).client).await?;
+    connection.request("POST", VISITORS, &headers, body.to_string().as_bytes()).await
+}
+
+/// Creates visitors until one gets this status.
+async fn new_visitor_gets(cluster: &Cluster, status: u16) -> anyhow::Result<Value> {
+    let what = format!("a new visitor gets {status}");
+    let answer = wait::until(&what, SOON, async || {
+        new_visitor(cluster, ADDRESS, &json!({})).await.ok().filter(|answer| answer.status == status)
+    });
+    json_of(&answer.await?)
+}
+
+async fn upload(cluster: &Cluster, token: &str, bytes: usize) -> anyhow::Result<Answer> {
+    let bearer = format!("Bearer {token}");
+    let headers = [("Authorization", bearer.as_str()), ("X-Forwarded-For", ADDRESS)];
+    let mut connection = Connection::open(&cluster.node(1).client).await?;
+    connection.request("POST", "/v1/attachments?name=a.txt", &headers, &vec![b'a'; bytes]).await
+}

@@ -1,0 +1,116 @@
+//! Tests the rate limits of sends, uploads and new visitors.
+
+use super::*;
+use futures_util::future::try_join_all;
+
+/// Sends until the node refuses. Returns the number of acks, and the error.
+async fn flood(socket: &mut Socket, session: &str, round: u32, text: &str) -> anyhow::Result<(u32, Value)> {
+    for sent in 0..300 {
+        let frame =
+            json!({ "id": 2 + sent, "send": { "session": session, "cid": format!("{round}-{sent}"), "text": text } });
+        let answer = socket.ask(&frame, SOON, &mut Vec::new()).await?;
+        if answer["ack"].is_null() {
+            return Ok((sent, answer["error"].clone()));
+        }
+    }
+    Ok((300, Value::Null))
+}
+
+#[tokio::test]
+async fn a_new_cluster_limits_a_flood_and_a_reconnect_refills_no_bucket() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    let addr = &cluster.node(1).client;
+    let visitor = http::create_visitor(addr, SITE).await?;
+    let (session, text) = (visitor.session.to_string(), "x".repeat(16 << 10));
+    let (sent, error) = flood(&mut Socket::hello(addr, &visitor.token, None).await?, &session, 1, &text).await?;
+    ensure!((64..100).contains(&sent) && error["code"] == "rate_limited", "{sent}: {error}");
+    ensure!(error["retry_after_ms"].as_u64() > Some(0), "{error}");
+    let (sent, error) = flood(&mut Socket::hello(addr, &visitor.token, None).await?, &session, 2, &text).await?;
+    ensure!(sent < 10 && error["code"] == "rate_limited", "{sent}: {error}");
+    let mut statuses = Vec::new();
+    for _ in 0..24 {
+        statuses.push(upload(&cluster, &visitor.token, 10).await?.status);
+    }
+    ensure!(statuses[..16] == [200; 16] && statuses.contains(&429), "{statuses:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_limited_send_arrives_once_and_in_order() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    set(&cluster, "visitor_sends_burst", "2").await?;
+    set(&cluster, "visitor_sends_per_minute", "600").await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let texts: Vec<String> = (0..20).map(|number| format!("message {number}")).collect();
+    let acks = try_join_all(texts.iter().map(|text| visitor.client.send(new.session, text.as_str()))).await?;
+    ensure!(acks.is_sorted_by(|one, next| one.seq < next.seq) && acks.iter().all(|ack| !ack.dup), "{acks:?}");
+    let limited = cluster.figure(1, r#"chat_errors_sent_total{code="rate_limited"}"#).await?;
+    ensure!(limited > 0.0, "nothing was limited");
+    visitor.check()
+}
+
+#[tokio::test]
+async fn a_key_above_its_rate_gets_429_and_can_still_read() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    set(&cluster, "key_sends_burst", "1").await?;
+    set(&cluster, "key_sends_per_minute", "1").await?;
+    let addr = &cluster.node(1).client;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let key = key(addr, &owner, "crm", &["conversations:read", "conversations:write"]).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "hello").await?;
+    let (path, body) = (format!("/v1/conversations/{}/events", new.session), json!({ "text": "hi" }));
+    ensure!(ask(addr, &key, "POST", &path, Some(&body)).await?.status < 300);
+    let limited = ask(addr, &key, "POST", &path, Some(&body)).await?;
+    ensure!(limited.status == 429 && limited.head.contains("retry-after"), "{}", limited.text());
+    ensure!(ask(addr, &key, "GET", &path, None).await?.status == 200);
+    Ok(())
+}
+
+fn solved(refusal: &Value) -> anyhow::Result<Value> {
+    let challenge = serde_json::from_value(refusal["challenge"].clone()).with_context(|| refusal.to_string())?;
+    let solution = altcha::solve_challenge(altcha::SolveChallengeOptions::new(&challenge))?.context("not solved")?;
+    Ok(json!({ "altcha": { "challenge": challenge, "solution": solution } }))
+}
+
+#[tokio::test]
+async fn visitors_behind_one_address_get_in_by_work() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    set(&cluster, "address_visitors_burst", "1").await?;
+    set(&cluster, "address_visitors_per_minute", "1").await?;
+    let solution = solved(&new_visitor_gets(&cluster, 429).await?)?;
+    let status = async |address, body: &Value| new_visitor(&cluster, address, body).await.map(|answer| answer.status);
+    ensure!(status("203.0.113.8", &json!({})).await? == 200, "another address has its own count");
+    ensure!(status("203.0.113.8", &solution).await? == 429, "a solution is for one address");
+    let mut wrong = solution.clone();
+    wrong["altcha"]["solution"]["derivedKey"] = "00".repeat(32).into();
+    ensure!(status(ADDRESS, &wrong).await? == 429);
+    ensure!(status(ADDRESS, &solution).await? == 200);
+    ensure!(status(ADDRESS, &solution).await? == 429, "a solution works once");
+    let mut challenges = 0;
+    while !json_of(&new_visitor(&cluster, ADDRESS, &json!({})).await?)?["challenge"].is_null() {
+        challenges += 1;
+        ensure!(challenges < 20, "challenges end at ten times the rate");
+    }
+    for _ in 0..3 {
+        ensure!(status("10.0.0.1", &json!({})).await? == 200, "private addresses have no limit");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_upgraded_cluster_only_counts_and_asks_the_operator() -> anyhow::Result<()> {
+    let cluster = crate::released::start(3).await?;
+    let status = cluster.command(&["status"], "").await?;
+    ensure!(status.contains("settings set rate_limits --value enforce"), "{status}");
+    let addr = &cluster.node(1).client;
+    let visitor = http::create_visitor(addr, SITE).await?;
+    let mut socket = Socket::hello(addr, &visitor.token, None).await?;
+    let session = visitor.session.to_string();
+    ensure!(flood(&mut socket, &session, 1, "hi").await? == (300, Value::Null));
+    ensure!(cluster.figure(1, r#"chat_rate_limited_total{limit="visitor_sends",mode="observe"}"#).await? > 0.0);
+    cluster.command(&["admin", "settings", "set", "rate_limits", "--value", "enforce"], "").await?;
+    ensure!(flood(&mut socket, &session, 2, "hi").await?.1["code"] == "rate_limited");
+    ensure!(!cluster.command(&["status"], "").await?.contains("rate_limits"));
+    Ok(())
+}

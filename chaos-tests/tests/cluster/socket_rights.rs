@@ -1,0 +1,79 @@
+//! Tests that a socket has exactly the rights that the leaders and the accounts give it now.
+
+use crate::asks::{ask, json_of};
+use crate::rest_api::{done_by_any, operate, person};
+use anyhow::ensure;
+use chaos_tests::cluster::{Cluster, SITE};
+use chaos_tests::person::{Person, SOON};
+use chaos_tests::socket::Socket;
+use chaos_tests::wait;
+use everdesk_client::http;
+use serde_json::json;
+
+#[tokio::test]
+async fn a_cursor_is_accepted_before_the_socket_follows_the_session() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
+    let (_, token) = person(&cluster, SITE, "ann", "agent").await?;
+    let addr = &cluster.node(1).client;
+    let mut socket = Socket::hello(addr, &token, None).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });
+    let answer = socket.ask(&cursor, SOON, &mut Vec::new()).await?;
+    ensure!(answer["error"]["code"] == "forbidden", "not the agent's conversation: {answer}");
+    visitor.client.send(new.session, "hello").await?;
+    // Once the leader accepts a send of the agent, it accepts the cursor right behind it.
+    let send = json!({ "id": 3, "send": { "session": new.session.to_string(), "cid": "a", "text": "hi" } });
+    let started = std::time::Instant::now();
+    while socket.ask(&send, SOON, &mut Vec::new()).await?["ack"].is_null() {
+        ensure!(started.elapsed() < SOON, "the conversation was not assigned");
+    }
+    let answer = socket.ask(&cursor, SOON, &mut Vec::new()).await?;
+    ensure!(answer["cursor"]["read"] == 1, "{answer}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_supervisor_who_is_made_an_agent_stops_watching() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
+    let (sue, token) = person(&cluster, SITE, "sue", "supervisor").await?;
+    let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
+    let mut pushes = Vec::new();
+    socket.ask(&json!({ "id": 2, "seat": { "state": "away" } }), SOON, &mut pushes).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "first").await?;
+    let session = new.session.to_string();
+    socket.ask(&json!({ "id": 3, "watch": { "session": session, "on": true } }), SOON, &mut pushes).await?;
+    let ping = json!({ "id": 4, "ping": {} });
+    ensure!(socket.ask(&ping, SOON, &mut pushes).await?.to_string().contains(&session), "the watch did not begin");
+    operate(&cluster, "PUT", &format!("/admin/v1/agents/{sue}/role"), &json!({ "role": "agent" })).await?;
+    wait::until("the socket follows the session no more", SOON, async || {
+        (!socket.ask(&ping, SOON, &mut pushes).await.ok()?.to_string().contains(&session)).then_some(())
+    })
+    .await?;
+    visitor.client.send(new.session, "a secret").await?;
+    socket.ask(&ping, SOON, &mut pushes).await?;
+    ensure!(!json!(pushes).to_string().contains("a secret"), "{pushes:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_pages_of_a_blocked_visitor_are_not_shown_to_agents() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
+    let addr = &cluster.node(1).client;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let new = http::create_visitor(addr, SITE).await?;
+    let session = new.session.to_string();
+    let is_shown = async |title: &str| {
+        let mut socket = Socket::hello(addr, &new.token, None).await?;
+        let trail = json!([{ "url": "https://shop.example/", "title": title, "at": 1 }]);
+        let visit = json!({ "id": 2, "visit": { "session": session, "trail": trail } });
+        let answer = socket.ask(&visit, SOON, &mut Vec::new()).await?;
+        ensure!(answer["error"].is_null(), "{answer}");
+        let online = json_of(&ask(addr, &owner, "GET", "/v1/visitors/online", None).await?)?;
+        Ok(online.to_string().contains(title))
+    };
+    ensure!(is_shown("Shoes").await?);
+    done_by_any(&cluster, &owner, "PUT", &format!("/v1/conversations/{session}/block"), Some(json!({}))).await?;
+    ensure!(!is_shown("An insult").await?);
+    Ok(())
+}
