@@ -27,6 +27,8 @@ async fn a_new_key_adds_agents_but_cannot_get_a_login() -> anyhow::Result<()> {
     ensure!(http::login(&cluster.node(1).client, SITE, "ben", "").await.is_err());
     let listed = done_by_any(&cluster, &owner, "GET", "/v1/keys", None).await?["keys"][0].clone();
     ensure!(listed["can_set_passwords"] == false && listed["scopes"] == json!(scopes), "{listed}");
+    let me = done_by_any(&cluster, &key, "GET", "/v1/me", None).await?;
+    ensure!(me["key"]["scopes"] == listed["scopes"], "{me}");
     Ok(())
 }
 

@@ -27,6 +27,8 @@ mod ordinary;
 mod password_links;
 /// Reports.
 mod reports;
+/// What a restore repeats, and what it keeps.
+mod restores;
 mod search;
 /// What agents do with their own seat.
 mod seat;
