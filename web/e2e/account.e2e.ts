@@ -67,7 +67,7 @@ test('a new password logs out every other device, and this one goes on', async (
   await dialog().getByLabel('Current password').fill('not this one')
   await dialog().getByLabel('New password').fill('a new one for today')
   await page.keyboard.press('Enter')
-  await dialog().getByText('The current password is wrong').waitFor()
+  await dialog().getByText('The current password is incorrect').waitFor()
   await dialog().getByLabel('Current password').fill('correct horse battery staple')
   await page.keyboard.press('Enter')
   await dialog().getByText('The password is changed').waitFor()

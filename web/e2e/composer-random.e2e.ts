@@ -4,6 +4,7 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { seeded } from '../protocol/testing/random.ts'
+import { until } from './cluster.ts'
 import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const { SEED, SEEDS = 2 } = process.env
@@ -29,12 +30,14 @@ class Shift {
   readonly intended = new Map<string, string>()
   /** How many macros the agent has started from each customer's reply field. */
   readonly macros = new Map<Customer, number>()
+  #seed: number
   #random: () => number
   #open: Customer[] = []
   #current!: Customer
   #kind: 'message' | 'note' = 'message'
 
   constructor(seed: number) {
+    this.#seed = seed
     this.#random = seeded(seed)
   }
 
@@ -85,7 +88,7 @@ class Shift {
 
   async arrive() {
     if (this.#open.length >= OPEN_MAX) return
-    const customer = await node.customer(`Customer${this.customers.length}`)
+    const customer = await node.customer(`Customer ${this.#seed}.${this.customers.length}`)
     this.customers.push(customer)
     this.#open.push(customer)
   }
@@ -101,7 +104,15 @@ class Shift {
   /** The agent reads which field is shown only here. After that, only their own clicks may change it. */
   async clickRow() {
     this.#current = this.#pick(this.#open)
-    await page.locator(`#row-${this.#current.session}`).click()
+    const row = page.locator(`#row-${this.#current.session}`)
+    // The list follows a conversation that ends down to "Resolved today", and renders only the rows in view.
+    await until('the row is in view', WITHIN_MS, async () => {
+      await page.locator('.rows').evaluate(list => list.scrollTo(0, 0))
+      return row.count()
+    })
+    // Rows keep their places only under the mouse, so the list can move until the mouse has arrived.
+    await row.hover()
+    await row.click()
     await page
       .getByRole('main', { name: `Conversation with ${this.#current.name}` })
       .locator('textarea')
@@ -170,6 +181,6 @@ test.each(seeds)('everything sent has the intended recipient and kind (seed %i)'
     if (macros > (shift.macros.get(customer) ?? 0)) wrong.push(`a macro ran from a note about ${customer.name}`)
   }
   expect(wrong, shift.steps.join(', ')).toEqual([])
-  expect(failure).toBeUndefined()
+  expect(failure?.message, shift.steps.slice(-10).join(', ')).toBeUndefined()
   expect([...kinds].sort()).toEqual(['message', 'note'])
 })

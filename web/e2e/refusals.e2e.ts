@@ -1,0 +1,72 @@
+// How the pages react to rate limits and full storage. The browser injects the refusals in front of a real node.
+import { createChallenge, verifySolution } from 'altcha-lib'
+import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
+import type { Page, Route } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { bringFile, openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+
+const RETRY_AFTER_MS = 800
+const node = new SingleNode()
+let page: Page
+
+beforeAll(async () => {
+  await node.start()
+  page = await node.logIn()
+})
+afterAll(() => node.stop())
+
+const limit = (route: Route, more = {}) =>
+  route.fulfill({ status: 429, json: { retry_after_ms: RETRY_AFTER_MS, ...more } })
+
+async function open(name: string): Promise<string> {
+  const { session } = await node.customer(name)
+  await page.locator(`#row-${session}`).click()
+  await page.getByRole('textbox', { name: `Write to ${name}` }).waitFor()
+  return session
+}
+
+test('limited replies wait for retry_after_ms, and keep their order', async () => {
+  const session = await open('Ann')
+  const times: number[] = []
+  await page.route('**/events', route => (times.push(Date.now()) === 1 ? limit(route) : route.continue()))
+  for (const text of ['one', 'two']) {
+    await page.keyboard.type(text)
+    await page.keyboard.press('Enter')
+  }
+  await expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(['message: one', 'message: two'])
+  expect((times[1] ?? 0) - (times[0] ?? 0)).toBeGreaterThanOrEqual(RETRY_AFTER_MS)
+})
+
+test('a limited upload is retried, and one refused for storage is not', async () => {
+  await open('Bob')
+  let isLimited = true
+  await page.route('**/attachments?name=limited.txt', route => (isLimited ? limit(route) : route.continue()))
+  await page.route('**/attachments?name=full.txt', route => route.fulfill({ status: 507, json: {} }))
+  await bringFile(page, 'drop', 'limited.txt')
+  await page.getByText('Too many uploads').waitFor()
+  isLimited = false
+  await page.getByRole('button', { name: 'Remove limited.txt' }).waitFor()
+  await bringFile(page, 'drop', 'full.txt')
+  await page.getByRole('alert').getByText('Storage is full').waitFor()
+})
+
+test('the widget loads its solver for a challenge, and solves it', async () => {
+  const keys = { deriveKey, hmacSignatureSecret: 'secret' }
+  const challenge = await createChallenge({ ...keys, algorithm: 'PBKDF2/SHA-256', cost: 100, counter: 42 })
+  const shop = await node.open('/')
+  const steps: string[] = []
+  shop.on('request', request => {
+    if (request.url().includes('/challenge-')) steps.push('solver')
+  })
+  await shop.route('**/visitors', async route => {
+    const { altcha } = route.request().postDataJSON()
+    const isSolved = altcha && (await verifySolution({ ...keys, ...altcha })).verified
+    steps.push(isSolved ? 'solved' : 'challenged')
+    return isSolved ? route.continue({ postData: '{}' }) : limit(route, { challenge })
+  })
+  const panel = await openWidget(shop)
+  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await writeInWidget(panel, 'Hello')
+  await panel.getByText('Delivered').waitFor()
+  expect(steps).toEqual(['challenged', 'solver', 'solved'])
+})
