@@ -33,7 +33,7 @@ const PAGES: Record<string, readonly string[]> = {
     ...['GET /v1/mail', 'PUT /v1/mail', 'POST /v1/mail/test', 'GET /v1/mail/queue'],
     ...['POST /v1/mail/queue/{session}/{number}/retry', 'DELETE /v1/mail/queue/{session}/{number}'],
   ],
-  retention: ['GET /v1/settings', 'PUT /v1/settings'],
+  retention: ['GET /v1/settings', 'PUT /v1/settings', 'GET /v1/storage'],
   visitors: ['GET /v1/inbox', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   audit: ['GET /v1/audit'],
