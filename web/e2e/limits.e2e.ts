@@ -1,0 +1,116 @@
+// The pages under rate limits and a storage quota. Each test lowers its own limit.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+
+const node = new SingleNode()
+const TEXTS = ['one', 'two', 'three', 'four', 'five']
+
+beforeAll(async () => {
+  await node.start()
+  await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
+})
+afterAll(() => node.stop())
+
+function limit(name: string, perMinute: number, burst: number) {
+  node.cluster.admin('settings', 'set', `${name}_per_minute`, '--value', String(perMinute))
+  node.cluster.admin('settings', 'set', `${name}_burst`, '--value', String(burst))
+}
+
+async function startChat(text: string) {
+  const page = await node.open('/')
+  const requested: string[] = []
+  page.on('request', request => requested.push(request.url()))
+  const frames: string[] = []
+  page.on('websocket', socket => socket.on('framereceived', ({ payload }) => frames.push(String(payload))))
+  const panel = await openWidget(page)
+  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await writeInWidget(panel, text)
+  await panel.getByText('Delivered').waitFor({ timeout: 3 * WITHIN_MS })
+  const session = /"session":"(\w+)"/.exec(frames.join())?.[1] ?? ''
+  const attach = (name: string, bytes = 1) =>
+    panel.getByRole('textbox', { name: 'Write a message' }).evaluate(
+      (field, [name, bytes]) => {
+        const clipboardData = new DataTransfer()
+        clipboardData.items.add(new File([crypto.getRandomValues(new Uint8Array(1)), new Uint8Array(bytes)], name))
+        field.dispatchEvent(new ClipboardEvent('paste', { bubbles: true, clipboardData }))
+      },
+      [name, bytes] as const,
+    )
+  return { page, panel, session, frames, attach, hasSolver: requested.some(url => url.includes('/challenge-')) }
+}
+
+test("a visitor's limited messages arrive once and in order", async () => {
+  limit('visitor_sends', 120, 1)
+  const { page, panel, session, frames } = await startChat('Hello')
+  for (const text of TEXTS) await writeInWidget(panel, text)
+  const texts = async () => {
+    const { events } = await node.api<{ events: { text?: string }[] }>('GET', `conversations/${session}/events`)
+    return events.flatMap(({ text }) => text ?? [])
+  }
+  await expect.poll(texts, { timeout: WITHIN_MS }).toEqual(['Hello', ...TEXTS])
+  expect(frames.join()).toContain('rate_limited')
+  await page.context().close()
+})
+
+test("an agent's limited replies arrive once and in order", async () => {
+  limit('agent_sends', 60, 1)
+  const page = await node.logIn()
+  const { session } = await node.customer('Ann')
+  let refusals = 0
+  page.on('response', response => {
+    if (response.status() === 429) refusals++
+  })
+  await page.locator(`#row-${session}`).click()
+  const field = page.getByRole('textbox', { name: 'Write to Ann' })
+  for (const text of TEXTS) {
+    await field.fill(text)
+    await field.press('Enter')
+  }
+  await expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(TEXTS.map(text => `message: ${text}`))
+  expect(refusals).toBeGreaterThan(0)
+  expect(refusals).toBeLessThanOrEqual(2 * TEXTS.length)
+  await page.context().close()
+})
+
+test('a limited upload says so, and is retried', async () => {
+  limit('visitor_uploads', 20, 1)
+  const { page, panel, attach } = await startChat('Two files')
+  await attach('first.txt')
+  await panel.getByRole('button', { name: 'Remove first.txt' }).waitFor()
+  await attach('second.txt')
+  await panel.getByText('Too many uploads').waitFor()
+  await panel.getByRole('button', { name: 'Remove second.txt' }).waitFor()
+  await page.context().close()
+})
+
+test('the widget loads its solver only for a challenge, and gets in', async () => {
+  limit('site_visitors', 1, 1)
+  const first = await startChat('No challenge')
+  const second = await startChat('After a challenge')
+  expect([first.hasSolver, second.hasSolver]).toEqual([false, true])
+  for (const { page } of [first, second]) await page.context().close()
+})
+
+test('a full quota refuses uploads, and the admin page shows it', async () => {
+  const [{ data = '', admin = 0 } = {}] = node.cluster.nodes
+  const { token } = JSON.parse(readFileSync(join(data, 'admin.json'), 'utf8'))
+  limit('site_visitors', 600, 100)
+  const { panel, attach } = await startChat('Large files')
+  await attach('large.bin', 2 << 20)
+  await panel.getByRole('button', { name: 'Remove large.bin' }).waitFor()
+  await writeInWidget(panel, 'Here it is')
+  const answer = await fetch(`http://127.0.0.1:${admin}/admin/v1/sites/demo/quota`, {
+    method: 'PUT',
+    headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
+    body: JSON.stringify({ mib: 1 }),
+  })
+  expect(answer.ok).toBe(true)
+  const used = async () => (await node.api<{ used_bytes: number | null }>('GET', 'storage')).used_bytes ?? 0
+  await expect.poll(used, { timeout: 6 * WITHIN_MS }).toBeGreaterThan(1 << 20)
+  await attach('more.txt')
+  await panel.getByText('Storage is full').waitFor()
+  const page = await node.logIn('/desk/admin/#retention')
+  await page.getByText('The quota is used up').waitFor()
+})
