@@ -126,3 +126,54 @@ test('a machine that slept for longer than nodes wait connects anew at once', as
   expect(tried).toEqual(['one', 'one'])
   connection.close()
 })
+
+/** A connection whose first `count` frames with this verb get `rate_limited`. `sent` lists the bodies of all of them. */
+async function limitedConnection(verb: string, count: number) {
+  const sent: unknown[] = []
+  const connection = connectionTo(['one'], (base, events) => {
+    const transport = cluster.connect(base, events)
+    return {
+      close: () => transport.close(),
+      send(text) {
+        const { id, [verb]: body } = JSON.parse(text)
+        if (!body) return transport.send(text)
+        const error = { code: 'rate_limited', message: '', retry_after_ms: 500 }
+        events.onFrame(JSON.stringify(sent.push(body) > count ? { id, ok: {} } : { id, error }))
+      },
+    }
+  })
+  await vi.advanceTimersByTimeAsync(1000)
+  return { connection, sent }
+}
+
+test.each(['history', 'cursor', 'about'] as const)('a limited %s is sent again after retry_after_ms', async verb => {
+  const { connection, sent } = await limitedConnection(verb, 2)
+  const body = { session: 's1', received: 1, facts: {} }
+  const answers: ServerFrame[] = []
+  connection.ask(verb, body, answer => answers.push(answer))
+  await vi.advanceTimersByTimeAsync(499)
+  expect(sent).toEqual([body])
+  await vi.advanceTimersByTimeAsync(5000)
+  expect(sent).toEqual([body, body, body])
+  expect(answers).toMatchObject([{ ok: {} }])
+  connection.close()
+})
+
+test('a limited about is not sent again after a newer one', async () => {
+  const { connection, sent } = await limitedConnection('about', 1)
+  for (const plan of ['old', 'new']) connection.ask('about', { session: 's1', facts: { plan } })
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(sent).toMatchObject([{ facts: { plan: 'old' } }, { facts: { plan: 'new' } }])
+  connection.close()
+})
+
+test('a limited request ends with its connection', async () => {
+  const { connection, sent } = await limitedConnection('history', 1)
+  const answers: ServerFrame[] = []
+  connection.ask('history', { session: 's1' }, answer => answers.push(answer))
+  connection.restart()
+  expect(answers).toMatchObject([{ error: { code: 'disconnected' } }])
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(sent).toHaveLength(1)
+  connection.close()
+})

@@ -17,6 +17,9 @@ const GOOD_AFTER_MS = 5000
 /** Nodes end the connection of a client that was silent for so long. */
 const GIVEN_UP_AFTER_MS = 45_000
 
+/** Requests that are sent again after `rate_limited`. The outbox retries messages itself, to keep their order. */
+const RETRIED = new Set<keyof Verbs>(['history', 'cursor', 'about'])
+
 export interface ConnectionEvents {
   /** Who speaks on the next connection, and what is there already. */
   hello(): Verbs['hello']
@@ -51,6 +54,9 @@ export class Connection {
   #pause = PAUSE_MS_MIN
   #nextId = 1
   #asks = new Map<number, Ask>()
+  /** Rate-limited requests, by the timer that sends them again. */
+  #delayed = new Map<ReturnType<typeof setTimeout>, Ask['onAnswer']>()
+  #lastAbout: unknown
   #heardAt = 0
   #roundTrip = 0
   #pingEvery = 15_000
@@ -118,7 +124,18 @@ export class Connection {
   /** False when there is no connection: nothing was sent, and `onAnswer` is not called. */
   ask<V extends keyof Verbs>(verb: V, body: Verbs[V], onAnswer?: (frame: ServerFrame) => void): boolean {
     if (!this.#isReady) return false
-    this.#write(verb, body, onAnswer)
+    if (verb === 'about') this.#lastAbout = body
+    this.#write(verb, body, frame => {
+      const wait = RETRIED.has(verb) && frame.error?.code === 'rate_limited' ? frame.error.retry_after_ms : undefined
+      if (wait === undefined) return onAnswer?.(frame)
+      const timer = setTimeout(() => {
+        this.#delayed.delete(timer)
+        // An older `about` must not overwrite a newer one.
+        if (verb === 'about' && body !== this.#lastAbout) onAnswer?.(frame)
+        else this.ask(verb, body, onAnswer)
+      }, wait)
+      this.#delayed.set(timer, onAnswer)
+    })
     return true
   }
 
@@ -237,14 +254,20 @@ export class Connection {
   /** Ends the transport and tells everybody who waits. */
   #drop() {
     const asks = this.#asks
+    const delayed = this.#delayed
     this.#transport?.close()
     this.#transport = null
     this.#isReady = this.#isToRestart = false
     this.#asks = new Map()
+    this.#delayed = new Map()
     clearTimeout(this.#ping)
     clearTimeout(this.#watch)
     this.#watch = undefined
     for (const ask of asks.values()) ask.onAnswer?.({ error: DISCONNECTED })
+    for (const [timer, onAnswer] of delayed) {
+      clearTimeout(timer)
+      onAnswer?.({ error: DISCONNECTED })
+    }
   }
 
   #lost(wait?: number) {
