@@ -1,5 +1,5 @@
-// Pages explain why a node refuses a new password.
-import { afterAll, beforeAll, test } from 'vitest'
+// Pages explain why a node refuses a new password, and warn of an open password link.
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD } from './cluster.ts'
 import { SingleNode } from './single-node.ts'
 
@@ -35,4 +35,24 @@ test('the profile tells a wrong password from a common one', async () => {
     await page.keyboard.press('Enter')
     await page.getByText(result).waitFor()
   }
+})
+
+test('the console warns of a password link, and revokes it', async () => {
+  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'kim', password: PASSWORD })
+  const page = await node.logIn('/desk/console/', 'kim')
+  const notice = page.getByRole('alert').filter({ hasText: 'A password link was created' })
+  await page.getByText('All answered').waitFor()
+  expect(await notice.count()).toBe(0)
+  const { link } = await node.api<{ link: string }>('POST', `agents/${agent}/link`)
+  // An open console checks once a minute.
+  await page.clock.setSystemTime(Date.now() + 61_000)
+  expect(await notice.innerText()).toMatch(/until \w+day \d+:\d\d/)
+  await notice.getByRole('button', { name: 'Revoke link and log out' }).click()
+  await page.getByLabel('Site').waitFor()
+  const answer = await fetch(`${node.base}v1/agents/password`, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify({ link, password: 'purple tent pegs' }),
+  })
+  expect(await answer.text()).toContain('has expired')
 })

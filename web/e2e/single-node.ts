@@ -93,10 +93,10 @@ export class SingleNode {
     return page
   }
 
-  async logIn(path = '/desk/console/'): Promise<Page> {
+  async logIn(path = '/desk/console/', name = 'fern'): Promise<Page> {
     const page = await this.open(path)
     await page.getByLabel('Site').fill('demo')
-    await page.getByLabel('Name').fill('fern')
+    await page.getByLabel('Name').fill(name)
     await page.getByLabel('Password').fill(PASSWORD)
     await page.keyboard.press('Enter')
     await page.getByRole('navigation').first().waitFor()

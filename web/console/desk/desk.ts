@@ -48,6 +48,8 @@ export interface DeskState {
   hasMissed: boolean
   /** `mine` is known. */
   isSeated: boolean
+  /** When the open password link for this account expires. Null: there is none. */
+  passwordLinkExpiresMs: number | null
 }
 
 /** Hears which conversations of the site have changed, whoever has them. */
@@ -121,6 +123,7 @@ export class Desk {
       labels: [],
       hasMissed: false,
       isSeated: false,
+      passwordLinkExpiresMs: null,
     }
   }
 
@@ -178,6 +181,7 @@ export class Desk {
   async setPassword(old: string, next: string): Promise<void> {
     await this.api.setPassword(old, next)
     keepAccount({ ...this.account, token: this.api.token })
+    this.#set({ passwordLinkExpiresMs: null })
   }
 
   /** The name or picture that visitors see. Rejects with `Refused`. */
@@ -190,6 +194,12 @@ export class Desk {
 
   async logout(): Promise<void> {
     await this.api.write('DELETE', 'me/logins/current').catch(() => {})
+    this.#end()
+  }
+
+  /** Also revokes an open password link. Rejects with `Refused`. */
+  async logoutEverywhere(): Promise<void> {
+    await this.api.writeUntilDone('DELETE', 'me/logins')
     this.#end()
   }
 
@@ -289,11 +299,13 @@ export class Desk {
   async lookAround(): Promise<void> {
     clearTimeout(this.#look)
     const isToAskPeople = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
-    const [site, people, named] = await Promise.all([
+    const [site, people, named, account] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
       isToAskPeople ? askPeople(this.api).catch(() => null) : null,
       isToAskPeople ? this.api.get<{ labels: LabelView[] }>('labels').catch(() => null) : null,
+      isToAskPeople ? this.api.get<{ password_link_expires_ms?: number }>('me').catch(() => null) : null,
     ])
+    if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
     if (people) this.#peopleAt = Date.now()
     // Nobody tells what another device of this agent has read.
     for (const talk of this.#talks.values()) {

@@ -5,6 +5,7 @@ import { useStore } from '../../ui/store.ts'
 import { filtersOf, hasOrder, isSearch, type Order, type ViewId } from '../desk/views.ts'
 import { filter, menu, search } from '../icons.ts'
 import { NetworkLine } from '../network-line.tsx'
+import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { type ConsoleKey, type ConsoleSay, useWords } from '../words.ts'
 import { FilterBar } from './filter-bar.tsx'
@@ -71,6 +72,7 @@ export function List() {
       </header>
       <FilterBar />
       <NetworkLine />
+      <PasswordLinkNotice />
       {hasMissed && (
         <p class="strip warn" role="status">
           <span class="gap">{say('seat.missed')}</span>

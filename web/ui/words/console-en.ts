@@ -17,6 +17,11 @@ export const consoleEn = {
   'new.go': 'Save and log in',
   'new.used': 'This link was used already, or has expired. Ask for a new one.',
   'password.length': 'The password must have at least 8 characters and at most 1,024 bytes.',
+  'password.link':
+    'A password link was created for your account. Anyone who has it can set your password until {time}.',
+  'password.link_how':
+    'If you did not ask for it, change your password or revoke the link here. Revoking logs you out on all devices.',
+  'password.link_revoke': 'Revoke link and log out',
   'password.common': 'This password is too easy to guess. Choose a less common one.',
 
   'seat.label': 'Your state: {state}',

@@ -17,6 +17,9 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'new.go': '保存并登录',
   'new.used': '此链接已使用或已过期，请重新索取',
   'password.length': '密码至少需要 8 个字符，且不能超过 1024 字节',
+  'password.link': '有人为你的账号创建了密码设置链接。在{time} 之前，持有该链接的人都可以设置你的密码。',
+  'password.link_how': '如果这不是你申请的，请修改密码，或在此撤销链接。撤销后，你的所有设备都会退出登录。',
+  'password.link_revoke': '撤销链接并退出登录',
   'password.common': '这个密码太容易被猜到，请换一个不常见的密码',
 
   'seat.label': '你的状态：{state}',

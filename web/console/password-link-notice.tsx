@@ -1,0 +1,20 @@
+import { useDesk, useScreen } from './use-screen.ts'
+import { until } from './when.ts'
+import { useWords } from './words.ts'
+
+/** Warns of an open password link. It cannot be dismissed, because nothing else informs the account's owner. */
+export function PasswordLinkNotice() {
+  const say = useWords()
+  const { desk } = useScreen()
+  const { passwordLinkExpiresMs } = useDesk()
+  if (passwordLinkExpiresMs === null) return null
+  return (
+    <div class="strip warn stacked" role="alert">
+      <p>{say('password.link', { time: until(passwordLinkExpiresMs, say) })}</p>
+      <p>{say('password.link_how')}</p>
+      <button type="button" class="btn small" onClick={() => void desk.logoutEverywhere().catch(() => {})}>
+        {say('password.link_revoke')}
+      </button>
+    </div>
+  )
+}
