@@ -70,7 +70,12 @@ export function PersonSheet({ person, desk, onClose }: Props) {
         value={draft.shown}
         onText={shown => setDraft({ ...draft, shown })}
       />
-      <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
+      <SeatFields
+        draft={draft}
+        desk={desk}
+        isPeer={!isMe && person.role === site.me?.role}
+        change={part => setDraft({ ...draft, ...part })}
+      />
     </Sheet>
   )
 }

@@ -15,19 +15,21 @@ export interface SeatDraft {
 interface Props {
   draft: SeatDraft
   desk: Desk | null
+  /** A colleague with the same role as the editor: the node refuses to lower it. */
+  isPeer?: boolean
   change: (part: Partial<SeatDraft>) => void
 }
 
 /** What somebody may do, and which conversations they get. */
-export function SeatFields({ draft, desk, change }: Props) {
+export function SeatFields({ draft, desk, isPeer, change }: Props) {
   const say = useWords()
   const site = useSite()
-  const roles = ROLES.filter(role => rankOf(role) <= rankOf(site.me?.role ?? 'viewer'))
+  const roles = isPeer ? [draft.role] : ROLES.filter(role => rankOf(role) <= rankOf(site.me?.role ?? 'viewer'))
   return (
     <>
       <SelectField
         label={say('who.role')}
-        hint={say(`role.${draft.role}_why`)}
+        hint={say(isPeer ? 'who.same_role' : `role.${draft.role}_why`)}
         value={draft.role}
         options={roles.map(role => [role, say(`role.${role}`)] as const)}
         onPick={role => change({ role })}

@@ -163,6 +163,7 @@ export const adminEn = {
   'who.link_for': 'A link for {name}',
   'who.link_why': 'Send this to {name}, who chooses a password with it. It works once, within three days.',
   'who.role': 'Role',
+  'who.same_role': 'You cannot lower the role of someone who has the same role as you.',
   'who.own_role': 'Change your own role?',
   'who.own_role_why': 'You may not be able to change it back yourself.',
   'who.at_once': 'At once',

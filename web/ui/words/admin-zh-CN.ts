@@ -160,6 +160,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'who.link_for': '给{name}的链接',
   'who.link_why': '把它发给{name}，用来设置密码。仅可使用一次，三天内有效',
   'who.role': '角色',
+  'who.same_role': '你不能降低与你角色相同的成员的角色',
   'who.own_role': '要更改自己的角色吗？',
   'who.own_role_why': '更改后你可能无法自行恢复',
   'who.at_once': '同时接待',

@@ -1,0 +1,24 @@
+// The people page offers only the role changes that a node accepts.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { SingleNode } from './single-node.ts'
+
+const node = new SingleNode()
+beforeAll(() => node.start())
+afterAll(() => node.stop())
+
+test('a lower role is not offered for a colleague with the same role', async () => {
+  await node.api('POST', 'agents', { name: 'olive', role: 'owner' })
+  await node.api('POST', 'agents', { name: 'adam', role: 'admin' })
+  const page = await node.logIn('/desk/admin/#people')
+  const dialog = page.getByRole('dialog')
+  for (const [name, roles, hint] of [
+    ['olive', 1, 'You cannot lower the role'],
+    ['adam', 5, 'also changes the site'],
+    ['fern', 5, 'also makes admins'],
+  ] as const) {
+    await page.getByRole('button', { name: `Edit ${name}` }).click()
+    await dialog.getByText(hint).waitFor()
+    expect(await dialog.getByLabel('Role').locator('option').count(), name).toBe(roles)
+    await page.keyboard.press('Escape')
+  }
+})
