@@ -1,1 +1,0 @@
-import{M as e}from"./admin-BirXbhis.js";var t=()=>e();export{t};
