@@ -282,6 +282,7 @@ impl Shard {
         if self.work.version < index::VERSION && version >= index::VERSION {
             self.begin_inbox(rows)?;
         }
+        self.retire_legacy_email_keys(rows, version)?;
         self.work.version = self.work.version.max(version);
         self.work.journal.note(Note::Version, &[u64::from(self.work.version)]);
         Ok(Reply::Done)

@@ -51,6 +51,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         HeaderRow, FeedBlockRow, SessionRow, BlockRow, DeviceRow, PageRow, SentRow, AgentRow, DeskRow, QueuedRow, WantRow, VersionRow, DueRow, TeamRow, SeatRow, LaneRow,
         WebhookRow, ItemRow, ResourceUsageRow, AuditRow, ChainRow, ArchivedRow, ObjectRow,
         AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
+        EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
         OutreachRow,
     )

@@ -2,6 +2,7 @@
 //! Invariant: the bytes go through the same functions that a node or command calls.
 
 pub use crate::admin::fuzzing::{json as admin_json, text as admin_text};
+pub use crate::email::fuzz as email;
 
 use crate::auth::{self, Bearer};
 use crate::backup::chunk::Chunk;

@@ -111,6 +111,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Gauge, "chat_email_account_refused", Unit::Count, "1 while the SMTP server does not take this node's account"),
     (Gauge, "chat_email_waiting", Unit::Count, "E-mails that wait, in the shards led here"),
     (Gauge, "chat_email_dead", Unit::Count, "E-mails that could not be delivered, in the shards led here"),
+    (Counter, "chat_email_received_total", Unit::Count, "Inbound e-mails, by result"),
     (Counter, "chat_email_given_up_total", Unit::Count, "E-mails that were given up"),
     (
         Counter,

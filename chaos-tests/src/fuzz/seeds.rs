@@ -1,8 +1,10 @@
 //! Collects the seeds of each target: those made from the golden bytes, and inputs that were kept.
 //! Invariant: the same checkout gives the same seeds in the same order.
 
+mod emails;
 mod made;
 
+pub use emails::emails;
 pub use made::*;
 
 use super::Target;

@@ -4,20 +4,19 @@
 
 use crate::apply::{Shard, Work};
 use crate::limits::{
-    EMAIL_ADDRESS_BYTES_MAX, EMAIL_ASKS_PER_HOUR_MAX, EMAIL_ASKS_UNLIMITED_MAX, EMAIL_FOUND_MAX, EMAIL_SECRET_BYTES,
-    EMAIL_WHY_BYTES_MAX, EMAILS_MAX, EMAILS_OF_SITE_MAX,
+    EMAIL_ADDRESS_BYTES_MAX, EMAIL_ASKS_PER_HOUR_MAX, EMAIL_ASKS_UNLIMITED_MAX, EMAIL_FOUND_MAX, EMAIL_WHY_BYTES_MAX,
+    EMAILS_MAX, EMAILS_OF_SITE_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::{Table, Weight};
 use crate::state::keys;
-use crate::state::rows::{self, Changes, EmailPreferencesRow, EmailProgressRow, EmailRow, Rows, corrupt};
+use crate::state::rows::{self, Changes, EmailKeyRow, EmailProgressRow, EmailRow, LegacyEmailRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::SecretBytes;
 use proto::model::email::{
     ASKED_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailStage, EmailStep,
 };
-use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 
 const HOUR_MS: u64 = 3_600_000;
@@ -35,23 +34,9 @@ pub struct EmailProgress {
     pub missed: u64,
 }
 
-/// A visitor's settings for e-mails.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EmailPreferences {
-    pub unsubscribed: bool,
-    /// Proves that a click on a link came from an e-mail; `None`: no e-mail was sealed yet.
-    pub secret: Option<SecretBytes>,
-}
-
 impl Weight for EmailRow {
     fn bytes(&self) -> usize {
         size_of::<EmailRow>() + self.email.to.len() + self.email.why.len()
-    }
-}
-
-impl Weight for EmailPreferencesRow {
-    fn bytes(&self) -> usize {
-        size_of::<EmailPreferencesRow>() + self.secret.0.len() + self.asked.len() * 24
     }
 }
 
@@ -64,7 +49,8 @@ impl Weight for EmailProgressRow {
 /// The e-mails of a shard. After the first use all that wait are in memory; there are not many.
 pub(crate) struct Emails {
     waiting: Table<EmailKey, Option<EmailRow>>,
-    stands: Table<SessionId, Option<EmailPreferencesRow>>,
+    pub(super) stands: Table<SessionId, Option<EmailKeyRow>>,
+    pub(super) legacy: Table<(), LegacyEmailRow>,
     course: Table<(), EmailProgressRow>,
     is_loaded: bool,
     /// The number of e-mails by site.
@@ -78,6 +64,7 @@ impl Emails {
         Emails {
             waiting: Table::new(),
             stands: Table::new(),
+            legacy: Table::new(),
             course: Table::new(),
             is_loaded: false,
             counts: BTreeMap::new(),
@@ -146,7 +133,7 @@ impl Emails {
         of_site >= EMAILS_OF_SITE_MAX || self.count >= EMAILS_MAX
     }
 
-    fn course(&self, rows: &dyn Rows) -> Result<Option<EmailProgressRow>, ApplyError> {
+    pub(super) fn course(&self, rows: &dyn Rows) -> Result<Option<EmailProgressRow>, ApplyError> {
         if let Some(known) = self.course.peek(&()) {
             return Ok(Some(*known));
         }
@@ -156,16 +143,11 @@ impl Emails {
         Ok(row)
     }
 
-    pub(crate) fn stand(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferencesRow, ApplyError> {
+    pub(crate) fn stand(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailKeyRow, ApplyError> {
         if let Some(known) = self.stands.peek(&session) {
             return Ok(known.clone().unwrap_or_default());
         }
-        let row: Option<EmailPreferencesRow> = rows::read(rows, "email stand", &keys::email_stand(session))?;
-        let row = row.unwrap_or_default();
-        if row.asked.len() > EMAIL_ASKS_UNLIMITED_MAX {
-            return Err(corrupt("email stand", "somebody asked more often than anybody may"));
-        }
-        Ok(row)
+        rows.get(&keys::email_stand(session))?.map_or(Ok(EmailKeyRow::default()), |bytes| EmailKeyRow::decode(&bytes))
     }
 
     /// Deletes the visitor's e-mails and settings.
@@ -176,7 +158,7 @@ impl Emails {
             work.journal.note_session(Note::Email, session, &[key.2]);
             self.remove(work.tick, key);
         }
-        if self.stand(rows, session)? != EmailPreferencesRow::default() {
+        if self.stand(rows, session)? != EmailKeyRow::default() {
             self.stands.put(session, work.tick, None);
         }
         Ok(())
@@ -185,14 +167,16 @@ impl Emails {
     pub(crate) fn save(&mut self, out: &mut Changes) {
         self.waiting.begin_checkpoint(|key, row| out.push((keys::email(key), row.as_ref().map(proto::codec::encode))));
         self.stands.begin_checkpoint(|session, row| {
-            out.push((keys::email_stand(session), row.as_ref().map(proto::codec::encode)));
+            out.push((keys::email_stand(session), row.as_ref().map(EmailKeyRow::encode)));
         });
+        self.legacy.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_LEGACY.to_vec(), row));
         self.course.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_COURSE.to_vec(), row));
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
         self.waiting.end_checkpoint(written, |_| ());
         self.stands.end_checkpoint(written, |_| ());
+        self.legacy.end_checkpoint(written, |_| ());
         self.course.end_checkpoint(written, |_| ());
     }
 
@@ -205,16 +189,16 @@ impl Emails {
     }
 
     pub(crate) fn bytes(&self) -> usize {
-        self.waiting.bytes() + self.stands.bytes() + self.course.bytes()
+        self.waiting.bytes() + self.stands.bytes() + self.legacy.bytes() + self.course.bytes()
     }
 
     pub(crate) fn dirty_bytes(&self) -> usize {
-        self.waiting.dirty_bytes() + self.stands.dirty_bytes() + self.course.dirty_bytes()
+        self.waiting.dirty_bytes() + self.stands.dirty_bytes() + self.legacy.dirty_bytes() + self.course.dirty_bytes()
     }
 
     #[cfg(test)]
     pub(crate) fn recount(&self) -> usize {
-        self.waiting.recount() + self.stands.recount() + self.course.recount()
+        self.waiting.recount() + self.stands.recount() + self.legacy.recount() + self.course.recount()
     }
 }
 
@@ -235,24 +219,18 @@ impl Shard {
                 self.email_asked(rows, session, id, (to, Some((first, upto))), limited)
             }
             EmailChange::Unsubscribe { session, secret } => {
-                let stand = self.emails.stand(rows, session)?;
-                if !is_same(&stand.secret, &secret) {
+                let mut stand = self.emails.stand(rows, session)?;
+                if !stand.is_unsubscribe_key(&secret) {
                     return Ok(Reply::Rejected(Rejection::TargetInvalid));
                 }
-                self.put_stand(session, EmailPreferencesRow { unsubscribed: true, ..stand });
+                stand.preferences.unsubscribed = true;
+                self.put_stand(session, stand);
                 Ok(Reply::Done)
             }
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),
             EmailChange::Again { session, number } => self.email_dead(session, number, true),
             EmailChange::Forget { session, number } => self.email_dead(session, number, false),
         }
-    }
-
-    pub(crate) fn put_stand(&mut self, session: SessionId, stand: EmailPreferencesRow) {
-        let noted = proto::codec::encode_bare(&stand);
-        self.work.journal.note_session(Note::Email, session, &[0]);
-        self.work.journal.note_bytes(Note::Email, 0, &noted);
-        self.emails.stands.put(session, self.work.tick, Some(stand));
     }
 
     fn put_email(&mut self, email: Email) {
@@ -328,10 +306,7 @@ impl Shard {
                 self.put_email(Email { stage, due_ms, why, ..email });
             }
             EmailOutcome::Sealed { secret } => {
-                let stand = self.emails.stand(rows, told.session)?;
-                if stand.secret.0.is_empty() && secret.0.len() == EMAIL_SECRET_BYTES {
-                    self.put_stand(told.session, EmailPreferencesRow { secret, ..stand });
-                }
+                self.offer_email_key(rows, told.session, secret)?;
                 if email.stage == EmailStage::Gathers {
                     self.put_email(Email { stage: EmailStage::Sealed, ..email });
                 }
@@ -354,20 +329,21 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("an e-mail address")));
         }
         let mut stand = self.emails.stand(rows, session)?;
-        if stand.asked.iter().any(|(_, known)| *known == id) {
+        let asked = &mut stand.preferences.asked;
+        if asked.iter().any(|(_, known)| *known == id) {
             return Ok(Reply::Done);
         }
         let now_ms = self.work.clock_ms;
-        stand.asked.retain(|(at_ms, _)| now_ms.saturating_sub(*at_ms) < HOUR_MS);
+        asked.retain(|(at_ms, _)| now_ms.saturating_sub(*at_ms) < HOUR_MS);
         let max = if limited { EMAIL_ASKS_PER_HOUR_MAX } else { EMAIL_ASKS_UNLIMITED_MAX };
-        if stand.asked.len() >= max || self.emails.is_full(site) {
+        if asked.len() >= max || self.emails.is_full(site) {
             return Ok(Reply::Rejected(Rejection::LimitReached("transcripts by e-mail")));
         }
         let (first, upto) = part.unwrap_or((1, head));
         if first == 0 || first > upto || upto > head {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
-        stand.asked.push((now_ms, id));
+        asked.push((now_ms, id));
         self.put_stand(session, stand);
         let mut course = self.emails.course(rows)?.unwrap_or_default();
         course.numbers += 1;
@@ -385,9 +361,7 @@ impl Shard {
         address: &str,
         proof: &SecretBytes,
     ) -> Result<Reply, ApplyError> {
-        let stand = self.emails.stand(rows, session)?;
-        let known = SecretBytes(address_proof(&stand.secret, address));
-        if stand.secret.0.is_empty() || !is_same(&known, proof) {
+        if !self.is_email_signature(rows, session, address, proof)? {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
         let asked = self.emails.of_session(session).filter(|email| email.why == ASKED_TEXT);
@@ -448,31 +422,11 @@ impl Shard {
         let stands = row.filter(|row| row.version > 0).map(|row| (row.version, row.after));
         Ok(EmailProgress { stands, head: self.work.feed.head(), missed: row.map_or(0, |row| row.missed) })
     }
-
-    /// A visitor's settings for e-mails.
-    /// # Errors
-    /// `ApplyError` when rows cannot be read.
-    pub fn email_stand(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
-        let EmailPreferencesRow { unsubscribed, secret, .. } = self.emails.stand(rows, session)?;
-        Ok(EmailPreferences { unsubscribed, secret: (!secret.0.is_empty()).then_some(secret) })
-    }
 }
 
 fn new(site: SiteId, session: SessionId, kind: EmailKind, number: u64, (first, upto): (u64, u64)) -> Email {
     let (to, why, stage) = (String::new(), String::new(), EmailStage::Sealed);
     Email { site, session, kind, number, first, upto, to, due_ms: 0, since_ms: 0, tries: 0, why, stage }
-}
-
-/// Proves that its bearer received an e-mail at that address. `secret`: that of the session's e-mails.
-pub fn address_proof(secret: &SecretBytes, address: &str) -> Vec<u8> {
-    let hash = Sha256::new_with_prefix(b"everdesk address").chain_update(&secret.0).chain_update(address).finalize();
-    hash[..EMAIL_SECRET_BYTES].to_vec()
-}
-
-/// Compares in constant time.
-fn is_same(known: &SecretBytes, told: &SecretBytes) -> bool {
-    let differing = known.0.iter().zip(&told.0).fold(0, |differing, (a, b)| differing | (a ^ b));
-    std::hint::black_box(differing) == 0 && known.0.len() == EMAIL_SECRET_BYTES && told.0.len() == EMAIL_SECRET_BYTES
 }
 
 fn short(mut why: String) -> String {

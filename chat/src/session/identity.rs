@@ -46,7 +46,7 @@ impl Shard {
         Ok(reply)
     }
 
-    /// Revokes every token of the visitor.
+    /// Revokes every token of the visitor, and the links and reply addresses in their e-mails.
     pub(crate) fn end_visitor_logins(&mut self, rows: &dyn Rows, id: SessionId) -> Result<Reply, ApplyError> {
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
@@ -55,6 +55,8 @@ impl Shard {
         if !session.tokens.is_empty() {
             session.change().end_logins(id, work);
         }
+        drop(session);
+        self.revoke_email_keys(rows, id)?;
         Ok(Reply::Done)
     }
 

@@ -2,10 +2,11 @@
 //! Invariant: both sessions keep all their events and name each other. An open conversation continues in the visitor's own session.
 
 use crate::apply::{Shard, Work};
+use crate::delivery::email_keys::KEYS_SINCE;
 use crate::limits::{ATTRIBUTES_MAX, MERGED_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::{self, Session};
-use crate::state::rows::{AttributeRow, EmailPreferencesRow, Rows};
+use crate::state::rows::{AttributeRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Carried, EventBody, Mail, Party, TokenHash};
@@ -16,6 +17,8 @@ use proto::model::desk::About;
 const DEVICE: &str = "merge";
 /// The reason for closing the conversation in the old session.
 const REASON: &str = "merged";
+/// The name of the attribute, and of the fact, with the visitor's e-mail address.
+const EMAIL: &str = "email";
 
 impl Shard {
     /// Moves the visitor with this token to the session `into`. Their open conversation is closed here, and a mail opens it there. Idempotent.
@@ -47,7 +50,7 @@ impl Shard {
         if open.is_some() {
             self.close(rows, id, Party::System, REASON.to_owned())?;
         }
-        let unsubscribed = self.emails.stand(rows, id)?.unsubscribed;
+        let unsubscribed = self.emails.stand(rows, id)?.preferences.unsubscribed;
         let work = &mut self.work;
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
@@ -57,7 +60,7 @@ impl Shard {
         work.journal.note_session(Note::Merge, id, &[]);
         work.journal.note_session(Note::Merge, into, &[]);
         let own = session.attributes.iter().filter(|row| row.whose == Whose::Visitor);
-        let carried = Carried {
+        let mut carried = Carried {
             attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
             about: session.about.clone(),
             agent: session.last_agent,
@@ -65,6 +68,11 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             unsubscribed,
         };
+        if work.version >= KEYS_SINCE {
+            // At a shared computer, the address may be the previous user's.
+            carried.attributes.retain(|(name, _)| name != EMAIL);
+            carried.about.facts.retain(|(name, _)| name != EMAIL);
+        }
         let (site, upto) = (session.site, session.log.head());
         if work.version >= 2 {
             // The page has a new token now. Somebody who finds the old one on a shared computer can read nothing with it.
@@ -94,9 +102,10 @@ impl Shard {
             session.change().wake(id, work, &mut self.dues);
         }
         drop(session);
-        let stand = self.emails.stand(rows, id)?;
-        if unsubscribed && !stand.unsubscribed {
-            self.put_stand(id, EmailPreferencesRow { unsubscribed, ..stand });
+        let mut stand = self.emails.stand(rows, id)?;
+        if unsubscribed && !stand.preferences.unsubscribed {
+            stand.preferences.unsubscribed = true;
+            self.put_stand(id, stand);
         }
         Ok(())
     }

@@ -181,7 +181,13 @@ pub(crate) fn email((session, kind, number): EmailKey) -> Vec<u8> {
 /// The prefix of all e-mails.
 pub(crate) const EMAILS: &[u8] = b"k";
 
-/// A visitor's settings for e-mails: `EmailPreferencesRow`.
+/// The prefix of the e-mail settings of all visitors.
+pub(crate) const EMAIL_STANDS: &[u8] = b"l";
+
+/// When signatures without an expiry date end: `LegacyEmailRow`.
+pub(crate) const EMAIL_LEGACY: &[u8] = b"m\x01";
+
+/// A visitor's settings for e-mails: `EmailPreferencesRow` or `EmailKeyRow`.
 pub(crate) fn email_stand(session: SessionId) -> Vec<u8> {
     key(b'l', &[&session.0.to_be_bytes()])
 }

@@ -13,7 +13,7 @@ use crate::session::Session;
 use crate::session::event_log::Log;
 use crate::state::keys;
 use crate::state::rows::{
-    self, AgentRow, Changes, DueRow, HeaderRow, NeedRow, PlaceRow, QueuedRow, Rows, VersionRow, WantRow,
+    self, AgentRow, Changes, DueRow, EmailKeyRow, HeaderRow, NeedRow, PlaceRow, QueuedRow, Rows, VersionRow, WantRow,
 };
 use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::{Mail, Target};
@@ -95,7 +95,7 @@ impl Reconciliation {
         }
     }
 
-    /// Ends the logins of all agents, because some tokens may have been revoked after the backup.
+    /// Ends the logins of all agents, and the links and reply addresses in e-mails to visitors, because some may have been revoked after the backup.
     pub fn end_logins(&mut self) {
         self.ends_logins = true;
     }
@@ -205,6 +205,12 @@ impl Reconciliation {
             self.settle_desk(site, rows, &mut out, &mut told)?;
         }
         told.logins = self.settle_agents(shard, rows, name, &mut out)?;
+        if self.ends_logins {
+            each(rows, keys::EMAIL_STANDS, &mut |key, value| {
+                out.insert(key.to_vec(), Some(EmailKeyRow::decode(value)?.revoked().encode()));
+                Ok(())
+            })?;
+        }
         let here = |session| Target::Session(session).shard(self.shards) == shard;
         for one in self.snoozed.iter().filter(|one| here(one.session)) {
             let key = keys::due(one.until_ms, crate::session::snooze::NO_SITE, one.session);

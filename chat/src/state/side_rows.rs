@@ -1,8 +1,9 @@
 //! The types of the other state rows: attachments, audit chains, report figures, prompts and invitations, and the archive. See `rows`.
 
+use crate::state::rows::EmailPreferencesRow;
 use bincode::{Decode, Encode};
 use proto::ids::{AgentId, SiteId, TeamId};
-use proto::log::command::{Party, TokenHash};
+use proto::log::command::{Party, SecretBytes, TokenHash};
 use proto::model::agent::Login;
 use proto::model::archive::{ArchivedRange, FileObject};
 use proto::model::attachment::{Attachment, Variant};
@@ -271,7 +272,23 @@ pub(crate) struct ObjectRow {
     pub is_dropped: bool,
 }
 
+/// A visitor's e-mail settings with a signing key. Since version 4, it replaces `EmailPreferencesRow` once the session has such a key.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct EmailKeyRow {
+    pub preferences: EmailPreferencesRow,
+    pub key: Option<SecretBytes>,
+}
+
+/// The end of the links and reply addresses that a shard sent before version 4.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct LegacyEmailRow {
+    /// Milliseconds since 1970.
+    pub until_ms: u64,
+}
+
 proto::frozen!(
+    EmailKeyRow = 190,
+    LegacyEmailRow = 191,
     AuditRow = 121,
     ChainRow = 122,
     AttachmentRow = 124,

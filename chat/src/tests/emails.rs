@@ -4,7 +4,7 @@ use super::world::*;
 use crate::limits::{
     EMAIL_ASKS_PER_HOUR_MAX, EMAIL_ASKS_UNLIMITED_MAX, EMAIL_SECRET_BYTES, EMAILS_MAX, EMAILS_OF_SITE_MAX,
 };
-use crate::{EmailPreferences, Rejection, Reply};
+use crate::{EmailKey, EmailPreferences, Rejection, Reply};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::email::*;
@@ -170,7 +170,7 @@ fn an_asked_receiver_gets_what_gathered_once_they_confirm_the_address() {
     let confirm = |address: &str, of: &str| EmailChange::Confirm {
         session: session(1),
         address: address.into(),
-        proof: SecretBytes(crate::address_proof(&secret, of)),
+        proof: SecretBytes(EmailKey::Legacy(secret.clone()).sign(of)),
     };
     let wrong = change(&mut world, confirm("victim@b.example", "a@b.example"));
     assert_eq!(wrong, Reply::Rejected(Rejection::TargetInvalid), "the proof of one address is none of another");
@@ -224,9 +224,76 @@ fn who_has_the_secret_of_an_e_mail_stops_them_and_nobody_else() {
     }
     assert_eq!(change(&mut world, stop(7, 16)), Reply::Done);
     world.chill();
-    let known = EmailPreferences { unsubscribed: true, secret: Some(SecretBytes(vec![7; 16])) };
+    let known = EmailPreferences { unsubscribed: true, key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))) };
     assert_eq!(world.shard.email_stand(&world.rows, session(1)).unwrap(), known);
     assert_eq!(world.shard.email_stand(&world.rows, session(2)).unwrap(), EmailPreferences::default());
+}
+
+/// Gives session 1 a key made of `byte`, unless it has one, and returns its key.
+fn key_of(world: &mut World, byte: u8) -> EmailKey {
+    step(world, vec![found(1, EmailKind::Missed, 1, 50)]);
+    let email = all(world).remove(0);
+    change(world, told(&email, EmailOutcome::Sealed { secret: SecretBytes(vec![byte; EMAIL_SECRET_BYTES]) }));
+    world.chill();
+    world.shard.email_stand(&world.rows, session(1)).unwrap().key.unwrap()
+}
+
+fn is_valid(world: &mut World, key: &EmailKey) -> bool {
+    let (address, proof) = ("text".to_owned(), SecretBytes(key.sign("text")));
+    change(world, EmailChange::Confirm { session: session(1), address, proof }) == Reply::Done
+}
+
+fn upgrade(world: &mut World) {
+    world.apply(Command::SetShardVersion { version: 4 });
+}
+
+#[test]
+fn legacy_signatures_end_30_days_after_the_upgrade() {
+    let mut world = talked();
+    let legacy = key_of(&mut world, 7);
+    upgrade(&mut world);
+    let key = key_of(&mut world, 8);
+    world.now_ms += 29 * 24 * HOUR_MS;
+    assert!(is_valid(&mut world, &legacy) && is_valid(&mut world, &key));
+    world.now_ms += 24 * HOUR_MS;
+    assert!(!is_valid(&mut world, &legacy) && is_valid(&mut world, &key));
+    assert!(!is_valid(&mut world, &EmailKey::Signing(SecretBytes(key.unsubscribe_key()))), "a link reveals no key");
+    for key in [legacy, key] {
+        let secret = SecretBytes(key.unsubscribe_key());
+        assert_eq!(change(&mut world, EmailChange::Unsubscribe { session: session(1), secret }), Reply::Done);
+    }
+}
+
+#[test]
+fn ending_all_logins_revokes_links_and_reply_addresses() {
+    let mut world = talked();
+    let legacy = key_of(&mut world, 7);
+    world.apply(Command::EndVisitorLogins { session: session(1) });
+    assert!(is_valid(&mut world, &legacy), "older versions keep their outcome");
+    upgrade(&mut world);
+    let key = key_of(&mut world, 8);
+    world.apply(Command::EndVisitorLogins { session: session(1) });
+    let next = key_of(&mut world, 9);
+    assert_eq!([legacy, key, next].map(|key| is_valid(&mut world, &key)), [false, false, true]);
+}
+
+#[test]
+fn a_restore_revokes_links_and_reply_addresses() {
+    for keeps_credentials in [true, false] {
+        let mut world = talked();
+        let legacy = key_of(&mut world, 7);
+        upgrade(&mut world);
+        let key = key_of(&mut world, 8);
+        let mut restore = crate::Reconciliation::new(1);
+        if !keeps_credentials {
+            restore.end_logins();
+        }
+        restore.read(&world.rows).unwrap();
+        let (changes, _) = restore.changes(ONE, &world.rows, &|_| None).unwrap();
+        world.rows.write(changes);
+        world.shard = crate::Shard::open(ONE, 1, &world.rows).unwrap();
+        assert_eq!([legacy, key].map(|key| is_valid(&mut world, &key)), [keeps_credentials; 2]);
+    }
 }
 
 #[test]

@@ -137,6 +137,9 @@ pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("email", encode(&EmailRow { email: email() })),
         ("email stand key", keys::email_stand(SESSION)),
         ("email stand", encode(&email_stand())),
+        ("email key row", encode(&EmailKeyRow { preferences: email_stand(), key: Some(SecretBytes(vec![8; 2])) })),
+        ("legacy email key", keys::EMAIL_LEGACY.to_vec()),
+        ("legacy email", encode(&LegacyEmailRow { until_ms: 300 })),
         ("email course key", keys::EMAIL_COURSE.to_vec()),
         ("email course", encode(&course)),
     ]

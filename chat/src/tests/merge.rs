@@ -80,6 +80,22 @@ fn what_was_open_goes_on_in_the_session_of_the_name_with_the_agent_who_had_it() 
 }
 
 #[test]
+fn a_merge_takes_over_no_email_address() {
+    let mut world = with_talk();
+    world.apply(Command::SetShardVersion { version: 4 });
+    let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some("first@example.com".into()) };
+    let (device, cid) = ("d".into(), "c".into());
+    world.apply(Command::Act { session: session(1), site: Some(SITE), from: Party::System, device, n: 0, cid, act });
+    let facts = vec![("email".into(), "first@example.com".into()), ("page".into(), "/shop".into())];
+    world.apply(Command::About { session: session(1), about: About { facts: facts.clone(), ..About::default() } });
+    assert_eq!(world.reply(merge(TOKEN)), Reply::Done);
+    world.settle();
+    let own = view(&world, 2);
+    assert_eq!((own.attributes.as_slice(), own.facts.as_slice()), (&[][..], &facts[1..]));
+    assert_eq!(view(&world, 1).attributes.len(), 1, "the earlier session keeps it");
+}
+
+#[test]
 fn only_who_holds_the_token_of_a_session_without_a_name_merges_it_and_once() {
     let mut world = with_talk();
     let other = SessionId(3);

@@ -1,45 +1,44 @@
-//! Takes the answers that visitors send by e-mail from a mail server or its provider, and stores them as messages of the visitor.
-//! Invariant: an e-mail that is delivered again is stored once. Nobody can answer in a conversation who got no e-mail about it.
+//! Receives visitors' replies by e-mail from a mail server or provider, and stores them as messages of the visitor.
+//! Invariant: the body of an e-mail is parsed only after its reply address is verified. An e-mail that is delivered again is stored once.
 
 use super::Caller;
 use super::conversations::{call_session, own};
-use crate::admin::sessions::of;
+use super::transcript::clock_of;
+use crate::admin::sessions::SessionView;
 use crate::admin::{Answer, unexpected};
-use crate::attachments::{check_visitor, field_in, file_in, is_form, of_email};
+use crate::attachments::{check_visitor, is_form, of_email};
 use crate::auth::hash_token;
 use crate::backup::chunk::hex;
-use crate::email::{Received, Reply, read};
+use crate::email::{self, Content, File, Places, Received, Reply, SentText, Site, Wrapping};
 use crate::http::problem::Problem;
 use crate::run::App;
+use crate::storage_quota;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
-use chat::percent;
+use cluster::shard::now_ms;
 use futures_util::StreamExt;
-use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
-use proto::ids::{SessionId, SiteId};
+use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, HISTORY_LIMIT_MAX, TEXT_BYTES_MAX};
+use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party};
-use proto::peer::{ShardCall, ShardReply};
+use proto::model::action::Act;
+use proto::peer::{Page, ShardCall, ShardReply};
 use serde::Serialize;
-use std::time::Duration;
 use tokio::sync::Semaphore;
 use utoipa::ToSchema;
 
-/// Where answers are sent. Mailgun sends raw e-mails only to addresses that end with `mime`.
+/// Where replies are sent. Mailgun sends raw e-mails only to URLs that end with `mime`.
 pub const PATH: &str = "/v1/mail/inbound/mime";
 
-/// E-mails that a node reads at the same time.
-static PLACES: Semaphore = Semaphore::const_new(4);
+static PLACES: Places = Places::new();
+/// E-mails that a node parses at the same time. Parsing takes up to three times the size of the e-mail in memory.
+static PARSERS: Semaphore = Semaphore::const_new(1);
 /// Largest e-mail, in bytes. Gmail sends up to 25 MiB of files, which the encoding makes longer by more than a third.
 const EMAIL_BYTES_MAX: usize = 36 << 20;
-/// Time limit for receiving the bytes of an e-mail.
-const BODY_WITHIN: Duration = Duration::from_secs(60);
-/// Fields of forms in which providers send the raw e-mail: SendGrid and Mailgun.
-const FIELDS: [&str; 2] = ["email", "body-mime"];
-/// The device name of answers by e-mail.
+/// The device name of replies by e-mail.
 const DEVICE: &str = "email";
-/// How many merges of sessions are followed.
-const MERGES_MAX: usize = 8;
+/// The name of the attachment with the original e-mail.
+const ORIGINAL_NAME: &str = "original-email.eml";
 
 /// What became of an e-mail. Either way, it need not be sent again.
 #[derive(Debug, Default, Serialize, ToSchema)]
@@ -62,124 +61,199 @@ pub async fn receive(
     request: HttpRequest,
     body: Payload,
 ) -> Answer<ReceivedView> {
-    let Ok(_place) = PLACES.try_acquire() else {
-        return Err(Problem::unavailable("this node reads as many e-mails as it can, try again"));
-    };
-    let raw = raw_email(&request, received(&request, body).await?)?;
-    let unread = |error: tokio::task::JoinError| match error.is_panic() {
-        true => Problem::bad_request("the e-mail cannot be read"),
-        false => Problem::unavailable("the node is stopping"),
-    };
-    let reply = match app.runtime.spawn_blocking(move || read(&raw)).await.map_err(unread)? {
-        Ok(Received::Answer(reply)) => reply,
-        Ok(Received::Automatic(header)) => {
-            let ignored = Some(format!("a machine sent this e-mail, as its header {header} tells"));
-            return Ok(Json(ReceivedView { ignored, ..ReceivedView::default() }));
+    let outcome = Box::pin(process(&app, caller.site, &request, body)).await;
+    let result = match &outcome {
+        Ok(view) if view.ignored.is_some() => "ignored",
+        Ok(view) if view.dup => "duplicate",
+        Ok(_) => "stored",
+        Err(problem) if is_temporary(problem) => "deferred",
+        Err(problem) => {
+            tracing::info!(site = %caller.site, status = problem.status, reason = problem.detail, "refused an inbound e-mail");
+            "refused"
         }
-        Err(why) => return Err(Problem::bad_request(why)),
     };
-    let session = Box::pin(answered(&app, caller.site, &reply)).await?;
-    Box::pin(store(&app, session, reply)).await.map(Json)
+    metrics::counter!("chat_email_received_total", "result" => result).increment(1);
+    outcome.map(Json)
 }
 
-fn too_large() -> Problem {
-    let why = format!("an e-mail has at most {EMAIL_BYTES_MAX} bytes with its files: send large files in the chat");
-    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, why)
+async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Payload) -> Result<ReceivedView, Problem> {
+    let busy = || Problem::unavailable("this node is receiving too many e-mails for this site, try again");
+    let _place = PLACES.take(site).ok_or_else(busy)?;
+    let (body, wrapping) = (read_body(request, body).await?, wrapping_of(request));
+    let reply = match parse(app, move || email::read(body.into(), &wrapping)).await? {
+        Received::Reply(reply) => reply,
+        Received::Automatic(header) => {
+            let ignored = Some(format!("the header {header} marks this e-mail as automatic"));
+            return Ok(ReceivedView { ignored, ..ReceivedView::default() });
+        }
+    };
+    let unknown = |problem: Problem| match problem.status {
+        404 => Problem::not_found("this site has no conversation for the reply address"),
+        _ => problem,
+    };
+    let view = own(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
+    let recipient = verified_recipient(app, &view, &reply).await?;
+    let from = email::one_line(&reply.from);
+    let stored = async {
+        check_still_valid(&view, &reply, &recipient)?;
+        let (id, sent) = (reply.id.clone(), sent_text(app, &view).await?);
+        let content = parse(app, move || Ok(reply.content(&sent)?)).await?;
+        Box::pin(store(app, &view, &id, content)).await
+    };
+    let stored = stored.await;
+    if let Err(problem) = &stored
+        && !is_temporary(problem)
+    {
+        // Some providers drop a refused e-mail without a bounce. One note a day for each reason is enough to make the agent ask.
+        let key = format!("refused {} {}", email::day_of(now_ms()), problem.detail);
+        let text = format!("An e-mail reply from {from} was refused: {}.", problem.detail);
+        add_note(app, site, view.merged_into.unwrap_or(view.session), &key, text).await?;
+    }
+    stored
 }
 
-async fn received(request: &HttpRequest, mut body: Payload) -> Result<Vec<u8>, Problem> {
-    let told = request.headers().get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok());
-    if told.and_then(|text| text.parse::<u64>().ok()).is_some_and(|told| told > EMAIL_BYTES_MAX as u64) {
+/// Whether the mail server should deliver the e-mail again later.
+fn is_temporary(problem: &Problem) -> bool {
+    matches!(problem.status, 408 | 429 | 500 | 503)
+}
+
+async fn read_body(request: &HttpRequest, mut body: Payload) -> Result<Vec<u8>, Problem> {
+    let too_large = || {
+        let why = format!("an e-mail has at most {EMAIL_BYTES_MAX} bytes with its files: send large files in the chat");
+        Problem::new(StatusCode::PAYLOAD_TOO_LARGE, why)
+    };
+    let length = request.headers().get(header::CONTENT_LENGTH).and_then(|value| value.to_str().ok()?.parse().ok());
+    if length.is_some_and(|length: usize| length > EMAIL_BYTES_MAX) {
         return Err(too_large());
     }
-    let mut bytes = Vec::new();
-    let reading = async {
-        while let Some(part) = body.next().await {
-            let part = part.map_err(|_| Problem::bad_request("the body ends early"))?;
-            if bytes.len() + part.len() > EMAIL_BYTES_MAX {
-                return Err(too_large());
-            }
-            bytes.extend_from_slice(&part);
+    let mut bytes = Vec::with_capacity(length.unwrap_or(0));
+    while let Some(part) = body.next().await {
+        let part = part.map_err(|_| Problem::bad_request("the body ends early"))?;
+        if bytes.len() + part.len() > EMAIL_BYTES_MAX {
+            return Err(too_large());
         }
-        Ok(())
-    };
-    let late = |_| Problem::bad_request(format!("the body took longer than {} s", BODY_WITHIN.as_secs()));
-    tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??;
+        bytes.extend_from_slice(&part);
+    }
     Ok(bytes)
 }
 
-/// The raw e-mail in a body. Providers send it as a field of a form.
-fn raw_email(request: &HttpRequest, body: Vec<u8>) -> Result<Vec<u8>, Problem> {
+fn wrapping_of(request: &HttpRequest) -> Wrapping {
     if is_form(request) {
-        return match field_in(request, &body, &FIELDS)? {
-            Some(raw) => Ok(raw),
-            None => file_in(request, body).map(|(_, raw)| raw),
-        };
+        let boundary =
+            request.mime_type().ok().flatten().and_then(|kind| Some(kind.get_param("boundary")?.to_string()));
+        return Wrapping::Multipart { boundary: boundary.unwrap_or_default() };
     }
-    // `curl --data-binary` says that everything is such a form, if it is not told otherwise.
     let is_encoded = request.content_type().eq_ignore_ascii_case("application/x-www-form-urlencoded");
-    let field = is_encoded.then(|| encoded_field(&body)).flatten();
-    Ok(field.unwrap_or(body))
+    if is_encoded { Wrapping::UrlEncoded } else { Wrapping::None }
 }
 
-/// The raw e-mail in a form that is encoded like a query.
-fn encoded_field(body: &[u8]) -> Option<Vec<u8>> {
-    // An e-mail itself begins with the name of a header and a colon.
-    let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'%');
-    if !body.iter().take_while(|byte| **byte != b'=').all(is_name) {
-        return None;
+/// Runs a parser on a thread that may block.
+async fn parse<T: Send + 'static>(
+    app: &App,
+    parser: impl FnOnce() -> Result<T, Problem> + Send + 'static,
+) -> Result<T, Problem> {
+    let turn = PARSERS.acquire().await;
+    let parsed = app.runtime.spawn_blocking(move || {
+        let _turn = turn;
+        parser()
+    });
+    parsed.await.map_err(|error| match error.is_panic() {
+        true => Problem::bad_request("the e-mail cannot be read"),
+        false => Problem::unavailable("the node is stopping"),
+    })?
+}
+
+/// The address that the reply address was signed for: the visitor's current one, or else the sender's.
+async fn verified_recipient(app: &App, view: &SessionView, reply: &Reply) -> Result<String, Problem> {
+    let current = email::address_of(view).map(|address| address.to_string());
+    let sender = email::address(&reply.from).map(|address| address.to_string());
+    let sender = sender.filter(|sender| current.as_ref().is_none_or(|current| !current.eq_ignore_ascii_case(sender)));
+    for recipient in current.into_iter().chain(sender) {
+        let check = Command::Email { change: reply.to.check(&recipient) };
+        match call_session(app, view.session, ShardCall::Propose(check)).await {
+            Ok(_) => return Ok(recipient),
+            Err(problem) if is_temporary(&problem) => return Err(problem),
+            Err(_) => {}
+        }
     }
-    body.split(|byte| *byte == b'&').find_map(|pair| {
-        let (name, value) = std::str::from_utf8(pair).ok()?.split_once('=')?;
-        FIELDS.contains(&name).then(|| percent::decoded(&value.replace('+', " ")))
-    })
+    Err(Problem::new(StatusCode::FORBIDDEN, "the reply address was not given to this sender, or is no longer valid"))
 }
 
-/// The session that was answered, or the one into which it was merged since then.
-async fn answered(app: &Data<App>, site: SiteId, reply: &Reply) -> Result<SessionId, Problem> {
-    let unknown = |problem: Problem| match problem.status {
-        404 => Problem::not_found("this site has no conversation for the address that was answered"),
-        _ => problem,
+/// Refuses a genuine reply address that this sender may not use, or not any longer.
+fn check_still_valid(view: &SessionView, reply: &Reply, recipient: &str) -> Result<(), Problem> {
+    let is_current = email::address_of(view).is_none_or(|current| email::is_same_mailbox(current.as_ref(), recipient));
+    let reason = match () {
+        () if !email::is_same_mailbox(&reply.from, recipient) => "the reply address was not given to this sender",
+        () if view.merged_into.is_some() => "the reply address ended when the visitor logged in",
+        () if !is_current => "the visitor has a different e-mail address now",
+        () if reply.to.is_expired(now_ms()) => "the reply address has expired",
+        () => return Ok(()),
     };
-    let mut view = own(app, site, &reply.to.session.to_string()).await.map_err(unknown)?;
-    let foreign = |problem: Problem| match problem.status {
-        503 => problem,
-        _ => Problem::new(
-            StatusCode::FORBIDDEN,
-            "the address that was answered was not given to this sender: answer from the address that got the e-mail",
-        ),
-    };
-    let check = Command::Email { change: reply.to.check(&reply.from) };
-    call_session(app, view.session, ShardCall::Propose(check)).await.map_err(foreign)?;
-    for _ in 0..MERGES_MAX {
-        let Some(into) = view.merged_into else { break };
-        view = of(app, into).await?;
-    }
-    Ok(view.session)
+    Err(Problem::new(StatusCode::FORBIDDEN, reason))
 }
 
-/// Stores an answer as the visitor's message. Files that do not fit into one message are sent in further ones.
-async fn store(app: &Data<App>, session: SessionId, reply: Reply) -> Result<ReceivedView, Problem> {
-    let Reply { id, mut text, files, .. } = reply;
-    if text.is_empty() && files.is_empty() {
-        return Err(Problem::refused("the e-mail holds only what it quotes: write an answer above it"));
+/// What the reply may quote. If the history cannot be read, the quotation is kept rather than the reply delayed.
+async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Problem> {
+    let (session, page, limit) = (view.session, Page::Before(view.head + 1), HISTORY_LIMIT_MAX as u32);
+    let events =
+        match call_session(app, session, ShardCall::History { session, page, limit, site: Some(view.site) }).await {
+            Ok(ShardReply::History { events, .. }) => events,
+            _ => Vec::new(),
+        };
+    let ((name, rules), clock) = (email::site_of(app, view.site)?, clock_of(app, view.site).await);
+    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, replies_to: None };
+    Ok(email::sent_text(app.mailer.as_ref().map(|mailer| mailer.from()), &site, session, &events))
+}
+
+/// Stores what fits as the visitor's message, and tells the agent in a note what was left out.
+async fn store(app: &Data<App>, view: &SessionView, id: &str, mut content: Content) -> Result<ReceivedView, Problem> {
+    let session = view.session;
+    let names: String = content.files.iter().map(|file| format!("\n{}", file.name)).collect();
+    // The network address is the mail server's, so blocked networks do not apply.
+    check_visitor(app, None, session, &format!("{}{names}", content.text)).await?;
+    // The original is stored first, so that it still fits when the files exhaust a quota.
+    let original =
+        content.original.take().map(|bytes| ("original".to_owned(), File { name: ORIGINAL_NAME.into(), bytes }));
+    let files = std::mem::take(&mut content.files).into_iter().enumerate().map(|(at, file)| (at.to_string(), file));
+    let (mut attachments, mut has_original) = (Vec::new(), false);
+    for (key, file) in original.into_iter().chain(files) {
+        let stored = async {
+            storage_quota::check_room(app, view.site)?;
+            of_email(app, session, &format!("{id}\n{key}"), &file.name, file.bytes).await
+        };
+        match Box::pin(stored).await {
+            Ok(attachment) => {
+                attachments.push(attachment);
+                has_original |= key == "original";
+            }
+            Err(problem) if is_temporary(&problem) => return Err(problem),
+            Err(problem) => content.omit_file(&file.name, &problem.detail),
+        }
     }
-    if text.len() > TEXT_BYTES_MAX {
-        let why = format!("an answer has at most {TEXT_BYTES_MAX} bytes of text: send a long one as a file");
-        return Err(Problem::new(StatusCode::PAYLOAD_TOO_LARGE, why));
+    if content.text.is_empty() && attachments.is_empty() {
+        return Err(Problem::refused("the e-mail has no text, and its files exceed a storage limit"));
     }
-    let names: String = files.iter().map(|file| format!("\n{}", file.name)).collect();
-    // The address of the mail server says nothing about the visitor.
-    check_visitor(app, None, session, &format!("{text}{names}")).await?;
-    let mut attachments = Vec::new();
-    for (file, number) in files.into_iter().zip(0..) {
-        let key = format!("{id}\n{number}");
-        attachments.push(Box::pin(of_email(app, session, &key, &file.name, file.bytes)).await?);
+    attachments.rotate_left(usize::from(has_original));
+    let received = send(app, session, id, content.text, &attachments).await?;
+    if !content.omissions.is_empty() {
+        let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
+        let text = format!("The message above may not show the whole e-mail.{hint}\n{}", content.omissions.join("\n"));
+        add_note(app, view.site, session, &format!("{id}\nnote"), text).await?;
     }
-    let count = attachments.len().div_ceil(ATTACHMENTS_PER_MESSAGE_MAX).max(1);
+    Ok(received)
+}
+
+/// Sends the visitor's message. Files that do not fit into one message are sent in further ones.
+async fn send(
+    app: &App,
+    session: SessionId,
+    id: &str,
+    mut text: String,
+    attachments: &[AttachmentId],
+) -> Result<ReceivedView, Problem> {
     let mut view = ReceivedView { session: Some(session), ..ReceivedView::default() };
-    for number in 0..count {
-        let rest = attachments.split_off(attachments.len().min(ATTACHMENTS_PER_MESSAGE_MAX));
+    let mut groups = attachments.chunks(ATTACHMENTS_PER_MESSAGE_MAX);
+    for number in 0..groups.len().max(1) {
         let send = Command::Send {
             session,
             from: Party::Visitor,
@@ -188,52 +262,28 @@ async fn store(app: &Data<App>, session: SessionId, reply: Reply) -> Result<Rece
             cid: hex(&hash_token(&format!("{id}\n{number}"))).into(),
             text: std::mem::take(&mut text).into(),
             reply_to: None,
-            attachments: std::mem::replace(&mut attachments, rest),
+            attachments: groups.next().unwrap_or_default().to_vec(),
         };
-        let ShardReply::Sent { seq, dup, .. } = call_session(app, session, ShardCall::Propose(send)).await? else {
-            return Err(unexpected());
-        };
-        // The leader does not push the event to the node that sent it, so this node tells its own sockets.
-        app.hub.heard(session, seq);
+        let (seq, dup) = append(app, session, send).await?;
         (view.seq, view.dup) = (view.seq.or(Some(seq)), dup);
     }
     Ok(view)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use actix_web::test::TestRequest;
+/// Adds a note for agents, once for each `key`. Only a temporary failure is an error.
+async fn add_note(app: &App, site: SiteId, session: SessionId, key: &str, mut text: String) -> Result<(), Problem> {
+    text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, hex(&hash_token(key)).into());
+    let note = Command::Act { session, site: Some(site), from: Party::System, device: DEVICE.into(), n: 0, cid, act };
+    append(app, session, note).await.err().filter(is_temporary).map_or(Ok(()), Err)
+}
 
-    const RAW: &str =
-        "From: ada@example.org\r\nTo: reply@shop.example\r\n\r\nhttps://shop.example/?a=1&email=2 100% +1\r\n";
-
-    fn taken(kind: &str, body: &str) -> String {
-        let request = TestRequest::post().insert_header(("content-type", kind)).to_http_request();
-        String::from_utf8(raw_email(&request, body.as_bytes().to_vec()).unwrap()).unwrap()
-    }
-
-    #[test]
-    fn an_e_mail_is_found_however_servers_and_providers_send_it() {
-        let field = |name: &str| {
-            let part = |name: &str, value: &str| {
-                format!("--x\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n")
-            };
-            format!("{}{}--x--\r\n", part("to", "reply"), part(name, RAW))
-        };
-        let encoded: String = url::form_urlencoded::Serializer::new(String::new())
-            .append_pair("recipient", "reply@shop.example")
-            .append_pair("body-mime", RAW)
-            .finish();
-        for (kind, body) in [
-            ("message/rfc822", RAW.to_owned()),
-            ("application/x-www-form-urlencoded", RAW.to_owned()),
-            ("application/x-www-form-urlencoded", encoded),
-            ("multipart/form-data; boundary=x", field("email")),
-            ("multipart/form-data; boundary=x", field("body-mime")),
-            ("multipart/form-data; boundary=x", field("mail\"; filename=\"a.eml")),
-        ] {
-            assert_eq!(taken(kind, &body), RAW, "{kind}: {body}");
-        }
-    }
+/// Appends an event. Returns its seq, and whether it was stored before.
+async fn append(app: &App, session: SessionId, command: Command) -> Result<(u64, bool), Problem> {
+    let ShardReply::Sent { seq, dup, .. } = call_session(app, session, ShardCall::Propose(command)).await? else {
+        return Err(unexpected());
+    };
+    // The leader does not push the event to the node that proposed it, so this node notifies its own sockets.
+    app.hub.heard(session, seq);
+    Ok((seq, dup))
 }

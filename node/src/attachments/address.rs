@@ -10,6 +10,8 @@ use std::borrow::Cow;
 
 /// Addresses change only at full hours, so that browsers can cache what they have read.
 const HOUR_S: u64 = 3_600;
+/// Days for which a link in an e-mail is valid after the day on which it was sent.
+const EMAIL_DAYS: u64 = 14;
 /// Bytes of a signature: half of an HMAC-SHA256.
 const SIGN_BYTES: usize = 16;
 
@@ -30,7 +32,17 @@ fn sign(secret: UrlSecret, path: &str, until_s: u64) -> [u8; SIGN_BYTES] {
 
 /// The signed address. It is valid for the rest of this hour and the whole next one.
 fn signed(secret: UrlSecret, path: &str, now_ms: u64) -> String {
-    let until_s = (now_ms / 1_000 / HOUR_S + 2) * HOUR_S;
+    signed_until(secret, path, (now_ms / 1_000 / HOUR_S + 2) * HOUR_S)
+}
+
+/// The signed download address for an e-mail. It is the same for a whole day, so that an e-mail that is sent again has the same text.
+pub fn for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> String {
+    let day_s = 24 * HOUR_S;
+    let until_s = (now_ms / 1_000 / day_s + 1 + EMAIL_DAYS) * day_s;
+    signed_until(attachment.secret, &path(session, attachment.id, false, Variant::Whole), until_s)
+}
+
+fn signed_until(secret: UrlSecret, path: &str, until_s: u64) -> String {
     let sign = crate::backup::chunk::hex(&sign(secret, path, until_s));
     format!("{path}?until={until_s}&sign={sign}")
 }

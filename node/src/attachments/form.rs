@@ -31,21 +31,6 @@ pub fn file_in(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<String>, 
     Ok((Some(name), file))
 }
 
-/// The value of a form's first field that has one of these names.
-/// # Errors
-/// The form cannot be read.
-pub fn field_in(request: &HttpRequest, body: &[u8], names: &[&str]) -> Result<Option<Vec<u8>>, Problem> {
-    let mut found = None;
-    each_part(body, &boundary_of(request)?, |head, range| {
-        let is_it = disposition_of(head).is_some_and(|told| told.get_name().is_some_and(|name| names.contains(&name)));
-        if is_it && found.is_none() {
-            found = Some(body[range].to_vec());
-        }
-        Ok(())
-    })?;
-    Ok(found)
-}
-
 fn boundary_of(request: &HttpRequest) -> Result<String, Problem> {
     let kind = request.mime_type().ok().flatten();
     let boundary = kind.as_ref().and_then(|kind| kind.get_param("boundary")).map(|boundary| boundary.as_str());
@@ -171,18 +156,6 @@ mod tests {
             let head = format!("Content-Type: x/y\r\nContent-Disposition: form-data; name=\"f\"; {written}");
             assert_eq!(file_name_in(&head).as_deref(), Some(name), "{written}");
         }
-    }
-
-    #[test]
-    fn a_field_is_found_by_one_of_its_names() {
-        let kind = ("content-type", "multipart/form-data; boundary=xY");
-        let request = TestRequest::post().insert_header(kind).to_http_request();
-        let body = form(&[FILE, FIELD, &format!("{FIELD}hello\r\nworld")]);
-        let field = |names: &[&str]| field_in(&request, &body, names).ok().flatten();
-        assert_eq!(field(&["other", "note"]).as_deref(), Some(b"".as_slice()), "the first one counts");
-        assert_eq!(field(&["other"]), None);
-        let body = form(&[FILE, &format!("{FIELD}hello\r\nworld")]);
-        assert_eq!(field_in(&request, &body, &["note"]).ok().flatten(), Some(b"hello\r\nworld".to_vec()));
     }
 
     #[test]

@@ -16,9 +16,9 @@ mod upload;
 mod address;
 mod serve;
 
-pub use address::for_client;
+pub use address::{for_client, for_email};
 pub use admission::{Sender, Uploads};
-pub use form::{field_in, file_in, is_form};
+pub use form::{file_in, is_form};
 pub use portrait::{UPLOAD_BYTES_MAX as PORTRAIT_UPLOAD_BYTES_MAX, portrait};
 pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_email};
 

@@ -1,18 +1,20 @@
 //! Writes the headers, the plain text and the HTML of e-mails.
 //! Invariant: whatever people wrote appears as plain text. No name can add a header, and writing the same e-mail again gives the same result.
 
-use super::reply_address;
+use super::reply_address::{self, day_of};
+use super::reply_text::SentText;
 use super::texts::{self, Texts, language_of};
 use crate::api::transcript::{Line, Transcript, escaped, lines};
 use crate::backup::chunk::hex;
 use crate::site_clock::SiteClock;
+use chat::EmailKey;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Event, Party, SecretBytes};
+use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Whose;
-use proto::model::email::{Email, EmailKind, EmailRules};
+use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
 
 /// Longest name or subject, in characters.
 const LINE_CHARS_MAX: usize = 120;
@@ -23,6 +25,8 @@ const ADDRESS_BYTES_MAX: usize = 254;
 /// Messages in one e-mail, and characters of them all. A transcript with more keeps the newest.
 pub const MESSAGES_MAX: usize = 2_000;
 const CHARS_MAX: usize = 200_000;
+/// Days for which a confirmation link is valid after the day on which it was sent.
+const CONFIRM_DAYS: u16 = 7;
 
 /// Parses an e-mail address. Only ASCII is accepted, because other addresses need a server that supports them.
 pub fn address(text: &str) -> Option<Address> {
@@ -58,8 +62,10 @@ pub struct Facts {
     pub attributes: Vec<(Whose, String, String)>,
     /// Facts that the visitor's page reported.
     pub facts: Vec<(String, String)>,
-    /// The secret in the links of e-mails. It proves that whoever clicks has got the e-mail.
-    pub secret: Option<SecretBytes>,
+    /// Signs the links and the reply address.
+    pub key: Option<EmailKey>,
+    /// The time from which they expire, in milliseconds since 1970.
+    pub now_ms: u64,
 }
 
 impl Facts {
@@ -80,6 +86,21 @@ impl Facts {
     /// The visitor's address. One that agents or the site have set is used before one that the page reported.
     pub fn address(&self) -> Option<Address> {
         self.attribute("email").and_then(address).or_else(|| self.fact("email").and_then(address))
+    }
+
+    /// The names of a message's files, each with a download link if the site has a public URL.
+    fn files(&self, site: &Site<'_>, session: SessionId, seq: u64) -> Vec<(String, Option<String>)> {
+        let event = self.events.binary_search_by_key(&seq, |event| event.seq).map(|at| &self.events[at].body);
+        let Ok(EventBody::Message { attachments, .. }) = event else { return Vec::new() };
+        let base = Some(site.rules.base_url.trim_end_matches('/')).filter(|base| !base.is_empty());
+        let url =
+            |file| base.map(|base| format!("{base}{}", crate::attachments::for_email(session, file, self.now_ms)));
+        attachments.iter().map(|file| (file_label(&file.name), url(file))).collect()
+    }
+
+    /// The address to which `visitor` can reply, if the site takes replies.
+    fn reply_to(&self, site: &Site<'_>, session: SessionId, visitor: &Address) -> Option<Address> {
+        reply_address::signed(site.replies_to?, session, self.key.as_ref()?, visitor, self.now_ms)
     }
 
     fn name(&self) -> Option<&str> {
@@ -158,7 +179,9 @@ fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Messa
         .to(to)
         .subject(one_line(&subject))
         .message_id(Some(format!("<{id}@{}>", from.domain())))
-        .raw_header(header("Auto-Submitted", "auto-generated".to_owned()));
+        .raw_header(header("Auto-Submitted", "auto-generated".to_owned()))
+        // Exchange ignores `Auto-Submitted`.
+        .raw_header(header("X-Auto-Response-Suppress", "All".to_owned()));
     if let Some(address) = reply_to {
         builder = builder.reply_to(Mailbox::new(None, address));
     }
@@ -179,8 +202,32 @@ fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Messa
 }
 
 /// The path of the link with which a visitor unsubscribes.
-pub fn unsubscribe_path(secret: &SecretBytes, session: SessionId) -> String {
-    format!("/v1/unsubscribe/{session}?key={}", hex(&secret.0))
+fn unsubscribe_path(key: &EmailKey, session: SessionId) -> String {
+    format!("/v1/unsubscribe/{session}?key={}", hex(&key.unsubscribe_key()))
+}
+
+/// The text that a confirmation link signs. Legacy links have no last day.
+pub fn confirmation(address: &str, last_day: Option<u16>) -> String {
+    last_day.map_or_else(|| address.to_owned(), |day| format!("confirm {address} {day}"))
+}
+
+fn file_label(name: &str) -> String {
+    format!("[{}]", one_line(name))
+}
+
+/// Everything that an e-mail about these events can contain, in any language, so that it can be recognised in a reply.
+pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, events: &[Event]) -> SentText {
+    let (name, mut paragraphs) = (site.sender(), Vec::new());
+    for texts in [EmailLanguage::English, EmailLanguage::Chinese].map(texts::of) {
+        paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
+        paragraphs.extend(lines(events, false, names(&name, texts.visitor)).iter().map(|line| {
+            let (time, body) = (site.clock.written(&line.at, texts.time_form), line.text.as_deref());
+            let files: String = line.files.iter().map(|name| file_label(name)).collect();
+            format!("{} {time}\n{}\n{files}", line.from, body.unwrap_or(texts.taken_back))
+        }));
+    }
+    let address = from.map(|from| from.to_string().to_ascii_lowercase()).unwrap_or_default();
+    SentText { address, name, session: session.to_string(), paragraphs }
 }
 
 fn paragraph(text: &str) -> String {
@@ -200,17 +247,19 @@ pub fn page(lang: &str, body: &str) -> String {
 }
 
 /// The messages as plain text and as HTML, newest last. If there are too many, the oldest are left out.
-fn said(lines: &[Line], texts: &Texts, clock: &SiteClock, mut cut: bool) -> (String, String) {
+fn said(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
+    let files = |line: &Line| facts.files(site, email.session, line.seq);
     let mut room = CHARS_MAX;
     let mut kept = 0;
     for line in lines.iter().rev().take(MESSAGES_MAX) {
-        let chars = line.text.as_deref().map_or(0, |text| text.chars().count());
+        let links: usize = files(line).iter().map(|(name, url)| name.len() + url.as_ref().map_or(0, String::len)).sum();
+        let chars = links + line.text.as_deref().map_or(0, |text| text.chars().count());
         if chars > room {
             break;
         }
         (room, kept) = (room - chars, kept + 1);
     }
-    cut |= kept < lines.len();
+    let cut = kept < lines.len() || facts.cut && email.kind == EmailKind::Transcript;
     let (mut text, mut html) = (String::new(), String::new());
     if cut {
         text.push_str(&format!("{}\n\n", texts.cut));
@@ -218,11 +267,15 @@ fn said(lines: &[Line], texts: &Texts, clock: &SiteClock, mut cut: bool) -> (Str
     }
     for line in &lines[lines.len() - kept..] {
         let body = line.text.as_deref().unwrap_or(texts.taken_back);
-        let files: String = line.files.iter().map(|name| format!("\n[{}]", one_line(name))).collect();
-        let time = clock.written(&line.at, texts.time_form);
-        text.push_str(&format!("{}, {time}\n{body}{files}\n\n", line.from));
+        let time = site.clock.written(&line.at, texts.time_form);
+        text.push_str(&format!("{}, {time}\n{body}\n", line.from));
         html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.from), escaped(&time)));
-        html.push_str(&paragraph(&format!("{body}{files}")));
+        html.push_str(&paragraph(body));
+        for (name, url) in files(line) {
+            text.push_str(&url.as_ref().map_or_else(|| format!("{name}\n"), |url| format!("{name} {url}\n")));
+            html.push_str(&url.map_or_else(|| paragraph(&name), |url| link(&name, &url)));
+        }
+        text.push('\n');
     }
     (text, html)
 }
@@ -248,10 +301,13 @@ pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Opt
     let missed = missed(site, email, facts).filter(|_| !facts.is_proved())?;
     let texts = texts::of(language_of(facts.fact("language"), site.rules.language));
     let address = missed.to.email.to_string();
-    let proof = hex(&chat::address_proof(facts.secret.as_ref()?, &address));
+    let key = facts.key.as_ref()?;
+    let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(facts.now_ms).saturating_add(CONFIRM_DAYS));
+    let proof = hex(&key.sign(&confirmation(&address, last_day)));
+    let until = last_day.map(|day| format!("&until={day}")).unwrap_or_default();
     let base = site.rules.base_url.trim_end_matches('/');
     let at = url::form_urlencoded::byte_serialize(address.as_bytes()).collect::<String>();
-    let url = format!("{base}/v1/confirm/{}?key={proof}&address={at}", email.session);
+    let url = format!("{base}/v1/confirm/{}?key={proof}{until}&address={at}", email.session);
     let text = format!("{}\n\n{}: {url}\n", texts.confirm_about, texts.confirm);
     let html = page(texts.lang, &format!("{}{}", paragraph(texts.confirm_about), link(texts.confirm, &url)));
     let id = format!("{}.{}.{}.{}.ask", site.id, email.session, email.first, email.number);
@@ -267,15 +323,15 @@ fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     if messages.is_empty() {
         return None;
     }
-    let secret = facts.secret.as_ref()?;
+    let key = facts.key.as_ref()?;
     let base = site.rules.base_url.trim_end_matches('/');
-    let unsubscribe = format!("{base}{}", unsubscribe_path(secret, email.session));
-    let reply_to = site.replies_to.and_then(|base| reply_address::signed(base, email.session, secret, &to.email));
+    let unsubscribe = format!("{base}{}", unsubscribe_path(key, email.session));
+    let reply_to = facts.reply_to(site, email.session, &to.email);
     let (answer_text, answer_html) = match reply_to {
         Some(_) => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
         None => (String::new(), String::new()),
     };
-    let (said_text, said_html) = said(&messages, texts, site.clock, false);
+    let (said_text, said_html) = said(&messages, texts, site, email, facts);
     let text = format!("{}\n\n{said_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
     let stop_html = link(texts.unsubscribe, &unsubscribe);
     let body = format!("{}{said_html}{answer_html}{stop_html}", paragraph(texts.missed_about));
@@ -292,7 +348,7 @@ fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     if messages.is_empty() {
         return None;
     }
-    let (said_text, said_html) = said(&messages, texts, site.clock, false);
+    let (said_text, said_html) = said(&messages, texts, site, email, facts);
     let own = facts.attributes.iter().map(|(_, name, value)| (name, value));
     let known = own.chain(facts.facts.iter().map(|(name, value)| (name, value)));
     let known: Vec<String> = known.map(|(name, value)| format!("{}: {}", one_line(name), one_line(value))).collect();
@@ -316,9 +372,12 @@ fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let sender = site.sender();
     let all = lines(&facts.events, false, names(&sender, texts.visitor));
     let whole: Vec<Line> = all.into_iter().filter(|line| line.seq <= email.upto).collect();
-    let (text, body) = said(&whole, texts, site.clock, facts.cut);
+    let (text, body) = said(&whole, texts, site, email, facts);
     let subject = format!("{} {sender}", texts.transcript);
-    Some(Parts { to, reply_to: None, subject, text, html: page(texts.lang, &body), unsubscribe: None })
+    // Anybody else who gets a transcript must not be able to write as the visitor.
+    let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));
+    let reply_to = own.and_then(|own| facts.reply_to(site, email.session, &own));
+    Some(Parts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })
 }
 
 /// The names that a visitor sees: agents appear under the site's name.

@@ -3,8 +3,8 @@
 use super::*;
 use mail_parser::MessageParser;
 use proto::ids::AgentId;
-use proto::log::command::EventBody;
-use proto::model::email::{EmailLanguage, EmailStage};
+use proto::log::command::SecretBytes;
+use proto::model::email::EmailStage;
 
 const SESSION: SessionId = SessionId(0xabc);
 
@@ -73,7 +73,8 @@ fn facts(events: Vec<Event>) -> Facts {
         read: 0,
         attributes: vec![attribute("email", "ada@example.com"), attribute("name", "Ada")],
         facts: Vec::new(),
-        secret: Some(SecretBytes(vec![7; 16])),
+        key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))),
+        now_ms: 1_795_420_800_000,
     }
 }
 

@@ -9,7 +9,7 @@ use super::under_way::UnderWay;
 use crate::circuit_breaker::State;
 use crate::push::Hub;
 use crate::site_clock::SiteClock;
-use chat::{EmailProgress, SessionView};
+use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
@@ -352,6 +352,9 @@ impl EmailWorker {
             if is_missed && present::anywhere(&self.hub, &self.node, session).await {
                 return told(EmailOutcome::Later { due_ms: now_ms() + PRESENT_AGAIN_MS });
             }
+        }
+        // Sealing also gives the session a key. A transcript is the first to need one, or the last one was revoked.
+        if email.stage == EmailStage::Gathers || stand.key.is_none() {
             let mut secret = vec![0; chat::limits::EMAIL_SECRET_BYTES];
             getrandom::fill(&mut secret).ok()?;
             return told(EmailOutcome::Sealed { secret: SecretBytes(secret) });
@@ -361,9 +364,10 @@ impl EmailWorker {
         }
         let clock = SiteClock::of(&self.node, email.site).await;
         // The shards of version 1 cannot check the signature of an answer.
-        let replies_to = mailer.replies_to(name).filter(|_| self.node.version() >= ASKS_SINCE);
+        let replies_to =
+            mailer.replies_to(name).filter(|_| self.node.version() >= ASKS_SINCE && view.merged_into.is_none());
         let site = Site { id: email.site, name, rules, clock: &clock, replies_to };
-        let Ok(facts) = self.facts(email, &view, stand.secret) else {
+        let Ok(facts) = self.facts(email, &view, stand.key) else {
             return told(failed(email, "what was said cannot be read now".to_owned()));
         };
         // Builds of version 1 do not know the state `Asked`.
@@ -383,7 +387,7 @@ impl EmailWorker {
     }
 
     /// Reads what the shard knows about the conversation of an e-mail.
-    fn facts(&self, email: &Email, view: &SessionView, secret: Option<SecretBytes>) -> Result<Facts, chat::ApplyError> {
+    fn facts(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Result<Facts, chat::ApplyError> {
         // Read beyond the e-mail's last event, because edits come after the message that they change. A transcript gets its newest events.
         let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
         let first = email.first.max(upto.saturating_sub(MESSAGES_MAX as u64) + 1);
@@ -402,7 +406,7 @@ impl EmailWorker {
         let answer = events.iter().rev().find(|event| is_of_visitor(event)).map_or(0, |event| event.seq);
         let read = view.visitor_cursor.read.max(answer);
         let (attributes, facts) = (view.attributes.clone(), view.facts.clone());
-        Ok(Facts { events, cut: first > email.first, read, attributes, facts, secret })
+        Ok(Facts { events, cut: first > email.first, read, attributes, facts, key, now_ms: now_ms() })
     }
 
     /// Logs a change. False when it was refused, or when the result is not known.

@@ -11,8 +11,13 @@ mod compose;
 mod texts;
 
 /// Answers of visitors.
+mod charset;
+mod html_text;
+mod mime;
+mod places;
 mod reply;
 mod reply_address;
+mod reply_body;
 mod reply_text;
 
 /// The connection to the SMTP server.
@@ -26,9 +31,13 @@ mod present;
 /// Requests of visitors and their browsers.
 mod visitors;
 
-pub use compose::{Site, address, test};
+pub use compose::{Site, address, one_line, sent_text, test};
+pub use places::Places;
 pub use present::on_this_node;
-pub use reply::{Received, Reply, read};
+pub use reply::{Received, Reply, Wrapping, fuzz, read};
+pub use reply_address::{day_of, is_same_mailbox};
+pub use reply_body::{Content, File};
+pub use reply_text::SentText;
 pub use sender::{Mailer, SmtpSettings};
 pub use visitors::{Downloads, Wanted, address_of, configure, open_routes, order, site_of};
 

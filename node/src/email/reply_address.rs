@@ -1,8 +1,9 @@
-//! Makes and reads the signed addresses to which visitors answer e-mails: `reply+SESSION.SIGNATURE@example.com`.
-//! Invariant: a signature belongs to one session and one address of a visitor. Only the session's shard has the secret that checks it.
+//! Creates and parses the signed addresses to which visitors reply: `reply+SESSION-SIGNATURE@example.com`. A dot instead of the hyphen marks a
+//! legacy address, which has no expiry date.
+//! Invariant: a signature belongs to one session, one address of a visitor and one expiry date. Only the session's shard has the key that checks it.
 
 use super::compose::address;
-use chat::address_proof;
+use chat::{EMAIL_SIGNATURE_BYTES, EmailKey};
 use lettre::Address;
 use proto::ids::SessionId;
 use proto::log::command::SecretBytes;
@@ -14,7 +15,10 @@ const LOCAL_BYTES_MAX: usize = 64;
 /// The alphabet of base 32. Some mail servers change the case of letters, so it must not matter. Source: RFC 4648, section 6.
 const ALPHABET: &[u8; 32] = b"abcdefghijklmnopqrstuvwxyz234567";
 /// Digits of a number with 128 bits.
-const DIGITS: usize = 26;
+pub const DIGITS: usize = 26;
+/// Days for which a reply address is valid after the day on which it was sent.
+const VALID_DAYS: u16 = 30;
+const DAY_MS: u64 = 86_400_000;
 
 /// Where the answers of visitors go: of one site, or of all sites without an own address.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,41 +50,68 @@ pub fn of_site<'a>(all: &'a [RepliesTo], site: &str) -> Option<&'a Address> {
     own.or_else(|| all.iter().find(|one| one.site.is_none())).map(|one| &one.address)
 }
 
-/// The address to which this visitor answers. `secret`: that of the session's e-mails. `visitor`: where the e-mail goes.
-pub fn signed(base: &Address, session: SessionId, secret: &SecretBytes, visitor: &Address) -> Option<Address> {
-    let signature: [u8; 16] = address_proof(secret, &purpose(visitor.as_ref())).try_into().ok()?;
-    let (session, signature) = (in_base_32(session.0), in_base_32(u128::from_be_bytes(signature)));
-    Address::new(format!("{}+{session}.{signature}", base.user()), base.domain()).ok()
+/// The day in UTC, counted from 1970. Expiry dates are whole days.
+pub fn day_of(ms: u64) -> u16 {
+    u16::try_from(ms / DAY_MS).unwrap_or(u16::MAX)
 }
 
-/// What is signed. The blank keeps it apart from the links that confirm an address, which are signed with the same secret.
-fn purpose(visitor: &str) -> String {
-    format!("reply {}", visitor.to_lowercase())
+/// The reply address for an e-mail that is sent to `visitor` at `now_ms`.
+pub fn signed(base: &Address, session: SessionId, key: &EmailKey, visitor: &Address, now_ms: u64) -> Option<Address> {
+    let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(now_ms).saturating_add(VALID_DAYS));
+    let date = last_day.into_iter().flat_map(u16::to_be_bytes);
+    let bytes: Vec<u8> = date.chain(key.sign(&purpose(visitor.as_ref(), last_day))).collect();
+    let (session, signature) = (in_base_32(session.0), in_base_32(u128::from_be_bytes(bytes.try_into().ok()?)));
+    let separator = if last_day.is_some() { '-' } else { '.' };
+    Address::new(format!("{}+{session}{separator}{signature}", base.user()), base.domain()).ok()
 }
 
-/// The session and the signature in an address that somebody answered.
+/// The signed text. Its first word keeps it apart from links, which are signed with the same key.
+fn purpose(visitor: &str, last_day: Option<u16>) -> String {
+    let date = last_day.map(|day| format!(" {day}")).unwrap_or_default();
+    format!("reply {}{date}", visitor.to_lowercase())
+}
+
+/// Whether two addresses are the same apart from case and a `+tag`. Source: RFC 5233.
+pub fn is_same_mailbox(one: &str, other: &str) -> bool {
+    let mailbox = |address: &str| {
+        let (local, domain) = address.rsplit_once('@')?;
+        Some((local.split('+').next()?.to_lowercase(), domain.to_lowercase()))
+    };
+    mailbox(one).is_some_and(|one| Some(one) == mailbox(other))
+}
+
+/// The parts of a reply address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Signed {
     pub session: SessionId,
+    /// The last day on which it is valid; `None` for a legacy address.
+    last_day: Option<u16>,
     signature: u128,
 }
 
 impl Signed {
     /// `None`: the address has no such form.
     pub fn parse(address: &str) -> Option<Signed> {
-        let (local, _) = address.rsplit_once('@')?;
-        let (session, signature) = local.rsplit_once('+')?.1.split_once('.')?;
-        Some(Signed { session: SessionId(of_base_32(session)?), signature: of_base_32(signature)? })
+        let tag = address.rsplit_once('@')?.0.rsplit_once('+')?.1;
+        let (session, signature) = tag.split_once(['.', '-'])?;
+        let (session, signature) = (SessionId(of_base_32(session)?), of_base_32(signature)?);
+        let last_day = tag.contains('-').then_some((signature >> (8 * EMAIL_SIGNATURE_BYTES)) as u16);
+        Some(Signed { session, last_day, signature })
     }
 
-    /// The command that succeeds only if the signature was made for this sender. An answer also confirms their address, as they have got the e-mail.
-    pub fn check(&self, sender: &str) -> EmailChange {
-        let proof = SecretBytes(self.signature.to_be_bytes().to_vec());
-        EmailChange::Confirm { session: self.session, address: purpose(sender), proof }
+    /// The command that succeeds only if the address was signed for this recipient.
+    pub fn check(&self, recipient: &str) -> EmailChange {
+        let date_bytes = self.last_day.map_or(0, |_| size_of::<u16>());
+        let proof = SecretBytes(self.signature.to_be_bytes()[date_bytes..].to_vec());
+        EmailChange::Confirm { session: self.session, address: purpose(recipient, self.last_day), proof }
+    }
+
+    pub fn is_expired(&self, now_ms: u64) -> bool {
+        self.last_day.is_some_and(|last_day| day_of(now_ms) > last_day)
     }
 }
 
-fn in_base_32(number: u128) -> String {
+pub fn in_base_32(number: u128) -> String {
     (0..DIGITS).rev().map(|place| char::from(ALPHABET[(number >> (5 * place)) as usize % ALPHABET.len()])).collect()
 }
 
@@ -100,8 +131,8 @@ mod tests {
 
     const SESSION: SessionId = SessionId(0xabc);
 
-    fn secret(byte: u8) -> SecretBytes {
-        SecretBytes(vec![byte; chat::limits::EMAIL_SECRET_BYTES])
+    fn secret(byte: u8) -> EmailKey {
+        EmailKey::Legacy(SecretBytes(vec![byte; chat::limits::EMAIL_SECRET_BYTES]))
     }
 
     fn to(text: &str) -> Address {
@@ -111,7 +142,7 @@ mod tests {
     #[test]
     fn a_signed_address_names_its_session_in_any_case() {
         for session in [SessionId(0), SESSION, SessionId(u128::MAX)] {
-            let signed = signed(&to("reply@example.com"), session, &secret(7), &to("ada@example.org")).unwrap();
+            let signed = signed(&to("reply@example.com"), session, &secret(7), &to("ada@example.org"), 0).unwrap();
             assert!(signed.user().len() <= LOCAL_BYTES_MAX && signed.domain() == "example.com", "{signed}");
             let read = Signed::parse(signed.as_ref()).unwrap();
             assert_eq!(read.session, session);
@@ -122,7 +153,7 @@ mod tests {
     #[test]
     fn a_signature_is_for_one_secret_and_one_sender() {
         let made = |byte, visitor| {
-            let signed = signed(&to("reply@example.com"), SESSION, &secret(byte), &to(visitor)).unwrap();
+            let signed = signed(&to("reply@example.com"), SESSION, &secret(byte), &to(visitor), 0).unwrap();
             Signed::parse(signed.as_ref()).unwrap()
         };
         let one = made(7, "ada@example.org");
@@ -130,8 +161,20 @@ mod tests {
         assert_ne!(one, made(7, "eve@example.org"));
         assert_ne!(one, made(8, "ada@example.org"));
         let EmailChange::Confirm { session, address, proof } = one.check("ADA@example.org") else { panic!() };
-        assert_eq!((session, proof.0), (SESSION, address_proof(&secret(7), &address)));
+        assert_eq!((session, proof.0), (SESSION, secret(7).sign(&address)));
         assert!(super::address(&address).is_none(), "it is no proof for a link that confirms an address");
+    }
+
+    #[test]
+    fn a_reply_address_expires_and_its_date_is_signed() {
+        let (key, sent_ms) = (EmailKey::Signing(SecretBytes(vec![7; 16])), 20_000 * DAY_MS);
+        let address = signed(&to("ten-letter@example.com"), SESSION, &key, &to("ada@example.org"), sent_ms).unwrap();
+        assert_eq!(address.user().len(), LOCAL_BYTES_MAX);
+        let read = Signed::parse(&address.to_string().to_uppercase()).unwrap();
+        assert!(!read.is_expired(sent_ms + 30 * DAY_MS) && read.is_expired(sent_ms + 31 * DAY_MS));
+        let is_valid = |signed: Signed| matches!(signed.check("ada@example.org"), EmailChange::Confirm { address, proof, .. } if proof.0 == key.sign(&address));
+        assert!(is_valid(read));
+        assert!(!is_valid(Signed { last_day: Some(30_000), ..read }) && !is_valid(Signed { last_day: None, ..read }));
     }
 
     #[test]

@@ -1,97 +1,265 @@
-//! Tests with e-mails as the usual programs send them.
+//! Tests with e-mails as common clients and providers send them.
 
 use super::*;
-use crate::email::reply_address;
-use lettre::Address;
+use crate::email::{Content, SentText};
+use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::SessionId;
-use proto::log::command::SecretBytes;
 
-const SESSION: SessionId = SessionId(0xabc);
+const SESSION: &str = "00000000000000000000000000000000";
+const ATTRIBUTION: &str = "On Mon, Nov 3, 2025 at 9:04 AM Shop <desk@shop.example> wrote:";
 
-fn signed() -> String {
-    let (base, visitor): (Address, Address) =
-        ("reply@shop.example".parse().unwrap(), "ada@example.org".parse().unwrap());
-    reply_address::signed(&base, SESSION, &SecretBytes(vec![7; 16]), &visitor).unwrap().to_string()
+/// Our e-mail, as plain text.
+fn ours() -> String {
+    let link = format!("https://chat.example/v1/unsubscribe/{SESSION}?key={}", "07".repeat(16));
+    format!(
+        "You were away when this was written:\n\nShop, 3 November 2025, 09:04\nGreen or blue?\nSize?\n\nNo more e-mails: {link}\n"
+    )
 }
 
-/// An answer with these lines after its usual headers.
-fn email(rest: &str) -> Vec<u8> {
-    let head = format!("From: Ada <ada@example.org>\nTo: The shop <{}>\nMessage-ID: <1@example.org>\n", signed());
-    format!("{head}{rest}").replace('\n', "\r\n").into_bytes()
+fn marked(text: &str) -> String {
+    text.lines().map(|line| format!("> {line}\n")).collect()
 }
 
-fn answer(raw: &[u8]) -> Reply {
-    match read(raw) {
-        Ok(Received::Answer(reply)) => reply,
+fn email(rest: impl AsRef<[u8]>) -> Vec<u8> {
+    let zero = "a".repeat(26);
+    let header =
+        format!("From: Ada <ada@example.org>\r\nTo: <r+{zero}.{zero}@shop.example>\r\nMessage-ID: <1@example.org>\r\n");
+    [header.as_bytes(), rest.as_ref()].concat()
+}
+
+fn reply(raw: Vec<u8>, wrapping: &Wrapping) -> Reply {
+    match read(raw.into(), wrapping) {
+        Ok(Received::Reply(reply)) => reply,
         other => panic!("{other:?}"),
     }
 }
 
-#[test]
-fn an_answer_of_gmail_is_its_text_and_its_files() {
-    let raw = email(concat!(
-        "Subject: Re: New messages from The shop\nContent-Type: multipart/mixed; boundary=\"m\"\n\n",
-        "--m\nContent-Type: multipart/alternative; boundary=\"a\"\n\n",
-        "--a\nContent-Type: text/plain; charset=\"UTF-8\"\nContent-Transfer-Encoding: quoted-printable\n\n",
-        "Gr=C3=BC=C3=9Fe\n\nOn Mon, Nov 3, 2025 at 9:04 AM The shop <chat@shop.example> wrote:\n\n> Hello\n\n",
-        "--a\nContent-Type: text/html; charset=\"UTF-8\"\n\n<div>no</div>\n--a--\n",
-        "--m\nContent-Type: text/csv; name=\"orders.csv\"\nContent-Disposition: attachment; filename=\"orders.csv\"\n",
-        "Content-Transfer-Encoding: base64\n\nMSwyCg==\n--m--\n",
-    ));
-    let reply = answer(&raw);
-    assert_eq!((reply.from.as_str(), reply.id.as_str()), ("ada@example.org", "1@example.org"));
-    assert_eq!((reply.to.session, reply.text.as_str()), (SESSION, "Grüße"));
-    assert_eq!(reply.files.len(), 1, "{reply:?}");
-    assert_eq!((reply.files[0].name.as_str(), reply.files[0].bytes.as_slice()), ("orders.csv", b"1,2\n".as_slice()));
+fn try_content(rest: impl AsRef<[u8]>) -> Result<Content, LimitExceeded> {
+    let paragraphs = [
+        "You were away when this was written:",
+        "Shop 3 November 2025, 09:04\nGreen or blue?\nSize?",
+        "No more e-mails:",
+    ];
+    let (address, paragraphs) = ("desk@shop.example".into(), paragraphs.map(String::from).to_vec());
+    reply(email(rest), &Wrapping::None).content(&SentText {
+        address,
+        name: "Shop".into(),
+        session: SESSION.into(),
+        paragraphs,
+    })
+}
+
+fn content(rest: impl AsRef<[u8]>) -> Content {
+    try_content(rest).unwrap()
+}
+
+fn plain(text: &str) -> Content {
+    content(format!("\n{text}").replace('\n', "\r\n"))
+}
+
+fn html(html: &str) -> String {
+    content(format!("Content-Type: text/html\n\n{html}")).text
 }
 
 #[test]
-fn an_answer_of_thunderbird_has_whole_lines() {
-    let raw = email(concat!(
-        "Content-Type: text/plain; charset=UTF-8; format=flowed\nContent-Transfer-Encoding: 8bit\n\n",
-        "Am 03.11.25 um 09:04 schrieb The shop:\n> Hello\nThis is a \nlong line.\n\n-- \nAda\n",
-    ));
-    assert_eq!(answer(&raw).text, "This is a long line.");
-}
-
-#[test]
-fn an_answer_of_qq_mail_is_read_in_its_charset() {
-    // "好的" in GB18030.
-    let raw = email("Content-Type: text/plain; charset=\"gb18030\"\nContent-Transfer-Encoding: base64\n\nusO1xA==\n");
-    assert_eq!(answer(&raw).text, "好的");
-}
-
-#[test]
-fn an_answer_in_html_only_becomes_text() {
-    let raw = email(concat!(
-        "Content-Type: text/html; charset=utf-8\n\n<html><body><div>Yes</div><div>Tomorrow</div>",
-        "<div id=\"appendonsend\"></div><hr><div id=\"divRplyFwdMsg\"><b>From:</b> The shop</div>Hello</body></html>\n",
-    ));
-    assert_eq!(answer(&raw).text, "Yes\nTomorrow");
-}
-
-#[test]
-fn what_a_machine_sent_is_no_answer() {
-    for (header, told) in [
-        ("Auto-Submitted: auto-replied", "Auto-Submitted"),
-        ("auto-submitted: auto-generated (vacation)", "Auto-Submitted"),
-        ("X-Autoreply: yes", "X-Autoreply"),
-        ("Precedence: bulk", "Precedence"),
-        ("Return-Path: <>", "Return-Path"),
+fn our_email_is_left_out_in_any_language() {
+    for attribution in [
+        ATTRIBUTION,
+        "On Mon, Nov 3, 2025 at 9:04 AM Shop <\ndesk@shop.example> wrote:",
+        "On Mon, Nov 3, 2025 at 9:04 AM Shop <desk@shop.example>\nwrote:",
+        "Shop <desk@shop.example> schrieb am Mo., 3. Nov. 2025, 09:04:",
+        "2025年11月3日(月) 9:04 Shop <desk@shop.example>:",
+        "пн, 3 нояб. 2025 г. в 09:04, Shop <desk@shop.example>:",
+        "在 2025-11-03 09:04:00，\"Shop\" <desk@shop.example> 写道：",
+        "W dniu 3.11.2025 o 09:04, Shop pisze:",
+        "---- On Mon, 03 Nov 2025 09:04 Shop <desk@shop.example> wrote ----",
+        "Sent from my iPhone\n\n> On 3 Nov 2025, at 09:04, Shop <desk@shop.example> wrote:",
+        "________\nVan: Shop <desk@shop.example>\nVerzonden: maandag\nAan: ada@example.org",
+        "差出人: Shop <desk@shop.example>\n送信日時: 2025年11月3日",
+        "De : Shop <desk@shop.example>\nEnvoyé le : lundi",
+        "-----Original Message-----\nFrom: Shop\nSent: Monday",
+        "原始邮件\n\n发件人：Shop <desk@shop.example>\n发件时间：2025年11月3日",
     ] {
-        let read = read(&email(&format!("{header}\n\nI am away.\n")));
-        assert!(matches!(read, Ok(Received::Automatic(why)) if why == told), "{header}: {read:?}");
+        let wrapped = ours().replace("when this", "when\nthis").replace("?key=", "?k\ney=");
+        for quoted in [ours(), marked(&ours()), marked(&wrapped), wrapped] {
+            let found = plain(&format!("Blue.\n\n\nAt 5?\n\n{attribution}\n\n{quoted}"));
+            assert_eq!((found.text.as_str(), found.omissions), ("Blue.\n\nAt 5?", vec![]), "{attribution}\n{quoted}");
+        }
     }
-    let raw = email("Auto-Submitted: no\nReturn-Path: <ada@example.org>\nPrecedence: normal\n\nI am here.\n");
-    assert_eq!(answer(&raw).text, "I am here.");
 }
 
 #[test]
-fn an_e_mail_to_somebody_else_is_refused_with_the_reason() {
-    let refused = |raw: &str| read(raw.replace('\n', "\r\n").as_bytes()).unwrap_err();
-    assert!(refused("From: ada@example.org\nTo: reply@shop.example\n\nHello\n").contains("no receiver"));
-    assert!(refused("To: reply@shop.example\n\nHello\n").contains("a sender"));
-    let forwarded = format!("From: ada@example.org\nTo: shop@shop.example\nDelivered-To: {}\n\nHello\n", signed());
-    let reply = answer(forwarded.as_bytes());
-    assert_eq!((reply.to.session, reply.id.len()), (SESSION, 64), "without a Message-ID, its bytes identify it");
+fn forwarded_and_pasted_emails_of_others_are_kept() {
+    for text in [
+        "Here it is.\n\n---------- Forwarded message ---------\nFrom: Parcel Co <news@parcel.example>\nDate: Monday\n\nParcel 77-1234",
+        "From: Parcel Co <news@parcel.example>\nTo: Shop <desk@shop.example>\nDate: Monday\n\nParcel 77-1234",
+        "Begin forwarded message:\n\n> From: Shop <orders@shop.example>\n> Date: Monday\n\n> Order 4410",
+        "On Monday, Bo <bo@example.org> wrote:\n> It is broken",
+        "Two sizes\n--\nXL and S\nSent from my warehouse",
+        "Green or blue?",
+        "https://drive.example/v1/files/report",
+    ] {
+        assert_eq!(plain(text).text, text);
+        assert_eq!(plain(&format!("{text}\n\n{ATTRIBUTION}\n{}", marked(&ours()))).text, text);
+    }
+}
+
+#[test]
+fn answers_inside_or_below_the_quotation_are_kept() {
+    assert_eq!(plain(&format!("{ATTRIBUTION}\n\nGreen, in XL.")).text, "Green, in XL.");
+    let header = "From: Shop <desk@shop.example>\nSent: Monday\n";
+    let inside = ours().replace("blue?\n", "blue?\nGreen\n").replace("Size?", "Size? 👍");
+    assert_eq!(plain(&format!("See below\n\n{header}\n{inside}")).text, "See below\n\nGreen\nSize? 👍");
+    let between = marked(&ours()).replace("> Size?", "Green\n> Size?");
+    assert_eq!(plain(&format!("{ATTRIBUTION}\n{between}4410a4410")).text, "Green\n\n4410a4410");
+    let found = html("<p>Hello,</p><blockquote type=\"cite\">Colour?</blockquote><p>Green</p>");
+    assert_eq!(found, "Hello,\n\n> Colour?\nGreen");
+}
+
+#[test]
+fn text_that_is_cut_is_shown_and_kept_without_credentials() {
+    let typed = marked(&ours().replace("Size?", "Size? XL"));
+    let found = plain(&format!("Yes\n-- \nAda, 555 0147\n\n{ATTRIBUTION}\n{typed}"));
+    assert_eq!(found.text, "Yes");
+    assert!(found.omissions[0].contains("555 0147") && found.omissions[0].contains("Size? XL"), "{found:?}");
+    let original = String::from_utf8(found.original.unwrap()).unwrap();
+    assert!(original.contains("Size? XL") && original.starts_with("From: Ada"), "{original}");
+    assert!(!original.contains("0707") && !original.contains("aaaaaaaa"), "{original}");
+    let long = plain(&format!("{}end", "好".repeat(6_000)));
+    assert!(
+        long.text.len() > TEXT_BYTES_MAX - 3 && String::from_utf8(long.original.unwrap()).unwrap().contains("好end")
+    );
+    assert!(plain(&marked(&ours())).original.is_some(), "the answer may be in the subject");
+}
+
+#[test]
+fn html_keeps_cells_apart_and_links_whole() {
+    assert_eq!(html("<table><tr><td>4410</td><td>2</td></tr><tr><td>7</td></tr></table>"), "4410 | 2\n7");
+    assert_eq!(
+        html("<a title='a>b' href=\"https://files.example/s?a&amp;b\">here</a>"),
+        "here <https://files.example/s?a&b>"
+    );
+    assert_eq!(
+        html("<style>p{}</style><div>1 < 2 &amp; <s>3</s><br><a href=\"mailto:a@b.example\">a@b.example</a>"),
+        "1 < 2 & ~~3~~\na@b.example"
+    );
+}
+
+#[test]
+fn qq_mail_loses_its_entities() {
+    assert_eq!(content("X-Mailer: QQMail 2.x\n\na&nbsp;&gt;&nbsp;b").text, "a > b");
+    let both = "Content-Type: multipart/alternative; boundary=a\n\n--a\n\nplain\n--a\nContent-Type: text/html\n\nhtml\n--a--\n";
+    assert_eq!(content(both).text, "plain");
+    assert_eq!(content(format!("X-Mailer: QQMail 2.x\n{both}")).text, "html");
+}
+
+#[test]
+fn text_is_decoded_whatever_its_charset_is_called() {
+    for (parameters, bytes, text) in [
+        ("charset=gb18030", &b"\xd0\xbb\xd0\xbb"[..], "谢谢"),
+        ("charset=gb2312", "你好".as_bytes(), "你好"),
+        ("charset=us-ascii", "Grüße".as_bytes(), "Grüße"),
+        ("charset=utf-8", b"Viele Gr\xfc\xdfe aus M\xfcnchen", "Viele Grüße aus München"),
+        ("x=y", b"\xc4\xe3\xba\xc3\xa3\xac\xce\xd2\xb5\xc4\xb6\xa9\xb5\xa5", "你好，我的订单"),
+        ("charset=utf-16le", b"H\0i\0", "Hi"),
+        ("format=flowed", b"A long \nline.", "A long line."),
+    ] {
+        assert_eq!(
+            content([format!("Content-Type: text/plain; {parameters}\n\n").as_bytes(), bytes].concat()).text,
+            text
+        );
+    }
+}
+
+#[test]
+fn attached_text_files_keep_their_bytes() {
+    for (header, body, bytes) in [
+        ("Content-Type: text/csv", &b"M\xfctze;12 \x80"[..], &b"M\xfctze;12 \x80"[..]),
+        (
+            "Content-Type: text/plain; name=a.txt\r\nContent-Transfer-Encoding: quoted-printable",
+            b"M=FC=\r\ntze",
+            b"M\xfctze",
+        ),
+        (
+            "Content-Type: text/csv; charset=UTF-16LE\r\nContent-Transfer-Encoding: BASE64",
+            b"//5h\r\nAA",
+            b"\xff\xfea\0",
+        ),
+        ("Content-Type: message/rfc822", b"Subject: a\r\n\r\n\xfc", b"Subject: a\r\n\r\n\xfc"),
+    ] {
+        let start =
+            format!("Content-Type: multipart/mixed; boundary=m\r\n\r\n--m\r\n\r\nHi\r\n--m\r\n{header}\r\n\r\n");
+        let found = content([start.as_bytes(), body, b"\r\n--m--\r\n"].concat());
+        assert_eq!((found.text.as_str(), found.files[0].bytes.as_slice()), ("Hi", bytes), "{header}");
+    }
+}
+
+#[test]
+fn nesting_parts_and_headers_are_limited() {
+    let nested = |depth| {
+        (0..depth).map(|n| format!("Content-Type: multipart/mixed; boundary={n}\n\n--{n}\n")).collect::<String>()
+            + "\nHi"
+    };
+    assert_eq!(content(nested(16)).text, "Hi");
+    assert_eq!(try_content(nested(17)).unwrap_err(), LimitExceeded::Depth);
+    let parts = |count| format!("Content-Type: multipart/mixed; boundary=m\n\n{}", "--m\n\nHi\n".repeat(count));
+    assert_eq!(content(parts(256)).text.lines().count(), 256);
+    assert_eq!(try_content(parts(257)).unwrap_err(), LimitExceeded::Parts);
+    assert_eq!(content("Content-Type: message/rfc822\n\n".repeat(40_000)).files.len(), 1);
+    assert_eq!(read(email("a: b\n".repeat(30_000)).into(), &Wrapping::None).unwrap_err().status, 422);
+    let form = Wrapping::Multipart { boundary: "m".into() };
+    assert_eq!(read(parts(257).into(), &form).unwrap_err().status, 422);
+    for markup in ["<blockquote>", "<a href=x>y", "<!--a-->", "<a b ", "&", "<script><!--<script>"] {
+        assert!(html(&format!("Hi {}", markup.repeat(60_000))).starts_with("Hi"), "{markup}");
+    }
+}
+
+#[test]
+fn automatic_emails_are_not_replies() {
+    for header in [
+        "Auto-Submitted: auto-generated (vacation)",
+        "X-Autoreply: yes",
+        "X-QQ-AUTO-REPLY: true",
+        "Precedence: bulk",
+        "Return-Path: <>",
+        "Content-Type: multipart/report; boundary=r",
+    ] {
+        let found = read(email(format!("{header}\n\nI am away.\n")).into(), &Wrapping::None);
+        assert!(matches!(found, Ok(Received::Automatic(_))), "{header}: {found:?}");
+    }
+    assert_eq!(content("Auto-Submitted: no\nReturn-Path: <ada@example.org>\nPrecedence: normal\n\nHere").text, "Here");
+}
+
+#[test]
+fn the_sender_and_reply_address_come_from_the_header() {
+    let refusal = |raw: &'static str| read(raw.into(), &Wrapping::None).unwrap_err().detail;
+    assert!(refusal("From: ada@example.org\nTo: reply@shop.example\n\nHello\n").contains("no recipient"));
+    assert!(refusal("To: reply@shop.example\n\nHello\n").contains("a sender") && refusal("").contains("a sender"));
+    let address = format!("<r+{0}.{0}@shop.example>\n\nHello", "a".repeat(26));
+    let found = reply([b"From: ada@example.org\nDelivered-To: \xfc ", address.as_bytes()].concat(), &Wrapping::None);
+    assert_eq!((found.from.as_str(), found.to.session, found.id.len()), ("ada@example.org", SessionId(0), 64));
+}
+
+#[test]
+fn an_email_is_found_in_the_forms_of_providers() {
+    let raw = String::from_utf8(email("\r\nhttps://shop.example/?a=1&email=2 100% +1\r\n")).unwrap();
+    let part =
+        |name: &str, value: &str| format!("--x\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{value}\r\n");
+    let form = |name| {
+        (Wrapping::Multipart { boundary: "x".into() }, format!("{}{}--x--\r\n", part("to", "r"), part(name, &raw)))
+    };
+    let encoded = url::form_urlencoded::Serializer::new(String::new())
+        .append_pair("to", "r")
+        .append_pair("body-mime", &raw)
+        .finish();
+    for (wrapping, body) in [
+        (Wrapping::UrlEncoded, raw.clone()),
+        (Wrapping::UrlEncoded, encoded),
+        form("email"),
+        form("body-mime"),
+        form("mail\"; filename=\"a.eml"),
+    ] {
+        let found = reply(body.into_bytes(), &wrapping);
+        assert_eq!((&found.raw[..], found.id.as_str()), (raw.as_bytes(), "1@example.org"), "{wrapping:?}");
+    }
 }

@@ -1,284 +1,256 @@
-//! Finds what a visitor wrote in an answer by e-mail: without the quoted e-mail and without their signature.
-//! Invariant: only what a mail program added in one of the forms below is left out.
+//! Separates what a visitor wrote from the e-mail that they quote. The quotation is recognised by our own address and text, in any language.
+//! Invariant: every other line is returned, either as the visitor's text or as left out.
 
-use mail_parser::decoders::html::html_to_text;
+use std::ops::Range;
 
-/// Lines over which programs spread the introduction of a quotation.
-const INTRODUCTION_LINES_MAX: usize = 4;
-/// How introductions begin and what they say, e.g. `On Mon, 3 Nov 2025 at 09:04, The shop <chat@example.com> wrote:`.
-const INTRODUCTIONS: [(&str, &str); 10] = [
-    ("On ", "wrote"),
-    ("At ", "wrote"),
-    ("Am ", "schrieb"),
-    ("Le ", "a écrit"),
-    ("El ", "escribió"),
-    ("Il ", "ha scritto"),
-    ("Em ", "escreveu"),
-    ("Op ", "schreef"),
-    ("", "写道"),
-    ("", "寫道"),
-];
-/// What stands between dashes above a quotation.
-const ORIGINALS: [&str; 8] =
-    ["original", "ursprüngliche", "原始邮件", "原始郵件", "邮件原件", "原邮件", "replied message", "forwarded message"];
-/// Lines in which the header of a quoted e-mail is looked for.
+/// Lines of a reply that are examined.
+pub const LINES_MAX: usize = 5_000;
+/// An unmarked line must have this many bytes to count as the beginning of one of our paragraphs. A shorter one could be an answer.
+const MATCH_BYTES_MIN: usize = 12;
+/// Lines of a quoted header, such as `From:`, `Sent:`, `To:` and `Subject:`.
 const HEADER_LINES_MAX: usize = 8;
-/// The first line of such a header, which holds the sender's address.
-const SENDERS: [&str; 6] = ["From", "Von", "De", "发件人", "寄件者", "寄件人"];
-/// Lines that follow it.
-const DATES: [&str; 10] =
-    ["Sent", "Date", "Gesendet", "Datum", "Envoyé", "Enviado", "发送时间", "发送日期", "日期", "寄件日期"];
-/// What phones add below a text: how the line begins and ends.
-const ADVERTS: [(&str, &str); 5] = [
-    ("Sent from my ", ""),
-    ("Get Outlook for ", ""),
-    ("Von meinem ", "gesendet"),
-    ("发自我的", ""),
-    ("從我的", "傳送"),
+/// Length of the name of such a line, in characters.
+const HEADER_NAME_CHARS_MAX: usize = 20;
+/// Lines of a signature. A longer text below `-- ` is kept.
+const SIGNATURE_LINES_MAX: usize = 6;
+/// Paths of the links in our e-mails.
+const LINK_PATHS: [&str; 2] = ["/v1/unsubscribe/", "/v1/files/"];
+/// Length of the end of a wrapped link, in bytes. A shorter line could be an answer.
+const LINK_REST_BYTES_MIN: usize = 8;
+/// Titles that QQ Mail puts above a quotation, without dashes.
+const TITLES: [&str; 3] = ["原始邮件", "原始郵件", "Original"];
+/// Lines that phones add below every text.
+const ADVERTS: [&str; 7] = [
+    "Sent from my iPhone",
+    "Sent from my iPad",
+    "Get Outlook for iOS",
+    "Get Outlook for Android",
+    "Von meinem iPhone gesendet",
+    "发自我的iPhone",
+    "從我的iPhone傳送",
 ];
 
-/// Where the quoted e-mail begins in HTML, in lower case.
-const QUOTED_HTML: [&str; 10] = [
-    "class=\"gmail_quote",
-    "<blockquote type=\"cite\"",
-    "class=\"moz-cite-prefix",
-    "id=\"appendonsend\"",
-    "id=\"divrplyfwdmsg\"",
-    "id=\"mail-editor-reference-message-container\"",
-    "class=\"yahoo_quoted",
-    "class=\"protonmail_quote",
-    "name=\"quote\"",
-    "<includetail>",
-];
-/// HTML elements that begin and end a line.
-const BLOCKS: [&str; 14] =
-    ["address", "blockquote", "div", "h1", "h2", "h3", "h4", "hr", "li", "ol", "p", "table", "tr", "ul"];
-/// Marks such a place. No text has this character, because it cannot be typed.
-const BREAK: char = '\u{1}';
+/// What our e-mails to a visitor contain.
+#[derive(Debug, Default)]
+pub struct SentText {
+    /// The address in `From`, in lower case.
+    pub address: String,
+    /// The sender's name.
+    pub name: String,
+    /// The session's id, which is part of every link.
+    pub session: String,
+    /// The fixed sentences, and each message with its heading.
+    pub paragraphs: Vec<String>,
+}
 
-/// The part of a plain text that its author wrote.
-pub fn own_text(text: &str) -> String {
-    let lines: Vec<&str> = text.lines().collect();
-    let (mut own, mut at) = (Vec::new(), 0);
-    while let Some(line) = lines.get(at) {
-        let rest = &lines[at..];
-        if line.trim_end() == "--" || is_original(line) || is_header(rest) {
-            break;
-        }
-        if let Some(count) = introduction(rest) {
-            let next = rest[count..].iter().find(|line| !line.trim().is_empty());
-            // Some people write below the quotation, which is told by its marks.
-            if next.is_some_and(|line| is_quoted(line)) {
-                at += count;
-                continue;
-            }
-            if rest[..count].iter().any(|line| line.contains('@')) {
-                break;
-            }
-        }
-        if !is_quoted(line) {
-            own.push(line.trim_end());
-        }
-        at += 1;
+/// The text of a reply without our e-mail.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct OwnText {
+    pub text: String,
+    /// The signature, and quoted lines that we did not write.
+    pub left_out: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Blank,
+    /// A line of our e-mail.
+    Sent,
+    /// Added by the mail client above our e-mail.
+    Attribution,
+    Visitor,
+    LeftOut,
+}
+
+struct Line<'a> {
+    raw: &'a str,
+    /// The line without quotation marks and surrounding spaces.
+    text: &'a str,
+    is_marked: bool,
+    kind: Kind,
+}
+
+pub fn own_text(text: &str, sent: &SentText) -> OwnText {
+    let mut lines: Vec<Line<'_>> = text.lines().take(LINES_MAX).map(Line::new).collect();
+    mark_sent(&mut lines, sent);
+    let mut at = 0;
+    while at < lines.len() {
+        let found = attribution(&lines, at, sent).unwrap_or(at..at);
+        at = found.end.max(at + 1);
+        lines[found]
+            .iter_mut()
+            .filter(|line| line.kind == Kind::Visitor)
+            .for_each(|line| line.kind = Kind::Attribution);
     }
-    while own.last().is_some_and(|line| line.is_empty() || is_advert(line)) {
-        own.pop();
-    }
-    own.dedup_by(|next, line| next.is_empty() && line.is_empty());
-    own.join("\n").trim().to_owned()
+    mark_left_out(&mut lines, sent);
+    let (text, left_out) = (joined(&lines, Kind::Visitor), joined(&lines, Kind::LeftOut));
+    if text.is_empty() { OwnText { text: left_out, left_out: text } } else { OwnText { text, left_out } }
 }
 
-fn is_quoted(line: &str) -> bool {
-    line.trim_start().starts_with('>')
+impl<'a> Line<'a> {
+    fn new(raw: &'a str) -> Line<'a> {
+        let text = raw.trim_start_matches(|c: char| c == '>' || c == '\u{feff}' || c.is_whitespace());
+        let is_marked = raw[..raw.len() - text.len()].contains('>');
+        Line { raw, text: text.trim_end(), is_marked, kind: if text.is_empty() { Kind::Blank } else { Kind::Visitor } }
+    }
+
+    /// Whether the line looks like `Name: value`, or like a row of NetEase's header table.
+    fn is_header(&self) -> bool {
+        let name = self.text.split_once([':', '：']).map(|(name, _)| name);
+        let is_name = |name: &str| name.chars().count() <= HEADER_NAME_CHARS_MAX && !name.contains(char::is_numeric);
+        self.kind == Kind::Visitor && (name.is_some_and(is_name) || self.text.starts_with('|'))
+    }
+
+    /// Whether the line looks like `-----Original Message-----`.
+    fn is_separator(&self) -> bool {
+        ["---", "___"].iter().any(|rule| self.text.starts_with(rule) && self.text.ends_with(rule))
+            || TITLES.contains(&self.text)
+    }
 }
 
-/// The number of lines that introduce a quotation; `None`: these lines are no introduction.
-fn introduction(lines: &[&str]) -> Option<usize> {
-    // A date or an address stands in the first line, however the rest is broken.
-    if !lines.first()?.contains(|c: char| c == '@' || c.is_ascii_digit()) {
-        return None;
-    }
-    let mut text = String::new();
-    for (line, count) in lines.iter().zip(1..=INTRODUCTION_LINES_MAX) {
-        if line.trim().is_empty() || is_quoted(line) {
-            return None;
+/// Marks the lines of our e-mail. An unmarked line counts only if it begins or continues one of our paragraphs, so an answer that repeats a word of
+/// the question is kept.
+fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
+    let paragraphs: Vec<String> = sent.paragraphs.iter().map(|text| normalized(text, &sent.session)).collect();
+    let all = paragraphs.join("\n");
+    // What is left of each paragraph that the lines so far could belong to.
+    let mut expected: Vec<&str> = Vec::new();
+    // If the previous line had one of our links: whether that line was marked.
+    let mut after_link = None;
+    for line in lines {
+        let is_wrapped_link = after_link == Some(line.is_marked) && is_link_rest(line.text);
+        let has_link = is_wrapped_link || is_own_link(line.text, &sent.session);
+        after_link = has_link.then_some(line.is_marked);
+        let text = normalized(line.text, &sent.session);
+        if is_wrapped_link || text.is_empty() {
+            line.kind = if has_link { Kind::Sent } else { line.kind };
+            continue;
         }
-        text.push_str(line.trim());
-        text.push(' ');
-        let is_whole = text.trim_end().ends_with([':', '：']);
-        if is_whole && INTRODUCTIONS.iter().any(|(start, verb)| text.starts_with(start) && text.contains(verb)) {
-            return Some(count);
+        let begun = paragraphs.iter().map(String::as_str).filter(|_| text.len() >= MATCH_BYTES_MIN);
+        let mut rests: Vec<&str> =
+            expected.iter().copied().chain(begun).filter_map(|rest| rest.strip_prefix(&text)).collect();
+        rests.truncate(paragraphs.len());
+        if !rests.is_empty() {
+            (line.kind, expected) = (Kind::Sent, rests);
+        } else if line.is_marked && text.len() >= MATCH_BYTES_MIN && all.contains(&text) {
+            line.kind = Kind::Sent;
         }
     }
-    None
 }
 
-/// Whether the line is like `-----Original Message-----`.
-fn is_original(line: &str) -> bool {
-    let line = line.trim();
-    if !line.starts_with("--") || !line.ends_with("--") {
-        return false;
-    }
-    let text = line.to_lowercase();
-    ORIGINALS.iter().any(|original| text.contains(original))
+/// Whether the text has one of our links, which may be wrapped inside the session id.
+fn is_own_link(text: &str, session: &str) -> bool {
+    text.contains(session)
+        || LINK_PATHS.iter().filter_map(|path| text.split_once(path)).any(|(_, rest)| session.starts_with(rest))
 }
 
-/// Whether the header of a quoted e-mail begins here. Outlook puts a line of underscores above it.
-fn is_header(lines: &[&str]) -> bool {
-    let lines = lines.iter().take(HEADER_LINES_MAX).map(|line| line.trim_matches(['*', ' ', '\t']));
-    let mut lines = lines.skip_while(|line| line.chars().all(|c| c == '_'));
-    let has_name = |line: &str, names: &[&str]| {
-        let value = names.iter().find_map(|name| line.strip_prefix(name));
-        value.is_some_and(|value| value.trim_start().starts_with([':', '：']))
-    };
-    lines.next().is_some_and(|line| has_name(line, &SENDERS) && line.contains('@'))
-        && lines.any(|line| has_name(line, &DATES))
+/// Whether a line can be the end of one of our links: hexadecimal digits and parameter names, but not just a number or a word.
+fn is_link_rest(text: &str) -> bool {
+    text.len() >= LINK_REST_BYTES_MIN
+        && text.bytes().all(|byte| b"0123456789abcdef?&=/kyuntilsgx".contains(&byte))
+        && !text.bytes().all(|byte| byte.is_ascii_digit())
+        && text.contains(|c: char| c.is_ascii_digit() || matches!(c, '=' | 'x'))
 }
 
-fn is_advert(line: &str) -> bool {
-    let line = line.trim();
-    ADVERTS.iter().any(|(start, end)| line.starts_with(start) && line.ends_with(end))
-}
-
-/// Joins the lines that a program broke only to keep them short. Source: RFC 3676.
-pub fn unflowed(text: &str, deletes_space: bool) -> String {
-    let (mut out, mut goes_on) = (String::with_capacity(text.len()), true);
-    for line in text.lines() {
-        // A blank is put before lines that would be taken for a quotation.
-        let line = line.strip_prefix(' ').unwrap_or(line);
-        let is_text = !line.starts_with('>') && line != "-- ";
-        if !(goes_on && is_text) {
-            out.push('\n');
-        }
-        goes_on = is_text && line.ends_with(' ');
-        out.push_str(if goes_on && deletes_space { &line[..line.len() - 1] } else { line });
+/// A text without what mail clients change when they quote it: spaces, emphasis, link targets, and our own links.
+fn normalized(text: &str, session: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for piece in text.split_whitespace().flat_map(|word| word.split_inclusive('>')) {
+        let target = ["<http", "<mailto:", "<tel:"].iter().filter_map(|start| piece.find(start)).min();
+        let piece = &piece[..target.unwrap_or(piece.len())];
+        let link = piece.find("http").filter(|_| is_own_link(piece, session));
+        out.extend(piece[..link.unwrap_or(piece.len())].chars().filter(|c| !matches!(c, '*' | ',' | '>' | '\u{200b}')));
     }
     out
 }
 
-/// The text of an HTML e-mail, without what its program marks as quoted.
-pub fn text_of_html(html: &str) -> String {
-    let lower = html.to_ascii_lowercase();
-    let Some(mark) = QUOTED_HTML.iter().filter_map(|mark| lower.find(mark)).min() else { return text_of(html) };
-    let quoted = lower[..=mark].rfind('<').unwrap_or(mark);
-    let above = text_of(&html[..quoted]);
-    if !own_text(&above).is_empty() {
-        return above;
+/// The lines that introduce our e-mail, if the line at `at` names us as its sender: a header, or a sentence like `On Monday, Shop <...> wrote:`.
+fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<usize>> {
+    let line = &lines[at];
+    let has_address = !sent.address.is_empty() && line.text.to_ascii_lowercase().contains(&sent.address);
+    if line.kind != Kind::Visitor || !has_address && (sent.name.is_empty() || !line.text.contains(&sent.name)) {
+        return None;
     }
-    lower.rfind("</blockquote>").filter(|end| *end > quoted).map_or(above, |end| text_of(&html[end..]))
+    let headers_below = lines[at..].iter().take(HEADER_LINES_MAX).take_while(|line| line.is_header()).count();
+    let (mut start, end) = if headers_below > 1 {
+        let above = || lines[..at].iter().rev().take(HEADER_LINES_MAX).take_while(|line| line.is_header());
+        // Somebody else's address comes first, so we are only a recipient.
+        if above().any(|line| line.text.contains('@')) {
+            return None;
+        }
+        let top = at - above().count();
+        let is_one_block = line.is_marked || top > 0 && lines[top - 1].is_separator();
+        (if is_one_block { top } else { at }, at + headers_below)
+    } else {
+        let is_end = |line: &Line<'_>| line.text.ends_with([':', '：']) || line.is_separator();
+        let last = (at..lines.len().min(at + 2)).find(|at| lines[*at].kind == Kind::Visitor && is_end(&lines[*at]))?;
+        let is_wrapped = at > 0
+            && lines[at - 1].kind == Kind::Visitor
+            && (lines[at - 1].text.ends_with(['<', '(']) || line.text.starts_with(['<', '(']));
+        let start = at - usize::from(is_wrapped);
+        let has_date = lines[start..=last].iter().any(|line| line.text.contains(char::is_numeric));
+        let has_mailbox = has_address && lines[start..=last].iter().any(|line| line.text.contains('<'));
+        if !has_date && !has_mailbox {
+            return None;
+        }
+        (start, last + 1)
+    };
+    // The name alone is common in the visitor's own sentences, and in other e-mails of the same shop.
+    if !has_address && lines[end..].iter().find(|line| line.kind != Kind::Blank)?.kind != Kind::Sent {
+        return None;
+    }
+    if let Some(above) = lines[..start].iter().rposition(|line| line.kind != Kind::Blank)
+        && lines[above].is_separator()
+    {
+        start = above;
+    }
+    Some(start..end)
 }
 
-fn text_of(html: &str) -> String {
-    let mut marked = String::with_capacity(html.len() + html.len() / 8);
-    let mut parts = html.split('<');
-    marked.push_str(parts.next().unwrap_or_default());
-    for tag in parts {
-        let end = tag.find(|c: char| !c.is_ascii_alphanumeric() && c != '/').unwrap_or(tag.len());
-        let name = tag[..end].trim_matches('/');
-        if name.is_empty() {
-            // A comment, or a sign in the text.
-            marked.push('<');
-            marked.push_str(tag);
-            continue;
-        }
-        if BLOCKS.iter().any(|block| name.eq_ignore_ascii_case(block)) {
-            marked.push(BREAK);
-        }
-        // `html_to_text` knows elements only without their attributes.
-        marked.push_str(if tag.starts_with('/') { "</" } else { "<" });
-        marked.push_str(name);
-        marked.push('>');
-        marked.push_str(tag[end..].split_once('>').map_or("", |(_, text)| text));
+/// Marks the signature, and lines inside the quotation of our e-mail that we did not write.
+fn mark_left_out(lines: &mut [Line<'_>], sent: &SentText) {
+    let is_own = |line: &Line<'_>| line.kind == Kind::Visitor;
+    if let Some(quote) = lines.iter().position(|line| line.kind == Kind::Attribution) {
+        let (above, below) = lines.split_at_mut(quote);
+        // Without marks or a known line, nothing shows where the quotation ends.
+        let is_opaque = above.iter().any(is_own) && !below.iter().any(|line| line.kind == Kind::Sent || line.is_marked);
+        let inside = below.iter_mut().filter(|line| is_own(line) && (line.is_marked || is_opaque));
+        inside.for_each(|line| line.kind = Kind::LeftOut);
     }
-    let text = html_to_text(&marked).replace('\u{a0}', " ");
-    let lines = text.split(BREAK).flat_map(|block| block.trim_matches(' ').lines()).map(str::trim);
-    lines.collect::<Vec<_>>().join("\n")
+    // Source: RFC 3676, section 4.3.
+    if let Some(start) = lines.iter().rposition(|line| line.raw == "-- " && is_own(line)) {
+        let signature = lines[start..].iter().take_while(|line| matches!(line.kind, Kind::Visitor | Kind::Blank));
+        let (count, filled) = (signature.clone().count(), signature.filter(|line| is_own(line)).count());
+        if filled <= SIGNATURE_LINES_MAX + 1 {
+            lines[start..start + count].iter_mut().for_each(|line| line.kind = Kind::LeftOut);
+        }
+    }
+    if let Some(last) = lines.iter_mut().rfind(|line| is_own(line))
+        && ADVERTS.iter().any(|advert| normalized(advert, &sent.session) == normalized(last.text, &sent.session))
+    {
+        last.kind = Kind::Attribution;
+    }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn joined(lines: &[Line<'_>], kind: Kind) -> String {
+    let kept = lines.iter().filter(|line| line.kind == kind || line.kind == Kind::Blank);
+    let mut kept: Vec<&str> = kept.map(|line| if line.text.is_empty() { "" } else { line.raw.trim_end() }).collect();
+    kept.dedup_by(|next, line| next.is_empty() && line.is_empty());
+    kept.join("\n").trim().to_owned()
+}
 
-    #[test]
-    fn the_quoted_e_mail_is_left_out_as_each_program_writes_it() {
-        for (program, quotation) in [
-            (
-                "Gmail",
-                "On Mon, Nov 3, 2025 at 9:04 AM The shop <chat@everdesk.example> wrote:\n\n> You were away\n> Hello",
-            ),
-            (
-                "Gmail, broken lines",
-                "On Mon, Nov 3, 2025 at 9:04 AM The shop <\nchat@everdesk.example> wrote:\n\n> Hello",
-            ),
-            ("Gmail, German", "Am Mo., 3. Nov. 2025 um 09:04 Uhr schrieb The shop <chat@everdesk.example>:\n\n> Hello"),
-            ("Gmail, Chinese", "The shop <chat@everdesk.example> 于2025年11月3日周一 09:04写道：\n\n> Hello"),
-            ("Apple Mail", "> On 3 Nov 2025, at 09:04, The shop <chat@everdesk.example> wrote:\n> \n> Hello"),
-            (
-                "iPhone",
-                "Sent from my iPhone\n\n> On 3 Nov 2025, at 09:04, The shop <chat@everdesk.example> wrote:\n> Hello",
-            ),
-            ("Thunderbird", "On 03/11/2025 09:04, The shop wrote:\n> Hello\n>> older"),
-            ("Thunderbird, German", "Am 03.11.25 um 09:04 schrieb The shop:\n> Hello"),
-            (
-                "Outlook",
-                "________________________________\nFrom: The shop <chat@everdesk.example>\nSent: Monday\nTo: Ada\n\nHello",
-            ),
-            ("Outlook, German", "Von: The shop <chat@everdesk.example>\nGesendet: Montag\nAn: Ada\n\nHello"),
-            ("Outlook, old", "-----Original Message-----\nFrom: The shop\n\nHello"),
-            ("Outlook, old and German", "-----Ursprüngliche Nachricht-----\nVon: The shop\n\nHello"),
-            ("QQ Mail", "------------------ 原始邮件 ------------------\n发件人: \"The shop\";\n\nHello"),
-            (
-                "QQ Mail, English",
-                "------------------\u{a0}Original\u{a0}------------------\nFrom: \"The shop\"\n\nHello",
-            ),
-            ("Foxmail", "发件人： The shop <chat@everdesk.example>\n发送时间： 2025-11-03 09:04\n\nHello"),
-            ("NetEase", "在 2025-11-03 09:04:00，\"The shop\" <chat@everdesk.example> 写道：\n\nHello"),
-            ("a signature", "-- \nAda Lovelace\nLondon"),
-        ] {
-            let text = format!("Yes, please.\n\n\nAt 5 o'clock?\n\n{quotation}\n");
-            assert_eq!(own_text(&text), "Yes, please.\n\nAt 5 o'clock?", "{program}");
-            assert_eq!(own_text(&text.replace('\n', "\r\n")), "Yes, please.\n\nAt 5 o'clock?", "{program}");
+/// Joins the lines that a client wrapped only to keep them short. Source: RFC 3676.
+pub fn unflowed(text: &str, deletes_space: bool) -> String {
+    let (mut out, mut continues) = (String::with_capacity(text.len()), true);
+    for line in text.lines() {
+        // Clients put a space before lines that would look like a quotation.
+        let line = line.strip_prefix(' ').unwrap_or(line);
+        let is_text = !line.starts_with('>') && line != "-- ";
+        if !(continues && is_text) {
+            out.push('\n');
         }
+        continues = is_text && line.ends_with(' ');
+        out.push_str(if continues && deletes_space { &line[..line.len() - 1] } else { line });
     }
-
-    #[test]
-    fn what_is_written_below_or_between_a_quotation_stays() {
-        let below = "On 03/11/2025 09:04, The shop wrote:\n> Red or blue?\nRed.\n> Which size?\n42\n\n-- \nAda";
-        assert_eq!(own_text(below), "Red.\n42");
-    }
-
-    #[test]
-    fn a_text_that_only_resembles_a_quotation_stays() {
-        for text in [
-            "On Monday your colleague wrote:\nit is broken",
-            "From: Berlin\nTo: Munich\nDate: 3 November",
-            "-- or not --",
-            "3 shirts:\nred, blue, green",
-            "Le 3 est libre",
-        ] {
-            assert_eq!(own_text(text), text);
-        }
-    }
-
-    #[test]
-    fn lines_that_were_broken_to_be_short_are_joined() {
-        let flowed = "This is a long \nsentence.\nNext.\n> quoted \n> more\n-- \nAda";
-        assert_eq!(unflowed(flowed, false), "This is a long sentence.\nNext.\n> quoted \n> more\n-- \nAda");
-        assert_eq!(unflowed("你好 \n世界", true), "你好世界");
-    }
-
-    #[test]
-    fn html_becomes_text_with_its_lines_and_without_the_quotation() {
-        let quoted = "On Mon, The shop wrote:<br></div><blockquote class=\"gmail_quote\">Hello</blockquote></div>";
-        for (program, html) in [
-            ("Gmail", format!("<div dir=\"ltr\">Yes &amp; no<div>Tomorrow?</div></div><div class=\"gmail_quote\"><div>{quoted}")),
-            ("Apple Mail", "<html><head><style>p {}</style></head><body>Yes &amp; no<div>Tomorrow?</div><div><br><blockquote type=\"cite\"><div>On 3 Nov wrote:</div></blockquote></div></body></html>".to_owned()),
-            ("Outlook", "<div>Yes &amp; no</div>\r\n<div>Tomorrow?</div>\r\n<div id=\"appendonsend\"></div><hr><div id=\"divRplyFwdMsg\"><b>From:</b> The shop</div>Hello".to_owned()),
-            ("Thunderbird", "<div class=\"moz-cite-prefix\">On 3 Nov The shop wrote:</div><blockquote type=\"cite\">Hello</blockquote><div>Yes &amp; no<br></div>Tomorrow?".to_owned()),
-            ("QQ Mail", "<div>Yes &amp; no</div><div>Tomorrow?</div><div><br></div><div>------------------&nbsp;原始邮件&nbsp;------------------</div><div>Hello</div>".to_owned()),
-        ] {
-            assert_eq!(own_text(&text_of_html(&html)), "Yes & no\nTomorrow?", "{program}");
-        }
-        assert_eq!(text_of("<p>One</p><p>Two<br>Three</p>"), "One\n\nTwo\nThree\n");
-    }
+    out
 }

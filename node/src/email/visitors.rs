@@ -2,7 +2,7 @@
 //! Invariant: the caller has the visitor's token, or the secret from an e-mail to this visitor.
 
 use super::compose::{self, Site, address, page};
-use super::texts;
+use super::{day_of, texts};
 use crate::admin::read_meta;
 use crate::admin::sessions::{SessionView, call_shard, of};
 use crate::api::conversations::{call_session, done};
@@ -16,6 +16,7 @@ use crate::visitor_login;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
+use chat::EMAIL_SIGNATURE_BYTES;
 use chat::limits::EMAIL_SECRET_BYTES;
 use cluster::shard::now_ms;
 use lettre::Address;
@@ -74,7 +75,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
         )
         .query::<TranscriptQuery>()
         .sends(&["text/html", "application/json"])
-        .refuses(&[400, 401, 404, 429, 503]),
+        .refuses(&[400, 401, 403, 404, 429, 503]),
         Route::post(
             "/v1/visitors/transcript/mail",
             Open::Visitors,
@@ -118,6 +119,14 @@ async fn visitor(app: &App, request: &HttpRequest) -> Result<SessionId, Problem>
     Ok(session)
 }
 
+/// Refuses a visitor's request to a closed site.
+fn check_open(app: &App, site: SiteId) -> Result<(), Problem> {
+    match read_meta(app, |state| state.is_closed(site))? {
+        true => Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed")),
+        false => Ok(()),
+    }
+}
+
 fn limited() -> Problem {
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many transcripts were asked for; try again later")
 }
@@ -144,6 +153,7 @@ async fn transcript(
         return Err(Problem::unavailable("this node writes as many transcripts as it can, try again"));
     };
     let view = of(&app, session).await?;
+    check_open(&app, view.site)?;
     let (events, cut) = newest(&app, &view).await?;
     let (name, rules) = site_of(&app, view.site)?;
     let clock = clock_of(&app, view.site).await;
@@ -181,6 +191,7 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
         return Err(Problem::bad_request("to: a visitor's transcript goes to the address that the site knows"));
     }
     let view = of(&app, session).await?;
+    check_open(&app, view.site)?;
     if view.blocked_until_ms.is_some_and(|until_ms| now_ms() < until_ms) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "nothing is taken from this visitor"));
     }
@@ -282,8 +293,10 @@ struct Keyed {
 impl Keyed {
     fn secret(&self) -> Option<SecretBytes> {
         let digit = |at: usize| self.key.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
-        let is_hex = self.key.len() == 2 * EMAIL_SECRET_BYTES && self.key.bytes().all(|byte| byte.is_ascii_hexdigit());
-        is_hex.then(|| (0..EMAIL_SECRET_BYTES).filter_map(|at| digit(2 * at)).collect()).map(SecretBytes)
+        let bytes =
+            [EMAIL_SECRET_BYTES, EMAIL_SIGNATURE_BYTES].into_iter().find(|bytes| self.key.len() == 2 * bytes)?;
+        let is_hex = self.key.bytes().all(|byte| byte.is_ascii_hexdigit());
+        is_hex.then(|| (0..bytes).filter_map(|at| digit(2 * at)).collect()).map(SecretBytes)
     }
 }
 
@@ -322,17 +335,26 @@ async fn ask_confirm() -> HttpResponse {
 struct Confirming {
     key: String,
     address: String,
+    /// The last day on which the link is valid, counted from 1970. Legacy links have none.
+    until: Option<u16>,
 }
 
 /// `POST /v1/confirm/{session}`: stores the address as the visitor's. Agents see it, too.
 async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>) -> Result<HttpResponse, Problem> {
     let wrong = || Problem::not_found("no such address");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
-    let Confirming { key, address: to } = query.into_inner();
+    let Confirming { key, address: to, until } = query.into_inner();
     let to = address(&to).ok_or_else(wrong)?.to_string();
     let proof = Keyed { key: key.clone() }.secret().ok_or_else(wrong)?;
-    let change = EmailChange::Confirm { session, address: to.clone(), proof };
-    let site = Some(of(&app, session).await.map_err(|_| wrong())?.site);
+    let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
+    let view = of(&app, session).await.map_err(|problem| if problem.status == 404 { wrong() } else { problem })?;
+    check_open(&app, view.site)?;
+    // The link ends in time, with a merge, and when the visitor gets another address.
+    let has_other = view.attributes.visitor.get("email").is_some_and(|known| *known != to && address(known).is_some());
+    if until.is_some_and(|until| day_of(now_ms()) > until) || view.merged_into.is_some() || has_other {
+        return Err(wrong());
+    }
+    let site = Some(view.site);
     let act = Act::Attribute { whose: Whose::Visitor, name: "email".into(), value: Some(to) };
     let (device, from) = ("confirm".into(), Party::System);
     let known = Command::Act { session, site, from, device, n: 0, cid: key.into(), act };
@@ -347,7 +369,8 @@ async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>)
     Ok(shown(StatusCode::OK, &page("en", &in_both(told))))
 }
 
-/// `POST /v1/unsubscribe/{session}`: stops e-mails to the visitor. Mail programs also use this for their own button. Source: RFC 8058.
+/// `POST /v1/unsubscribe/{session}`: stops e-mails to the visitor. It works on a closed site too, so that no e-mail follows when the site reopens.
+/// Mail programs also use this for their own button. Source: RFC 8058.
 async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<Keyed>) -> Result<HttpResponse, Problem> {
     let wrong = || Problem::not_found("no such address");
     let session: SessionId = path.parse().map_err(|_| wrong())?;

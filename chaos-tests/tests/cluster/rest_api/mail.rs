@@ -2,6 +2,8 @@
 
 /// Answers of visitors.
 mod replies;
+/// Limits of inbound e-mail, and what happens beyond them.
+mod reply_limits;
 
 use super::*;
 use base64ct::{Base64UrlUnpadded, Encoding};
@@ -49,11 +51,15 @@ fn read(came: &Came) -> anyhow::Result<Read> {
 
 impl Post {
     async fn start() -> anyhow::Result<Post> {
+        Post::with_nodes(3).await
+    }
+
+    async fn with_nodes(nodes: usize) -> anyhow::Result<Post> {
         let server = SmtpServer::start().await?;
         let url = server.url();
         let (from, replies_to) = ("chat@everdesk.example", "reply@everdesk.example");
         let args = ["--smtp-url", url.as_str(), "--mail-from", from, "--mail-replies-to", replies_to];
-        let cluster = Cluster::start_with(3, &args).await?;
+        let cluster = Cluster::start_with(nodes, &args).await?;
         let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
         person(&cluster, SITE, "ann", "agent").await?;
         let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;

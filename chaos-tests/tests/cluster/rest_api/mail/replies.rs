@@ -6,7 +6,7 @@ use chaos_tests::http::Connection;
 const PATH: &str = "/v1/mail/inbound/mime";
 
 /// Delivers an e-mail to one node after the other, until one takes or refuses it.
-async fn deliver(post: &Post, authorization: &str, email: &str) -> anyhow::Result<Answer> {
+pub(super) async fn deliver(post: &Post, authorization: &str, email: &str) -> anyhow::Result<Answer> {
     let headers = [("Connection", "close"), ("Authorization", authorization), ("Content-Type", "message/rfc822")];
     let delivered = wait::until("the e-mail is answered", MAIL_WITHIN, async || {
         for node in post.cluster.members() {

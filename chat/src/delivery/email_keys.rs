@@ -1,0 +1,191 @@
+//! A visitor's e-mail settings, and the keys behind the links and reply addresses in their e-mails.
+//! Invariant: from version 4 on, no e-mail contains the key that signs it. Revoking the keys ends every link and reply address of the session.
+
+use crate::apply::Shard;
+use crate::limits::{EMAIL_ASKS_UNLIMITED_MAX, EMAIL_SECRET_BYTES};
+use crate::outcome::ApplyError;
+use crate::state::cache::Weight;
+use crate::state::keys;
+use crate::state::rows::{self, EmailKeyRow, EmailPreferencesRow, LegacyEmailRow, Rows, corrupt};
+use crate::state::state_hash::Note;
+use proto::codec::{self, Frozen};
+use proto::ids::SessionId;
+use proto::log::command::SecretBytes;
+use sha2::{Digest, Sha256};
+
+/// The first version with signing keys, and in which logouts and merges affect e-mails.
+pub(crate) const KEYS_SINCE: u16 = 4;
+/// Bytes of a signature. A reply address has room for 14, beside its expiry date.
+pub const EMAIL_SIGNATURE_BYTES: usize = 14;
+/// How long the links and reply addresses of older versions stay valid once version 4 is in force.
+const LEGACY_VALID_MS: u64 = 30 * 86_400_000;
+/// The text that an unsubscribe link signs.
+const UNSUBSCRIBE: &str = "unsubscribe";
+
+/// A visitor's settings for e-mails.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct EmailPreferences {
+    pub unsubscribed: bool,
+    /// The key for new e-mails; `None`: the next e-mail must create one.
+    pub key: Option<EmailKey>,
+}
+
+/// The key that signs the links and reply addresses of a session.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum EmailKey {
+    /// Up to version 3: signatures have no expiry date, and the unsubscribe link contains the key.
+    Legacy(SecretBytes),
+    Signing(SecretBytes),
+}
+
+impl EmailKey {
+    pub fn sign(&self, text: &str) -> Vec<u8> {
+        let (key, bytes) = match self {
+            EmailKey::Legacy(key) => (key, EMAIL_SECRET_BYTES),
+            EmailKey::Signing(key) => (key, EMAIL_SIGNATURE_BYTES),
+        };
+        Sha256::new_with_prefix(b"everdesk address").chain_update(&key.0).chain_update(text).finalize()[..bytes]
+            .to_vec()
+    }
+
+    /// The key in an unsubscribe link.
+    pub fn unsubscribe_key(&self) -> Vec<u8> {
+        match self {
+            EmailKey::Legacy(key) => key.0.clone(),
+            EmailKey::Signing(_) => self.sign(UNSUBSCRIBE),
+        }
+    }
+}
+
+impl EmailKeyRow {
+    /// Decodes the row of any version.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<EmailKeyRow, ApplyError> {
+        let row = match bytes.first() == Some(&EmailKeyRow::TAG) {
+            true => rows::decode("email stand", bytes)?,
+            false => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None },
+        };
+        if row.preferences.asked.len() > EMAIL_ASKS_UNLIMITED_MAX {
+            return Err(corrupt("email stand", "somebody asked more often than anybody may"));
+        }
+        Ok(row)
+    }
+
+    /// Encodes the row. Without a signing key, it has the format that every version reads.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        if self.key.is_some() { codec::encode(self) } else { codec::encode(&self.preferences) }
+    }
+
+    /// The row without its keys.
+    pub(crate) fn revoked(&self) -> EmailKeyRow {
+        let preferences = EmailPreferencesRow { secret: SecretBytes(Vec::new()), ..self.preferences.clone() };
+        EmailKeyRow { preferences, key: None }
+    }
+
+    fn legacy_key(&self) -> Option<EmailKey> {
+        let secret = &self.preferences.secret;
+        (secret.0.len() == EMAIL_SECRET_BYTES).then(|| EmailKey::Legacy(secret.clone()))
+    }
+
+    fn signing_key(&self) -> Option<EmailKey> {
+        self.key.clone().map(EmailKey::Signing)
+    }
+
+    pub(crate) fn is_unsubscribe_key(&self, given: &SecretBytes) -> bool {
+        self.signing_key().into_iter().chain(self.legacy_key()).any(|key| is_same(&key.unsubscribe_key(), given))
+    }
+}
+
+impl Weight for EmailKeyRow {
+    fn bytes(&self) -> usize {
+        let keys = self.preferences.secret.0.len() + self.key.as_ref().map_or(0, |key| key.0.len());
+        size_of::<EmailKeyRow>() + keys + self.preferences.asked.len() * 24
+    }
+}
+
+impl Weight for LegacyEmailRow {
+    fn bytes(&self) -> usize {
+        size_of::<LegacyEmailRow>()
+    }
+}
+
+impl Shard {
+    /// A visitor's settings for e-mails.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn email_stand(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
+        let row = self.emails.stand(rows, session)?;
+        let key = if self.work.version >= KEYS_SINCE { row.signing_key() } else { row.legacy_key() };
+        Ok(EmailPreferences { unsubscribed: row.preferences.unsubscribed, key })
+    }
+
+    pub(crate) fn put_stand(&mut self, session: SessionId, row: EmailKeyRow) {
+        self.work.journal.note_session(Note::Email, session, &[0]);
+        self.work.journal.note_bytes(Note::Email, 0, &codec::encode_bare(&row.preferences));
+        if let Some(key) = &row.key {
+            self.work.journal.note_bytes(Note::Email, 0, &key.0);
+        }
+        self.emails.stands.put(session, self.work.tick, Some(row));
+    }
+
+    /// Gives the session this key, unless it has one.
+    pub(crate) fn offer_email_key(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        key: SecretBytes,
+    ) -> Result<(), ApplyError> {
+        let mut row = self.emails.stand(rows, id)?;
+        match self.work.version >= KEYS_SINCE {
+            _ if key.0.len() != EMAIL_SECRET_BYTES => return Ok(()),
+            true if row.key.is_none() => row.key = Some(key),
+            false if row.preferences.secret.0.is_empty() => row.preferences.secret = key,
+            _ => return Ok(()),
+        }
+        self.put_stand(id, row);
+        Ok(())
+    }
+
+    /// Ends all links and reply addresses of the session. The next e-mail gets a new key.
+    pub(crate) fn revoke_email_keys(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        let row = self.emails.stand(rows, id)?;
+        if self.work.version >= KEYS_SINCE && row != row.revoked() {
+            self.put_stand(id, row.revoked());
+        }
+        Ok(())
+    }
+
+    /// Whether a valid key of the session signed this text. An expiry date is part of the text, and nodes check it.
+    pub(crate) fn is_email_signature(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        text: &str,
+        signature: &SecretBytes,
+    ) -> Result<bool, ApplyError> {
+        let legacy = match self.emails.legacy.peek(&()) {
+            Some(row) => Some(*row),
+            None => rows::read::<LegacyEmailRow>(rows, "legacy email", keys::EMAIL_LEGACY)?,
+        };
+        let accepts_legacy =
+            self.work.version < KEYS_SINCE || legacy.is_some_and(|row| self.work.clock_ms < row.until_ms);
+        let row = self.emails.stand(rows, id)?;
+        let mut keys = row.signing_key().into_iter().chain(row.legacy_key().filter(|_| accepts_legacy));
+        Ok(keys.any(|key| is_same(&key.sign(text), signature)))
+    }
+
+    /// Starts the grace period for legacy signatures when `version` is the first one with signing keys.
+    pub(crate) fn retire_legacy_email_keys(&mut self, rows: &dyn Rows, version: u16) -> Result<(), ApplyError> {
+        if self.work.version < KEYS_SINCE && version >= KEYS_SINCE && self.emails.course(rows)?.is_some() {
+            let until_ms = self.work.clock_ms.saturating_add(LEGACY_VALID_MS);
+            self.work.journal.note(Note::Email, &[until_ms]);
+            self.emails.legacy.put((), self.work.tick, LegacyEmailRow { until_ms });
+        }
+        Ok(())
+    }
+}
+
+/// Compares in constant time.
+fn is_same(expected: &[u8], given: &SecretBytes) -> bool {
+    let differing = expected.iter().zip(&given.0).fold(0, |differing, (a, b)| differing | (a ^ b));
+    std::hint::black_box(differing) == 0 && expected.len() == given.0.len()
+}

@@ -1,0 +1,195 @@
+//! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
+//! Invariant: if any text other than our own e-mail is left out, the original is kept.
+
+use super::compose::one_line;
+use super::html_text::text_of_html;
+use super::mime::{LimitExceeded, Part};
+use super::reply::Reply;
+use super::reply_text::{LINES_MAX, OwnText, SentText, own_text, unflowed};
+use super::{charset, reply_address};
+use crate::backup::chunk::hex;
+use mail_parser::MimeHeaders;
+use proto::client::limits::{ATTACHMENT_BYTES_MAX, TEXT_BYTES_MAX};
+use sha2::{Digest, Sha256};
+
+/// Bytes of plain text or HTML that are examined.
+const READ_BYTES_MAX: usize = 512 << 10;
+/// Files of one e-mail. A session may upload 100 a day.
+pub const FILES_MAX: usize = 64;
+/// Bytes of left-out text that are shown to the agent.
+const EXCERPT_BYTES_MAX: usize = 2_000;
+/// Subtypes of parts that only mail clients use.
+const SIGNATURES: [&str; 4] = ["pkcs7-signature", "x-pkcs7-signature", "pgp-signature", "pgp-keys"];
+/// Headers that the original keeps. The others contain the reply address, which is a credential.
+const KEPT_HEADERS: [&str; 4] = ["From", "Date", "Subject", "Message-ID"];
+/// Bytes between the session id in an unsubscribe link and the end of its key: `?key=` and 32 digits.
+const UNSUBSCRIBE_KEY_BYTES: usize = 37;
+/// Entities that QQ Mail leaves in plain text.
+const ENTITIES: [(&str, &str); 5] = [("&nbsp;", " "), ("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")];
+
+/// What is stored of a reply.
+#[derive(Debug, Default)]
+pub struct Content {
+    pub text: String,
+    pub files: Vec<File>,
+    /// The e-mail with all its text but without its files, if `text` may be incomplete.
+    pub original: Option<Vec<u8>>,
+    /// What was left out, as sentences for the agent.
+    pub omissions: Vec<String>,
+}
+
+#[derive(Debug)]
+pub struct File {
+    pub name: String,
+    pub bytes: Vec<u8>,
+}
+
+/// A text part without its transfer encoding and without credentials.
+struct Text<'a> {
+    part: Part<'a>,
+    bytes: Vec<u8>,
+}
+
+impl Reply {
+    /// Parses the body. This can take a second, so do not call it on an async thread.
+    pub fn content(&self, sent: &SentText) -> Result<Content, LimitExceeded> {
+        let email = Part::of_email(&self.raw)?;
+        let is_from_qq =
+            email.fields().any(|(name, value)| name.eq_ignore_ascii_case("X-Mailer") && value.contains("QQ"));
+        let kept = email.fields().filter(|(name, _)| KEPT_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
+        let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
+        let (mut content, mut texts) = (Content::default(), Vec::new());
+        for part in email.leaves()? {
+            if part.is_text() {
+                let mut bytes = part.decoded().into_owned();
+                redact(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
+                redact(&mut bytes, &reply_address::in_base_32(self.to.session.0), reply_address::DIGITS + 1);
+                texts.push(Text { part, bytes });
+            } else {
+                content.add_file(&part);
+            }
+        }
+        let (mut own, mut omissions) = read_text(&texts, false, is_from_qq, sent);
+        // Some clients make a poor plain text from their HTML, in which our e-mail cannot be recognised.
+        let is_poor = is_from_qq || own.text.is_empty() || own.text.contains(&sent.session);
+        if is_poor && texts.iter().any(|text| text.part.is_alternative) {
+            let from_html = read_text(&texts, true, false, sent);
+            if !from_html.0.text.is_empty() {
+                (own, omissions) = from_html;
+            }
+        }
+        if own.text.len() > TEXT_BYTES_MAX {
+            own.text.truncate(own.text.floor_char_boundary(TEXT_BYTES_MAX));
+            omissions.push(format!("The text was cut after {} KiB.", TEXT_BYTES_MAX >> 10));
+        }
+        if own.text.is_empty() && content.files.is_empty() {
+            omissions.push("No new text was found in the body.".to_owned());
+        }
+        if !own.left_out.is_empty() {
+            let excerpt = &own.left_out[..own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX)];
+            omissions.push(format!("This text was left out as a signature or quotation:\n{excerpt}"));
+        }
+        if !omissions.is_empty() {
+            content.original = Some(original(&header, &self.id, &texts, &mut omissions));
+        }
+        omissions.append(&mut content.omissions);
+        Ok(Content { text: own.text, omissions, ..content })
+    }
+}
+
+impl Content {
+    fn add_file(&mut self, part: &Part<'_>) {
+        let bytes = part.decoded();
+        if bytes.is_empty() || SIGNATURES.contains(&part.media_type().1) {
+            return;
+        }
+        let default = if part.media_type().0 == "message" { "message.eml" } else { "file" };
+        let name = part.headers.attachment_name().unwrap_or(default);
+        if bytes.len() > ATTACHMENT_BYTES_MAX {
+            self.omit_file(name, &format!("it is larger than {} MiB", ATTACHMENT_BYTES_MAX >> 20));
+        } else if self.files.len() == FILES_MAX {
+            self.omit_file(name, &format!("the e-mail has more than {FILES_MAX} files"));
+        } else {
+            self.files.push(File { name: name.to_owned(), bytes: bytes.into_owned() });
+        }
+    }
+
+    /// Records that a file was not stored.
+    pub fn omit_file(&mut self, name: &str, reason: &str) {
+        self.omissions.push(format!("The file \"{}\" was not stored: {reason}.", one_line(name)));
+    }
+}
+
+/// Returns the visitor's text, and the reasons why it may be incomplete.
+fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &SentText) -> (OwnText, Vec<String>) {
+    let (mut all, mut room) = (String::new(), READ_BYTES_MAX);
+    let (mut is_cut, mut is_guessed, mut has_image) = (false, false, false);
+    for Text { part, bytes } in
+        texts.iter().filter(|text| !text.part.is_alternative || text.part.is_html() == prefers_html)
+    {
+        let has = |name, value| part.parameter(name).is_some_and(|found: &str| found.eq_ignore_ascii_case(value));
+        let mut read = &bytes[..bytes.len().min(room)];
+        room -= read.len();
+        if read.len() < bytes.len() {
+            is_cut = true;
+            // Half a character at the end would look like a wrong charset.
+            let error = std::str::from_utf8(read).err().filter(|error| error.error_len().is_none());
+            read = &read[..error.map_or(read.len(), |error| error.valid_up_to())];
+        }
+        let (text, guessed) = charset::decode(read, part.parameter("charset"));
+        is_guessed |= guessed;
+        has_image |= part.is_html() && text.contains("data:image/");
+        all.push_str(&match () {
+            () if part.is_html() => text_of_html(&text),
+            () if has("format", "flowed") => unflowed(&text, has("delsp", "yes")),
+            () if has_entities => ENTITIES.iter().fold(text, |text, (entity, plain)| text.replace(entity, plain)),
+            () => text,
+        });
+        all.push('\n');
+    }
+    let reasons = [
+        (is_cut || all.lines().nth(LINES_MAX).is_some(), "Only the beginning of a very long e-mail was read."),
+        (is_guessed, "The character encoding was missing or wrong, and was guessed."),
+        (has_image, "An image embedded in the HTML was left out."),
+    ];
+    (own_text(&all, sent), reasons.iter().filter(|(applies, _)| *applies).map(|(_, why)| (*why).to_owned()).collect())
+}
+
+/// Overwrites the digits of the credential that follows each `prefix`.
+fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
+    let (finder, mut at) = (memchr::memmem::Finder::new(prefix), 0);
+    while let Some(found) = finder.find(&bytes[at..]) {
+        at += found + prefix.len();
+        if !bytes.get(at).is_some_and(|byte| b"?%.-".contains(byte)) {
+            continue;
+        }
+        let credential = bytes[at..].iter_mut().take(credential_bytes);
+        let credential = credential.take_while(|byte| byte.is_ascii_alphanumeric() || b"?=%.-".contains(byte));
+        credential.filter(|byte| byte.is_ascii_alphanumeric()).for_each(|byte| *byte = b'x');
+    }
+}
+
+/// Writes the e-mail again with all its texts, in their own charsets. Files are stored separately, where photos lose their GPS data.
+fn original(header: &str, id: &str, texts: &[Text<'_>], omissions: &mut Vec<String>) -> Vec<u8> {
+    let boundary = hex(&Sha256::digest(id)[..16]);
+    let end = format!("\r\n--{boundary}--\r\n");
+    let mut out =
+        format!("{header}MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary={boundary}\r\n").into_bytes();
+    let bytes_max = ATTACHMENT_BYTES_MAX - end.len();
+    for Text { part, bytes } in texts {
+        let kind = part.fields().find(|(name, _)| name.eq_ignore_ascii_case("Content-Type"));
+        let kind =
+            kind.as_ref().filter(|_| part.media_type().0 == "text").map_or("text/plain", |(_, kind)| kind.trim());
+        out.extend(
+            format!("\r\n--{boundary}\r\nContent-Type: {kind}\r\nContent-Transfer-Encoding: 8bit\r\n\r\n").bytes(),
+        );
+        out.extend_from_slice(&bytes[..bytes.len().min(bytes_max)]);
+        if out.len() > bytes_max {
+            out.truncate(bytes_max);
+            omissions.push(format!("The original was cut after {} MiB.", ATTACHMENT_BYTES_MAX >> 20));
+            break;
+        }
+    }
+    out.extend(end.bytes());
+    out
+}
