@@ -3,8 +3,11 @@
 
 use std::ops::Range;
 
-/// What stands before the TIFF header in every format but TIFF itself.
-const EXIF: &[u8] = b"Exif\0\0";
+/// The TIFF header, with which Exif data begins. Containers put different things before it, or nothing, so it is searched for.
+const TIFF_HEADERS: [&[u8]; 2] = [b"II*\0", b"MM\0*"];
+/// Brands of HEIF and AVIF. Type detection does not know all of them as images.
+const IMAGE_BRANDS: [&[u8]; 9] = [b"heic", b"heix", b"heim", b"heis", b"hevc", b"mif1", b"msf1", b"avif", b"avis"];
+const PNG_HEADER: &[u8] = b"\x89PNG\r\n\x1a\n";
 /// The tag of the entry that says where the place is written.
 const GPS: u16 = 0x8825;
 /// Bytes of a value by its type. Type 0 does not exist.
@@ -13,38 +16,69 @@ const ENTRY_BYTES: usize = 12;
 /// Directories of one photo. Real ones have two or three.
 const DIRECTORIES_MAX: usize = 16;
 /// The first so many headers, entries and bytes are looked at, so that no file keeps a node busy. Real photos have fewer.
-const HEADERS_MAX: usize = 16;
+const HEADERS_MAX: usize = 64;
+const ENTRIES_MAX: usize = 1_024;
 const GPS_ENTRIES_MAX: usize = 64;
 const GPS_VALUE_BYTES_MAX: usize = 4 << 10;
 /// Names of the same in XMP, which is XML.
-const XMP_NAMES: [&[u8]; 2] = [b"GPSLatitude", b"GPSLongitude"];
+const XMP_NAMES: [&[u8]; 7] = [
+    b"GPSLatitude",
+    b"GPSLongitude",
+    b"GPSAltitude",
+    b"GPSDestLatitude",
+    b"GPSDestLongitude",
+    b"GpsLatitude",
+    b"GpsLongitude",
+];
 const XMP_VALUE_BYTES_MAX: usize = 64;
 
 /// Erases the place, if the file is an image that has one.
 pub fn erase(media: &str, bytes: &mut [u8]) {
-    if !media.starts_with("image/") {
+    let is_heif =
+        bytes.get(4..8) == Some(b"ftyp") && bytes.get(8..12).is_some_and(|brand| IMAGE_BRANDS.contains(&brand));
+    if !media.starts_with("image/") && !is_heif {
         return;
     }
-    let exif = places_of(bytes, EXIF).into_iter().take(HEADERS_MAX).map(|at| at + EXIF.len());
-    for at in std::iter::once(0).chain(exif) {
+    let intact_chunks = png_metadata(bytes);
+    for at in TIFF_HEADERS.map(|header| places_of(bytes, header, HEADERS_MAX)).concat() {
         // `None`: this is no TIFF header, or it ends early.
         let _ = erase_tiff(&mut bytes[at..]);
     }
     for name in XMP_NAMES {
-        for at in places_of(bytes, name) {
-            // After the name comes `="` or `>`.
-            let value =
-                bytes[at + name.len()..].iter_mut().take(XMP_VALUE_BYTES_MAX).skip_while(|byte| b"=\">".contains(byte));
+        for at in places_of(bytes, name, usize::MAX) {
+            // After the name comes `="`, `='` or `>`.
+            let value = bytes[at + name.len()..].iter_mut().take(XMP_VALUE_BYTES_MAX);
             value
-                .take_while(|byte| !b"\"<".contains(byte))
+                .skip_while(|byte| b"=\"'> ".contains(byte))
+                .take_while(|byte| !b"\"'<>".contains(byte))
                 .filter(|byte| byte.is_ascii_digit())
                 .for_each(|byte| *byte = b'0');
         }
     }
+    for chunk in intact_chunks {
+        let checksum = crc32fast::hash(&bytes[chunk.clone()]);
+        bytes[chunk.end..chunk.end + 4].copy_from_slice(&checksum.to_be_bytes());
+    }
 }
 
-fn places_of(bytes: &[u8], part: &[u8]) -> Vec<usize> {
-    memchr::memmem::find_iter(bytes, part).collect()
+fn places_of(bytes: &[u8], part: &[u8], limit: usize) -> Vec<usize> {
+    memchr::memmem::find_iter(bytes, part).take(limit).collect()
+}
+
+/// The Exif and XMP chunks of a PNG that have a valid checksum. The checksum follows each range.
+fn png_metadata(bytes: &[u8]) -> Vec<Range<usize>> {
+    let number = |at: usize| Some(u32::from_be_bytes(*bytes.get(at..)?.first_chunk()?));
+    let (mut chunks, mut at) = (Vec::new(), PNG_HEADER.len());
+    while let Some(length) = number(at).filter(|_| bytes.starts_with(PNG_HEADER)) {
+        let chunk = at + 4..at + 8 + length as usize;
+        let Some(checksum) = number(chunk.end) else { break };
+        at = chunk.end + 4;
+        let data = &bytes[chunk.clone()];
+        if matches!(&data[..4], b"eXIf" | b"iTXt") && crc32fast::hash(data) == checksum {
+            chunks.push(chunk);
+        }
+    }
+    chunks
 }
 
 struct Tiff<'a> {
@@ -73,7 +107,8 @@ impl Tiff<'_> {
     fn empty(&mut self, directory: usize) -> Option<()> {
         let count = usize::from(self.short(directory)?).min(GPS_ENTRIES_MAX);
         for entry in (0..count).map(|nth| directory + 2 + nth * ENTRY_BYTES) {
-            let size = TYPE_BYTES.get(usize::from(self.short(entry + 2)?))?.checked_mul(self.long(entry + 4)?)?;
+            let size =
+                TYPE_BYTES.get(usize::from(self.short(entry + 2)?)).unwrap_or(&0).checked_mul(self.long(entry + 4)?)?;
             if size > 4 {
                 let at = self.long(entry + 8)?;
                 self.zero(at..at.checked_add(size.min(GPS_VALUE_BYTES_MAX))?);
@@ -98,8 +133,9 @@ fn erase_tiff(bytes: &mut [u8]) -> Option<()> {
         }
         let entries = directory + 2;
         let end = entries + usize::from(tiff.short(directory)?) * ENTRY_BYTES;
-        for entry in (entries..end).step_by(ENTRY_BYTES) {
-            if tiff.short(entry)? == GPS {
+        for entry in (entries..end).step_by(ENTRY_BYTES).take(ENTRIES_MAX) {
+            // The count of 1 tells a real entry from pixels that follow a header by chance.
+            if tiff.short(entry)? == GPS && tiff.long(entry + 4)? == 1 {
                 tiff.empty(tiff.long(entry + 8)?)?;
                 break;
             }
@@ -146,6 +182,31 @@ mod tests {
     }
 
     #[test]
+    fn gps_is_erased_wherever_a_container_puts_exif() {
+        for (media, before) in [
+            ("image/heif", &b"\0\0\0\x18ftypheic....mdat\0\0\0\0"[..]),
+            ("application/octet-stream", b"\0\0\0\x18ftypheix....mdat\0\0\0\x03..."),
+            ("image/webp", b"RIFF....WEBPEXIF\x50\0\0\0"),
+            ("image/jxl", b"\0\0\0\x5cExif\0\0\0\0"),
+        ] {
+            let mut photo = [before, &tiff(true), b"pixels"].concat();
+            erase(media, &mut photo);
+            assert_eq!(photo, [before, &tiff(true)[..38], &[0; 42], b"pixels"].concat(), "{media}");
+        }
+    }
+
+    #[test]
+    fn a_png_loses_gps_and_keeps_valid_checksums() {
+        let png = |exif: &[u8]| {
+            let chunk = [b"eXIf", exif].concat();
+            [PNG_HEADER, &80_u32.to_be_bytes(), &chunk, &crc32fast::hash(&chunk).to_be_bytes()].concat()
+        };
+        let mut photo = png(&tiff(false));
+        erase("image/png", &mut photo);
+        assert_eq!(photo, png(&[&tiff(false)[..38], &[0; 42]].concat()));
+    }
+
+    #[test]
     fn xmp_loses_its_numbers() {
         let mut photo = *br#"<x exif:GPSLatitude="52,31.2N" n="1"><GPSLongitude>13,24.0E</GPSLongitude> <b>7"#;
         erase("image/avif", &mut photo);
@@ -171,7 +232,7 @@ mod tests {
 
     #[test]
     fn no_file_is_read_beyond_its_end() {
-        let whole = [EXIF, &tiff(true)[..]].concat();
+        let whole = [b"Exif\0\0", &tiff(true)[..]].concat();
         for end in 0..whole.len() {
             erase("image/heic", &mut whole[..end].to_vec());
         }
