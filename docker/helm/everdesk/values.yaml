@@ -45,11 +45,11 @@ ingress:
   className: ""
   host: chat.example.com
   tlsSecret: ""
-  # For ingress-nginx; others have names of their own: docs/PROXIES.md. A proxy must let WebSockets live, and uploads of 10 MiB through.
+  # For ingress-nginx; others have names of their own: docs/PROXIES.md. A proxy must let WebSockets live, and inbound e-mails of 36 MiB through.
   annotations:
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
-    nginx.ingress.kubernetes.io/proxy-body-size: 11m
+    nginx.ingress.kubernetes.io/proxy-body-size: 37m
 
 # The same by the Gateway API, whose Gateway you have.
 httpRoute:
