@@ -10,6 +10,11 @@ use std::ops::Range;
 /// What a form may add to the bytes of its file.
 pub const FORM_BYTES_MAX: usize = 64 << 10;
 
+/// Limits of a form: its parts, the header of one part, and its boundary (RFC 2046).
+const PARTS_MAX: usize = 64;
+const HEAD_BYTES_MAX: usize = 8 << 10;
+const BOUNDARY_BYTES_MAX: usize = 70;
+
 const LINE_END: &[u8] = b"\r\n";
 
 pub fn is_form(request: &HttpRequest) -> bool {
@@ -36,7 +41,7 @@ fn boundary_of(request: &HttpRequest) -> Result<String, Problem> {
     let boundary = kind.as_ref().and_then(|kind| kind.get_param("boundary")).map(|boundary| boundary.as_str());
     let unnamed =
         || Problem::bad_request("the Content-Type of a form names its boundary: leave the header to your HTTP client");
-    boundary.filter(|boundary| !boundary.is_empty()).map(str::to_owned).ok_or_else(unnamed)
+    boundary.filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len())).map(str::to_owned).ok_or_else(unnamed)
 }
 
 /// The name of the only file of a form, and where its bytes are.
@@ -67,8 +72,13 @@ fn each_part(
         true => delimiter.len() - LINE_END.len(),
         false => find(body, &delimiter, 0).ok_or_else(early)? + delimiter.len(),
     };
+    let mut parts = 0;
     while !body[at..].starts_with(b"--") {
         let head_end = find(body, b"\r\n\r\n", at).ok_or_else(early)?;
+        parts += 1;
+        if parts > PARTS_MAX || head_end - at > HEAD_BYTES_MAX {
+            return Err(Problem::bad_request("a form can have at most 64 parts, each with a header of at most 8 KiB"));
+        }
         let from = head_end + 2 * LINE_END.len();
         // The line break before the boundary is no part of the file.
         let to = find(body, &delimiter, from).ok_or_else(early)?;
@@ -79,15 +89,7 @@ fn each_part(
 }
 
 fn find(bytes: &[u8], what: &[u8], from: usize) -> Option<usize> {
-    let first = what.first()?;
-    let mut at = from;
-    loop {
-        at += bytes.get(at..)?.iter().position(|byte| byte == first)?;
-        if bytes[at..].starts_with(what) {
-            return Some(at);
-        }
-        at += 1;
-    }
+    Some(from + memchr::memmem::find(bytes.get(from..)?, what)?)
 }
 
 /// What the header of a part says of it.
@@ -141,6 +143,15 @@ mod tests {
         }
         let plain = read("text/plain", b"--xY\r\n".to_vec());
         assert_eq!(plain, Ok((None, b"--xY\r\n".to_vec())), "the body is the file");
+    }
+
+    #[test]
+    fn a_form_with_many_parts_or_a_long_header_is_refused() {
+        let long = format!("X-Long: {}\r\n{FILE}", "a".repeat(HEAD_BYTES_MAX));
+        for parts in [vec![FIELD; PARTS_MAX + 1], vec![&long]] {
+            let refused = read("multipart/form-data; boundary=xY", form(&parts)).unwrap_err();
+            assert!(refused.contains("at most 64 parts"), "{refused}");
+        }
     }
 
     #[test]
