@@ -49,6 +49,11 @@ impl Sender {
     fn time_max(self) -> Duration {
         Duration::from_secs(if self == Sender::Anonymous { 30 } else { 120 })
     }
+
+    /// The error for a late body. Mail servers drop an e-mail after a 4xx, and deliver it again after a 503.
+    fn late_code(self) -> ErrorCode {
+        if self == Sender::Member { ErrorCode::Unavailable } else { ErrorCode::BadRequest }
+    }
 }
 
 /// The bytes that bodies hold now, by sender and network. The entry without a network is the node's total.
@@ -153,10 +158,11 @@ impl Drop for Charge {
 fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<Bytes, PayloadError>> {
     let started = Instant::now();
     let parts = futures_util::stream::unfold((payload, charge), move |(mut payload, charge)| async move {
-        let left = charge.sender.get().time_max().saturating_sub(started.elapsed());
+        let sender = charge.sender.get();
+        let left = sender.time_max().saturating_sub(started.elapsed());
         let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
             Ok(part) => part?.and_then(|part| charge.add(part)),
-            Err(_) => Err(charge.refuse(ErrorCode::BadRequest, "the body did not arrive in time: send it again")),
+            Err(_) => Err(charge.refuse(sender.late_code(), "the body did not arrive in time: send it again")),
         };
         Some((part, (payload, charge)))
     });

@@ -27,9 +27,9 @@ async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result
     let statuses: Vec<u16> = flood.into_iter().flatten().map(|answer| answer.status).collect();
     let count = |status| statuses.iter().filter(|one| **one == status).count();
     ensure!(count(400) <= 16 && count(503) > 0, "4 MiB wait for their deadline, the rest is refused: {statuses:?}");
-    for answer in others {
+    for (answer, status) in others.into_iter().zip([400, 400, 503]) {
         let answer = answer?;
-        ensure!(answer.status == 400 && answer.text().contains("did not arrive in time"), "{}", answer.text());
+        ensure!(answer.status == status && answer.text().contains("did not arrive in time"), "{}", answer.text());
     }
     Ok(())
 }
