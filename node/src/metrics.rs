@@ -165,6 +165,7 @@ fn labelled() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
         ("chat_gateway_logins_total", "outcome", vec!["ok", "unauthorized", "unavailable", "overloaded", "internal"]),
         ("chat_webhook_deliveries_total", "result", vec!["delivered", "failed"]),
         ("chat_archive_fetched_total", "result", vec!["ok", "failed"]),
+        ("chat_email_received_total", "result", vec!["stored", "duplicate", "ignored", "deferred", "refused"]),
         ("chat_email_sent_total", "result", vec!["sent", "refused", "failed"]),
         ("chat_push_notices_total", "result", vec!["sent", "gone", "refused", "failed", "dropped"]),
     ]

@@ -1,7 +1,7 @@
 //! Tests that a socket has exactly the rights that the leaders and the accounts give it now.
 
 use crate::asks::{ask, json_of};
-use crate::rest_api::{done_by_any, operate, person};
+use crate::rest_api::{PASSWORD, done_by_any, operate, person};
 use anyhow::ensure;
 use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::person::{Person, SOON};
@@ -11,24 +11,22 @@ use everdesk_client::http;
 use serde_json::json;
 
 #[tokio::test]
-async fn a_cursor_is_accepted_before_the_socket_follows_the_session() -> anyhow::Result<()> {
+async fn the_leader_judges_a_cursor_for_a_session_that_the_socket_does_not_follow() -> anyhow::Result<()> {
     let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
-    let (_, token) = person(&cluster, SITE, "ann", "agent").await?;
-    let addr = &cluster.node(1).client;
-    let mut socket = Socket::hello(addr, &token, None).await?;
+    let (_, of_ann) = person(&cluster, SITE, "ann", "agent").await?;
+    let (_, of_bob) = person(&cluster, SITE, "bob", "agent").await?;
+    let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 0).await?;
     let (new, visitor) = Person::visitor(&cluster, 0).await?;
-    let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });
-    let answer = socket.ask(&cursor, SOON, &mut Vec::new()).await?;
-    ensure!(answer["error"]["code"] == "forbidden", "not the agent's conversation: {answer}");
     visitor.client.send(new.session, "hello").await?;
-    // Once the leader accepts a send of the agent, it accepts the cursor right behind it.
-    let send = json!({ "id": 3, "send": { "session": new.session.to_string(), "cid": "a", "text": "hi" } });
-    let started = std::time::Instant::now();
-    while socket.ask(&send, SOON, &mut Vec::new()).await?["ack"].is_null() {
-        ensure!(started.elapsed() < SOON, "the conversation was not assigned");
+    ann.wait("the conversation", |told| told.holder(new.session)).await?;
+    // No new socket follows a closed conversation, and its last agent may still mark it as read.
+    ann.client.close_because(new.session, "solved").await?;
+    let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });
+    for (token, expected) in [(of_ann, "\"read\":"), (of_bob, "forbidden")] {
+        let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
+        let answer = socket.ask(&cursor, SOON, &mut Vec::new()).await?.to_string();
+        ensure!(answer.contains(expected), "{answer}");
     }
-    let answer = socket.ask(&cursor, SOON, &mut Vec::new()).await?;
-    ensure!(answer["cursor"]["read"] == 1, "{answer}");
     Ok(())
 }
 

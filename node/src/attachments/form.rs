@@ -41,7 +41,10 @@ fn boundary_of(request: &HttpRequest) -> Result<String, Problem> {
     let boundary = kind.as_ref().and_then(|kind| kind.get_param("boundary")).map(|boundary| boundary.as_str());
     let unnamed =
         || Problem::bad_request("the Content-Type of a form names its boundary: leave the header to your HTTP client");
-    boundary.filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len())).map(str::to_owned).ok_or_else(unnamed)
+    boundary
+        .filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len()))
+        .map(str::to_owned)
+        .ok_or_else(unnamed)
 }
 
 /// The name of the only file of a form, and where its bytes are.

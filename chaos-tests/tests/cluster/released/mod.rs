@@ -22,9 +22,19 @@ fn released(version: u16) -> PathBuf {
     PathBuf::from(format!("released/v{version}"))
 }
 
-/// Fields that may differ although nothing is lost: signed URLs, values that hold only for a moment, and explanations.
-const PASSING: [&str; 9] =
-    ["url", "thumbnail", "behind", "connected", "state_since_ms", "used_ms", "expired", "partial", "about"];
+/// Fields that may differ although nothing is lost: signed URLs, the node's address, values that hold only for a moment, and explanations.
+const PASSING: [&str; 10] = [
+    "cluster_page",
+    "url",
+    "thumbnail",
+    "behind",
+    "connected",
+    "state_since_ms",
+    "used_ms",
+    "expired",
+    "partial",
+    "about",
+];
 
 /// Collects what `before` had and `now` lacks or has changed. Additions are no loss.
 fn lost(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {

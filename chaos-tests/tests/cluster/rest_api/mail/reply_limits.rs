@@ -17,7 +17,6 @@ struct Mailbox {
 impl Mailbox {
     async fn start() -> anyhow::Result<Mailbox> {
         let post = Post::with_nodes(1).await?;
-        post.done("PUT", "/v1/mail", Some(json!({ "missed_after_s": 1 }))).await?;
         let (session, token, _) = post.visitor("noa+shop@home.example").await?;
         let ann = http::login(&post.cluster.node(1).client, SITE, "ann", PASSWORD).await?.token;
         let (path, bearer) = (format!("/v1/conversations/{session}"), format!("Bearer {ann}"));
