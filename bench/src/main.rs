@@ -11,6 +11,7 @@ mod nats;
 mod closed_loop;
 
 mod figures;
+mod flood;
 mod growth;
 mod guard;
 mod ratios;
@@ -82,6 +83,8 @@ enum Other {
     Compare(compare::CompareArgs),
     /// Measure this build and another one in turns, and fail if this one is slower.
     Guard(guard::GuardArgs),
+    /// Sends hostile input to one site, and measures the latency at another.
+    Flood,
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -168,7 +171,9 @@ fn main() -> anyhow::Result<()> {
     let args = Args::parse();
     // A socket is an open file. The nodes inherit the limit.
     rlimit::increase_nofile_limit(u64::MAX)?;
-    eprintln!("Rate limits are off on the nodes that this benchmark starts.");
+    if !matches!(args.other, Some(Other::Flood)) {
+        eprintln!("Rate limits are off on the nodes that this benchmark starts.");
+    }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let local = tokio::task::LocalSet::new();
     let result = runtime.block_on(local.run_until(async {
@@ -191,6 +196,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         }
         Some(Other::Compare(args)) => compare::run(&args).await,
         Some(Other::Guard(args)) => guard::run(&args).await,
+        Some(Other::Flood) => flood::run().await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,
