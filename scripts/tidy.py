@@ -255,7 +255,7 @@ def check_features():
     """Whoever reads that something works finds its page."""
     path = "docs/FEATURES.md"
     for number, cells in table_rows(read(path)):
-        if len(cells) != 3 or cells[0] == "feature":
+        if len(cells) != 3 or cells[0] == "Feature":
             if len(cells) != 3:
                 yield f"{path}:{number}: a row has three cells: feature, state, page"
             continue
@@ -266,9 +266,9 @@ def check_features():
 
 
 def check_adrs():
-    numbers = {}
+    numbers, index = {}, "docs/adr/README.md"
     for path in project_files():
-        if not path.startswith("docs/adr/"):
+        if not path.startswith("docs/adr/") or path == index:
             continue
         name = path.removeprefix("docs/adr/")
         found = re.fullmatch(r"(\d{4})-[a-z0-9]+(-[a-z0-9]+)*\.md", name)
@@ -278,6 +278,8 @@ def check_adrs():
         if found.group(1) in numbers:
             yield f"{path}: number {found.group(1)} belongs to {numbers[found.group(1)]}"
         numbers[found.group(1)] = name
+        if f"]({name})" not in read(index):
+            yield f"{path}: is not listed in {index}"
         text = read(path)
         for section in ADR_SECTIONS:
             if not re.search(rf"^## {section}\b", text, flags=re.M):
