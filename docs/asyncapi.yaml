@@ -1,12 +1,13 @@
-# The WebSocket part of client protocol v1; PROTOCOL.md beside it is the text that explains it.
-# Checked by `cargo test -p proto`: every verb, reply, error code and golden file is named here.
+# The WebSocket frames of client protocol v1. For the full guide, see PROTOCOL.md.
+# `cargo test -p proto` checks that this file lists every verb, response, error code and golden file.
 asyncapi: 3.0.0
 info:
   title: Everdesk client protocol
   version: 1.0.0
   description: >-
-    JSON text frames between a visitor's or agent's client and any node. A client frame has an id and exactly one verb;
-    the answer has the same id; a push has none. Tokens come from POST /v1/sites/{site}/visitors and POST /v1/agents/login.
+    Visitor and agent clients exchange JSON text frames with any node. A request has an id and exactly one verb.
+    Its response has the same id, and a push has no id.
+    To get a token, call POST /v1/sites/{site}/visitors or POST /v1/agents/login.
   license:
     name: Apache-2.0
 defaultContentType: application/json
@@ -14,11 +15,11 @@ servers:
   node:
     host: 127.0.0.1:8080
     protocol: ws
-    description: Any node of the cluster. Put TLS in front of it.
+    description: Any node of the cluster. Use a reverse proxy to terminate TLS.
 channels:
   socket:
     address: /v1/ws
-    title: One WebSocket
+    title: WebSocket connection
     bindings:
       ws:
         method: GET
@@ -872,7 +873,8 @@ components:
             $ref: '#/components/schemas/session_seq'
     ask_send:
       description: >-
-        Lengths are bytes of UTF-8. One of text, note, edit, recall, react, label, snooze, reopen, rate and decline; reply_to goes with text.
+        Sends a message or an action. Set exactly one of text, note, edit, recall, react, label, snooze, reopen, rate or decline.
+        Use reply_to only with text. Lengths are in UTF-8 bytes.
       type: object
       required: [session, cid]
       properties:
@@ -889,7 +891,7 @@ components:
         reply_to:
           $ref: '#/components/schemas/seq'
         attachments:
-          description: Ids of uploads of the sender; with them the text may be empty or missing.
+          description: The IDs of the sender's uploads. If there are any, text can be empty or omitted.
           type: array
           maxItems: 8
           items:
@@ -985,7 +987,7 @@ components:
           type: integer
           minimum: 1
     ask_history:
-      description: after and before exclude each other.
+      description: Fetches a page of events. You cannot combine after and before.
       type: object
       required: [session]
       properties:
@@ -1001,7 +1003,7 @@ components:
           maximum: 200
           default: 50
     ask_cursor:
-      description: At least one of received and read.
+      description: Updates your delivery and read receipts. Set received, read, or both.
       type: object
       required: [session]
       properties:
@@ -1023,7 +1025,7 @@ components:
         draft:
           type: string
           maxLength: 1024
-          description: What a visitor has typed so far; told to agents.
+          description: The visitor's unsent text. Only agents see it.
     ask_close:
       type: object
       required: [session]
@@ -1033,11 +1035,11 @@ components:
         seen:
           type: integer
           minimum: 0
-          description: The last event that the client has; a conversation that began later stays open.
+          description: The seq of the last event that the client has. A conversation that started later is not closed.
         reason:
           type: string
           maxLength: 256
-          description: Why, as an agent says; told to agents.
+          description: The agent's reason for closing the conversation. Only agents see it.
     ask_ping:
       type: object
       properties:
@@ -1089,7 +1091,7 @@ components:
           maximum: 200
           default: 50
     ask_transfer:
-      description: To an agent, or to a team, or back to the queue.
+      description: Transfers the conversation to an agent or a team. If you set neither, it returns to the queue.
       type: object
       required: [session]
       properties:
@@ -1104,7 +1106,7 @@ components:
           type: integer
           minimum: 0
     ask_about:
-      description: Lengths are bytes of UTF-8; no control characters.
+      description: Sends page data for routing rules and agents. Lengths are in UTF-8 bytes, and control characters are not allowed.
       type: object
       required: [session]
       properties:
@@ -1122,7 +1124,7 @@ components:
             type: string
             maxLength: 1024
         channel:
-          description: By which way the visitor writes; the web if nothing is said.
+          description: The channel that the visitor uses. Defaults to web.
           enum: [web, app]
     ask_dismiss:
       type: object
@@ -1172,7 +1174,7 @@ components:
               at:
                 $ref: '#/components/schemas/ts'
         referrer:
-          description: An address, http or https; left out when it is another.
+          description: The URL that the visitor came from. Omit it unless it uses http or https.
           type: string
           maxLength: 512
         visits:
@@ -1186,7 +1188,7 @@ components:
         trigger:
           type: string
           maxLength: 64
-    # Answers and pushes, node to client.
+    # Responses and pushes, node to client.
     say_welcome:
       type: object
       required: [node, ping_s, sessions]
@@ -1266,12 +1268,14 @@ components:
           type: integer
     say_event:
       description: >-
-        message has from, text and perhaps attachments, reply_to, choices and cid; assigned has agent and perhaps name; closed has by and, for agents, perhaps reason; queued has
-        by. What is done has from and perhaps cid: note with text and perhaps mentions, edited with of and text, recalled with of, reaction
-        with of, emoji and on, label with label and on, snoozed with conversation and until, reopened with conversation,
-        rated with conversation, score and perhaps comment, attribute with whose, name and perhaps value, merged with earlier and upto, prompt with trigger,
-        text and perhaps name, invited with text and until, declined with of. erased has upto. hidden and gone have
-        nothing.
+        An entry in a session. Its fields depend on kind, and are listed here with optional fields in brackets.
+        Conversation events are message (from, text, [attachments], [reply_to], [choices], [cid]), assigned (agent, [name]),
+        closed (by, [reason], which only agents receive) and queued (by).
+        Action events all have from and an optional cid. They are note (text, [mentions]), edited (of, text), recalled (of),
+        reaction (of, emoji, "on"), label (label, "on"), snoozed (conversation, until), reopened (conversation),
+        rated (conversation, score, [comment]), attribute (whose, name, [value]), merged (earlier, upto),
+        prompt (trigger, text, [name]), invited (text, until) and declined (of).
+        An erased event has upto. The placeholders hidden and gone have no additional fields.
       type: object
       required: [session, seq, kind, ts]
       properties:
@@ -1405,7 +1409,7 @@ components:
                 type: integer
               until:
                 type: integer
-                description: Milliseconds since 1970.
+                description: A timestamp in Unix milliseconds.
         mentions:
           type: array
           maxItems: 100
@@ -1438,7 +1442,7 @@ components:
                 type: integer
               since:
                 type: integer
-                description: Milliseconds since 1970.
+                description: A timestamp in Unix milliseconds.
         total:
           type: integer
     say_inbox:
@@ -1450,7 +1454,7 @@ components:
           maxItems: 200
           items:
             type: object
-            description: As the lines of GET /v1/inbox.
+            description: An inbox entry, in the same format as the items of lines in GET /v1/inbox.
             required: [session, visitor, state, conversation, labels, channel, identified, text, at_ms, unread]
             properties:
               session:
@@ -1515,7 +1519,7 @@ components:
           minimum: 0
         opens:
           type: integer
-          description: Milliseconds since 1970; 0 when nobody knows. The site is closed until then.
+          description: Present outside business hours. The next opening time in Unix milliseconds, or 0 if it is unknown.
     say_triggers:
       type: object
       required: [session, triggers]
@@ -1533,10 +1537,10 @@ components:
                 type: string
               page_s:
                 type: integer
-                description: Seconds on this page.
+                description: The number of seconds that the visitor must spend on this page.
               site_s:
                 type: integer
-                description: Seconds in this visit.
+                description: The number of seconds that the visit must last.
               scroll:
                 type: integer
                 minimum: 0
@@ -1556,7 +1560,7 @@ components:
           $ref: '#/components/schemas/seq'
         watch:
           type: boolean
-          description: In resume only; a supervisor goes on watching it.
+          description: Only valid in resume. Set it to true to continue watching the session as a supervisor.
     session_head:
       type: object
       required: [session, head]
@@ -1566,7 +1570,7 @@ components:
         head:
           $ref: '#/components/schemas/seq'
     party:
-      description: id is a visitor id or an agent id; system has none.
+      description: A visitor, an agent or the system. Only visitors and agents have an id.
       type: object
       required: [kind]
       properties:
@@ -1581,7 +1585,7 @@ components:
       type: integer
       minimum: 0
     ts:
-      description: Milliseconds since 1970.
+      description: A timestamp in Unix milliseconds.
       type: integer
     session:
       type: string
