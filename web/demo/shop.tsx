@@ -20,8 +20,8 @@ const ARTICLES: readonly { name: Name; picture: string; price: number; section: 
 ]
 const SECTIONS = ['tents', 'sleeping', 'cooking'] as const
 
-/** Below `/demo` and `/demo/` alike. */
-const agentPage = () => `${location.pathname.replace(/\/?(index\.html)?$/, '/')}agent/${location.search}`
+/** Keeps the sub-path of a proxy, and the `lang` and `nodes` parameters. */
+const consolePage = () => `${location.pathname.replace(/demo\/?(index\.html)?$/, 'console/')}${location.search}`
 
 export function Shop({ language, chat }: { language: Language; chat: Queue }) {
   const text = texts[language]
@@ -35,7 +35,7 @@ export function Shop({ language, chat }: { language: Language; chat: Queue }) {
         <p>
           <b>{text.note}</b> {text.steps}
         </p>
-        <a href={agentPage()} target="_blank" rel="noopener">
+        <a href={consolePage()} target="_blank" rel="noopener">
           {text.agent}
         </a>
       </aside>

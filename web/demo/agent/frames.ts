@@ -1,1 +1,0 @@
-export type { Offer, Seat, VisitorTyping } from '../../protocol/agent-frames.ts'
