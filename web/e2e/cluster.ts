@@ -125,11 +125,12 @@ export class Cluster {
     rmSync(this.#root, { recursive: true, force: true })
   }
 
-  /** Runs `everdesk admin` with these arguments at the first node. */
-  admin(...args: string[]): void {
+  /** Runs `everdesk admin` with these arguments at the first node, and returns its output. */
+  admin(...args: string[]): string {
     const [node] = this.nodes
     if (!node) throw new Error('no node')
-    execFileSync(BINARY, ['admin', ...args, '--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`])
+    const where = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
+    return execFileSync(BINARY, ['admin', ...args, ...where]).toString()
   }
 
   /** Adds an agent and logs them in; answers their token. */

@@ -1,1 +1,0 @@
-import{M as e}from"./admin-Dz9n6VXv.js";var t=()=>e();export{t};

@@ -1,0 +1,39 @@
+import { useSay } from '../ui/say.ts'
+import type { sharedEn } from '../ui/words/shared-en.ts'
+import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word } from '../ui/words.ts'
+
+const docsEn = {
+  'docs.title': 'Admin API reference',
+  'docs.token': 'API token',
+  'docs.token_hint': 'Used for the requests that you send from this page, and not saved. To create a token, run:',
+  'docs.load_failed': 'The API reference could not be loaded. Reload the page to try again.',
+}
+
+const docsZhCN: typeof docsEn = {
+  'docs.title': '管理 API 参考',
+  'docs.token': 'API 令牌',
+  'docs.token_hint': '仅用于从本页发送的请求，不会保存。如需创建令牌，请运行：',
+  'docs.load_failed': '无法加载 API 参考，请刷新页面重试。',
+}
+
+type DocsKey = Key | keyof typeof docsEn | keyof typeof sharedEn
+
+const loaders: Record<Language, () => Promise<Readonly<Record<DocsKey, Word>>>> = {
+  en: async () => ({
+    ...(await import('../ui/words/en.ts')).en,
+    ...docsEn,
+    ...(await import('../ui/words/shared-en.ts')).sharedEn,
+  }),
+  'zh-CN': async () => ({
+    ...(await import('../ui/words/zh-CN.ts')).zhCN,
+    ...docsZhCN,
+    ...(await import('../ui/words/shared-zh-CN.ts')).sharedZhCN,
+  }),
+}
+
+export async function speakDocs(locale: string): Promise<Say<DocsKey>> {
+  const language = spoken(locale)
+  return speaker(await loaders[language](), language, localeOf(locale, language))
+}
+
+export const useWords = () => useSay() as Say<DocsKey>
