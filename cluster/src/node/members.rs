@@ -20,8 +20,8 @@ const TELL_WITHIN: Duration = Duration::from_secs(2);
 const COMMAND_CHARS_MAX: usize = 200;
 /// A removed node's links are cut after this time, whether it has stopped by itself or not.
 const TOLD_WITHIN: Duration = Duration::from_secs(30);
-/// A node that had no link for this long asks whether it is still a member.
-const ALONE_MAX: Duration = Duration::from_secs(3);
+/// A node that lacked a link to a peer for this long asks whether it is still a member.
+const UNLINKED_MAX: Duration = Duration::from_secs(3);
 const ASK_EVERY: Duration = Duration::from_secs(2);
 /// Longest time that a draining node waits per round for its leaders to move.
 const HAND_OVER_WITHIN: Duration = Duration::from_secs(1);
@@ -75,18 +75,22 @@ impl ClusterNode {
         self.end(REMOVED_TEXT);
     }
 
-    /// While this node has no links, asks other nodes regularly whether it is still a member.
-    pub(super) async fn ask_while_alone(self: std::sync::Arc<Self>) {
-        let mut alone_since = Instant::now();
+    /// While a link to any peer is down, asks other nodes regularly whether this node is still a member.
+    ///
+    /// One working link proves nothing: a peer can dial a removed node just before it learns of the removal, and then keeps that link.
+    pub(super) async fn ask_while_unlinked(self: std::sync::Arc<Self>) {
+        let mut linked_at = Instant::now();
         loop {
             tokio::select! {
                 () = tokio::time::sleep(ASK_EVERY) => {}
                 () = self.stop.cancelled() => return,
             }
-            if self.transport.peers().iter().any(|peer| peer.is_up()) {
-                alone_since = Instant::now();
+            let is_up = |node: NodeId| self.transport.peer(node).is_some_and(|peer| peer.is_up());
+            let peers = self.identity.lock().peers.clone();
+            if peers.iter().all(|(node, _)| is_up(*node)) {
+                linked_at = Instant::now();
             }
-            if alone_since.elapsed() < ALONE_MAX {
+            if linked_at.elapsed() < UNLINKED_MAX {
                 continue;
             }
             self.ask_membership().await;

@@ -227,7 +227,7 @@ impl ClusterNode {
         });
         self.maintenance.spawn(self.clone().checkpoint_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
-        self.tasks.spawn(self.clone().ask_while_alone());
+        self.tasks.spawn(self.clone().ask_while_unlinked());
         self.tasks.spawn(self.clone().wake_log_writer());
     }
 
