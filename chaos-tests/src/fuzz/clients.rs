@@ -98,7 +98,7 @@ fn check_limits(frame: &ClientFrame<'_>) {
 /// Frames from a node, one per line, as the Rust client handles them.
 pub fn rust_client(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
-        node::fuzzing::client(text);
+        node::testing::fuzzing::client(text);
     }
 }
 

@@ -1,44 +1,44 @@
-//! Fuzzes what clients, administrators and backups send to a node. Invariant: the bodies call the same functions as a node, through `node::fuzzing`.
+//! Fuzzes what clients, administrators and backups send to a node. Invariant: the bodies call the same functions as a node, through `node::testing::fuzzing`.
 
 /// The bytes of a WebSocket before they are decoded. The first byte says into which pieces they are cut, and frames follow.
 pub fn websocket_heads(bytes: &[u8]) {
     let Some((piece, bytes)) = bytes.split_first() else { return };
-    node::fuzzing::heads(bytes, 1 + usize::from(*piece));
+    node::testing::fuzzing::heads(bytes, 1 + usize::from(*piece));
 }
 
 /// Tokens and other texts that identify somebody.
 pub fn token(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
-        node::fuzzing::token(text);
+        node::testing::fuzzing::token(text);
     }
 }
 
 /// The manifest of a backup.
 pub fn backup_manifest(bytes: &[u8]) {
-    node::fuzzing::manifest(bytes);
+    node::testing::fuzzing::manifest(bytes);
 }
 
 /// A compressed chunk of a backup, and the rows in it.
 pub fn backup_chunk(bytes: &[u8]) {
-    node::fuzzing::chunk(bytes);
+    node::testing::fuzzing::chunk(bytes);
 }
 
 /// Query strings, path segments, headers and settings of the admin API.
 pub fn admin_text(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
-        node::fuzzing::admin_text(text);
+        node::testing::fuzzing::admin_text(text);
     }
 }
 
 /// Bodies of the admin API, and of the requests that nodes send each other for it.
 pub fn admin_json(bytes: &[u8]) {
-    node::fuzzing::admin_json(bytes);
+    node::testing::fuzzing::admin_json(bytes);
 }
 
 /// The flags of `everdesk start`, one per line, and the name of a place for backups.
 pub fn flags(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
-        node::fuzzing::flags(text);
-        node::fuzzing::place(text);
+        node::testing::fuzzing::flags(text);
+        node::testing::fuzzing::place(text);
     }
 }

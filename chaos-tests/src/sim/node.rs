@@ -9,7 +9,7 @@ use std::time::Duration;
 use cluster::config::Compaction;
 use cluster::node::{ClusterNode, Join, NodeConfig};
 use cluster::transport::Listener;
-use node::sim::{Call, SimNode};
+use node::testing::sim::{Call, SimNode};
 use parking_lot::Mutex;
 use proto::log::command::NodeAddress;
 use storage::MemEngine;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use node::sim::Call;
+use node::testing::sim::Call;
 use proto::client::http::{LoggedIn, VisitorCreated};
 use proto::ids::{AgentId, SessionId, VisitorId};
 use serde::de::DeserializeOwned;

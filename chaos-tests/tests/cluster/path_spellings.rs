@@ -8,8 +8,8 @@ use chaos_tests::cluster::{Cluster, SITE};
 use chaos_tests::http::Connection;
 use chaos_tests::person::SOON;
 use chaos_tests::wait;
-use node::admin::Route;
 use node::api::Who;
+use node::http::route::Route;
 use proto::log::command::Role;
 use serde_json::json;
 

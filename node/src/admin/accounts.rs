@@ -2,13 +2,13 @@
 
 use super::{Answer, catch_up, propose, read_meta, unexpected};
 use crate::api::{MadeLink, ProfileView, SuspendBody, change_account, new_link, remove_agent, revoke_link_before};
-use crate::credentials::Permit;
+use crate::auth::credentials::Permit;
 use crate::gateway::Queue;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::passwords;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::meta::MetaState;
@@ -229,7 +229,7 @@ impl AgentView {
 pub async fn agents(app: Data<App>, query: Query<AgentsQuery>) -> Answer<Agents> {
     let site = match &query.site {
         None => None,
-        Some(name) => Some(super::desk::site_of(&app, name)?),
+        Some(name) => Some(crate::api::desk::site_of(&app, name)?),
     };
     agents_of(&app, site, query.after.as_deref(), query.limit)
 }

@@ -3,7 +3,7 @@
 use super::Answer;
 use crate::backup::{self, BackupError, JobState, Order, Place};
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
 use cluster::shard::now_ms;

@@ -2,11 +2,11 @@
 //! Invariant: after the answer, the old credential is valid at no node. The new one is shown once.
 
 use super::{Answer, propose};
-use crate::auth::{self, Secret};
 use crate::gateway::Queue;
 use crate::http::problem::Problem;
 use crate::passwords;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets::{self, Secret};
 use actix_web::web::{Data, Json, Path};
 use proto::log::command::MetaCommand;
 use serde::{Deserialize, Serialize};
@@ -43,7 +43,7 @@ pub async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>
 }
 
 async fn renew_password(app: &Data<App>, given: Option<String>) -> Result<Secret, Problem> {
-    let secret = given.map_or_else(auth::mint_password, |text| Ok(Secret::new(text)));
+    let secret = given.map_or_else(secrets::mint_password, |text| Ok(Secret::new(text)));
     let secret = secret.map_err(|_| Problem::fault("the system gives no random numbers"))?;
     let password = passwords::hash_new(app, Queue::Operators, secret.expose().to_owned()).await?;
     propose(app, MetaCommand::SetOperatorPassword { password }).await?;
@@ -52,8 +52,8 @@ async fn renew_password(app: &Data<App>, given: Option<String>) -> Result<Secret
 
 async fn renew_founder_token(app: &Data<App>, given: Option<String>) -> Result<Secret, Problem> {
     let secret = match given {
-        Some(text) => auth::checked_admin_token(&text).map_err(Problem::refused)?,
-        None => auth::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?,
+        Some(text) => secrets::checked_admin_token(&text).map_err(Problem::refused)?,
+        None => secrets::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?,
     };
     let token = secret.hash();
     if super::read_meta(app, |state| state.is_void(&token))? {

@@ -2,12 +2,12 @@
 //! Invariant: this needs `--allow-drills`. A node runs one drill at a time, and every fault ends by itself after a limited time.
 
 use super::Answer;
-use super::ask::{Ask, ask, leader_of};
 use super::nodes::known;
 use super::sessions::call_shard;
+use crate::calls::ask::{Ask, ask, leader_of};
 use crate::http::problem::Problem;
-use crate::run::App;
 use crate::shard_calls::Local;
+use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;

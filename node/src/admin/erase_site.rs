@@ -3,13 +3,13 @@
 //! Invariant: every step may be repeated, so that whoever was cut off goes on.
 
 use super::accounts::id_of;
-use super::desk::{desk_of, set};
 use super::sessions::{SessionsAsk, found_in, of};
 use super::{Answer, propose, read_meta};
+use crate::api::desk::{desk_of, set};
 use crate::api::{change_account, forget_visitor, remove_profile, remove_resources};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use proto::ids::{AgentId, SessionId, SiteId};

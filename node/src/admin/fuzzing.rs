@@ -1,7 +1,6 @@
 //! Lets the fuzz targets reach the parsers of the admin API. Invariant: the bytes are read as the types that the routes use.
 
 use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery, id_of};
-use super::ask::Ask;
 use super::backups::NewBackup;
 use super::drills::DrillBody;
 use super::log::LogBody;
@@ -13,6 +12,7 @@ use super::settings::{SettingBody, check};
 use super::shards::{Held, LeaderBody};
 use super::sockets::{Sockets, SocketsQuery};
 use super::tokens::NewToken;
+use crate::calls::ask::Ask;
 use crate::http::problem::Problem;
 use actix_web::web::Query;
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};

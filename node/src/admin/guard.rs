@@ -2,14 +2,14 @@
 //! Invariant: without a valid token nobody learns which paths exist.
 
 use crate::audit::{self, Actor};
-use crate::auth;
-use crate::credentials::{Credential, Permit};
+use crate::auth::credentials::{Credential, Permit};
 use crate::gateway::Account;
 use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
 use crate::http::route::{Route, role_name};
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
@@ -71,7 +71,7 @@ impl Guard for Role {
 
 /// Whose token it is: this node's own, the founder's, or one that an admin created.
 fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
-    let hash = auth::hash_token(auth::credential(request.headers(), "Bearer")?);
+    let hash = secrets::hash_token(secrets::credential(request.headers(), "Bearer")?);
     let found = app.cluster.with_meta(|state| {
         let founder = state.cluster.as_ref().map(|row| row.admin_token);
         let made = state.api_tokens.get(&hash).map(|row| (row.name.clone(), row.role, row.expires_ms));
@@ -81,8 +81,8 @@ fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
     if is_void {
         return None;
     }
-    let is_founders = founder.is_some_and(|known| auth::same_hash(&hash, &known));
-    if auth::same_hash(&hash, &app.local_token.lock()) | is_founders {
+    let is_founders = founder.is_some_and(|known| secrets::same_hash(&hash, &known));
+    if secrets::same_hash(&hash, &app.local_token.lock()) | is_founders {
         let who = if is_founders { "founder".to_owned() } else { format!("node:{}", app.cluster.me) };
         return Some(Bearer { who, role: Role::Admin, hash, credential: Credential::Operator(hash) });
     }
@@ -93,22 +93,22 @@ fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
 
 /// Checks `Authorization: Basic` with the user `admin` and the admin password, for browsers and curl.
 async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer> {
-    let encoded = auth::credential(request.headers(), "Basic")?;
+    let encoded = secrets::credential(request.headers(), "Basic")?;
     let stored =
         app.cluster.with_meta(|state| state.cluster.as_ref().map(|row| row.admin_password.clone())).flatten()?;
-    let kept = auth::hash_token(&stored);
+    let kept = secrets::hash_token(&stored);
     // The stored hash is part of it, so a new password makes the remembered one useless.
-    let hash = auth::hash_token(&format!("{}{encoded}", crate::backup::chunk::hex(&kept)));
+    let hash = secrets::hash_token(&format!("{}{encoded}", crate::backup::chunk::hex(&kept)));
     let bearer =
         Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential: Credential::Password(kept) };
-    if app.password_seen.lock().is_some_and(|seen| auth::same_hash(&seen, &hash)) {
+    if app.password_seen.lock().is_some_and(|seen| secrets::same_hash(&seen, &hash)) {
         return Some(bearer);
     }
     let password = password_of(encoded)?;
     let address = request.peer_addr().map(|address| address.ip());
     let attempt = app.logins.admit(Account::Operator, address, Instant::now()).ok()?;
     let turn = app.logins.turn(attempt.queue()).await?;
-    let verified = turn.run(move || auth::verify_password(&password, Some(&stored))).await;
+    let verified = turn.run(move || secrets::verify_password(&password, Some(&stored))).await;
     if !matches!(verified, Some(Ok(true))) {
         tracing::warn!(address = %crate::audit::address_text(address), "somebody sent a wrong admin password");
         return None;

@@ -1,10 +1,10 @@
 //! Tells who led each shard when, put together from what each node saw itself.
 //! Invariant: what the leader itself says counts more than what others saw of it.
 
-use super::ask::{Ask, ask_heard};
 use super::{Answer, read_meta};
-use crate::leader_history::{Remembered, SEEN_MAX, SeenLeader};
-use crate::run::App;
+use crate::calls::ask::{Ask, ask_heard};
+use crate::health::leader_history::{Remembered, SEEN_MAX, SeenLeader};
+use crate::startup::App;
 use actix_web::web::{Data, Json};
 use proto::ids::{NodeId, ShardId};
 use serde::Serialize;

@@ -2,9 +2,9 @@
 //! stops.
 
 use super::Answer;
-use super::ask::{Ask, ask};
 use super::nodes::known;
-use crate::run::App;
+use crate::calls::ask::{Ask, ask};
+use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
@@ -38,7 +38,7 @@ pub async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Ans
     let node = known(&app, &node)?;
     let filter = body.into_inner().filter;
     if filter.as_ref().is_some_and(|filter| filter.len() > FILTER_BYTES_MAX) {
-        return Err(super::Problem::refused("a log filter must have at most 256 bytes"));
+        return Err(crate::http::problem::Problem::refused("a log filter must have at most 256 bytes"));
     }
     Ok(Json(LogView { node, filter: ask(&app, node, &Ask::SetLogFilter { filter }).await? }))
 }

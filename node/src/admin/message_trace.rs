@@ -2,12 +2,12 @@
 //! Invariant: the event and the cursors are read from the leader's durable state. The steps are there only while a node remembers them.
 
 use super::Answer;
-use super::ask::{Ask, ask_all};
 use super::sessions::{CursorView, call_shard, known, of};
+use crate::calls::ask::{Ask, ask_all};
 use crate::http::problem::Problem;
-use crate::message_trace::{Step, party_text};
-use crate::run::App;
 use crate::shard_calls::Local;
+use crate::startup::App;
+use crate::telemetry::message_trace::{Step, party_text};
 use actix_web::web::{Data, Json, Path};
 use proto::ids::{NodeId, SessionId, ShardId};
 use proto::log::command::EventBody;

@@ -4,49 +4,38 @@
 mod agent_routes;
 mod cluster_routes;
 mod guard;
-mod hours;
 mod routes;
 
 pub(crate) mod accounts;
-pub(crate) mod ask;
-pub(crate) mod audit;
 mod backups;
 mod credentials;
-pub(crate) mod desk;
-mod drills;
+pub(crate) mod drills;
 mod erase_site;
-pub(crate) mod events;
 mod figures;
 pub(crate) mod fuzzing;
 mod history;
 mod log;
-mod message_trace;
+pub(crate) mod message_trace;
 pub(crate) mod move_session;
 mod nodes;
 mod profile;
-pub(crate) mod rules;
 pub(crate) mod sessions;
 pub mod settings;
 mod setup_links;
-mod shards;
-mod sockets;
-mod stream_places;
+pub(crate) mod shards;
+pub(crate) mod sockets;
 pub(crate) mod tokens;
 mod upgrade;
 mod verdict;
-pub(crate) mod webhooks;
 
-pub use crate::http::route::{Method, Route, role_name};
-pub(crate) use crate::http::tenant::Tenant;
-pub use ask::{answer, clock_of};
-pub use audit::AuditView;
 pub use routes::table;
 pub use verdict::no_majority;
 
-use crate::egress::Allowed;
 use crate::http::problem::Problem;
 use crate::http::registry::{authenticated, register, register_authenticated, register_public};
-use crate::run::App;
+use crate::http::route::Route;
+use crate::startup::App;
+use crate::util::egress::Allowed;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Json, JsonConfig, PathConfig, PayloadConfig, QueryConfig, ServiceConfig};
 use actix_web::{HttpResponse, ResponseError};
@@ -66,9 +55,9 @@ pub struct Shared {
     allow_drills: bool,
     profiling: tokio::sync::Mutex<()>,
     drills: drills::Drills,
-    watchers: std::sync::Arc<tokio::sync::Semaphore>,
+    pub(crate) watchers: std::sync::Arc<tokio::sync::Semaphore>,
     /// Counts the event streams that sites have open.
-    site_streams: std::sync::Arc<stream_places::StreamPlaces>,
+    pub(crate) site_streams: std::sync::Arc<crate::api::stream_places::StreamPlaces>,
     /// The networks that webhooks may call.
     allowed: std::sync::Arc<Allowed>,
 }

@@ -3,10 +3,10 @@
 use super::sessions::{SessionState, SessionView, closed, known, led, of, read_led};
 use super::{Answer, read_meta};
 use crate::api::{Holder, done, settled};
-use crate::conversation_actions::{self, Actor, Recipient};
+use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use cluster::node::ClusterNode;
 use proto::ids::AgentId;

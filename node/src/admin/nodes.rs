@@ -1,12 +1,12 @@
 //! The routes for nodes and for the cluster as a whole. Invariant: what is not known is null, never guessed.
 
-use super::ask::{Ask, ask_heard};
 use super::shards::{ShardView, gather};
 use super::verdict::{Verdict, WarningView, judge};
 use super::{Answer, propose, unexpected};
+use crate::calls::ask::{Ask, ask_heard};
 use crate::http::problem::Problem;
-use crate::run::App;
-use crate::warnings::Warning;
+use crate::startup::App;
+use crate::telemetry::warnings::Warning;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use cluster::node::NodeStatus;

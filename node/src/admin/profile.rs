@@ -2,7 +2,7 @@
 //! Invariant: there is one profile at a time, for a limited time. Otherwise no profiler runs.
 
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Data, Query};

@@ -2,12 +2,13 @@
 //! Invariant: a route that is not in the table does not exist.
 
 use super::{
-    accounts, audit, backups, credentials, desk, drills, erase_site, events, log, message_trace, move_session, profile,
-    rules, sessions, settings, sockets, tokens, upgrade, webhooks,
+    accounts, backups, credentials, drills, erase_site, log, message_trace, move_session, profile, sessions, settings,
+    sockets, tokens, upgrade,
 };
 use crate::admin::{agent_routes, cluster_routes};
+use crate::api::{audit, desk, events, rules, webhooks};
 use crate::http::route::Route;
-use crate::storage_quota::{self, QuotaBody, StorageView};
+use crate::site::storage_quota::{self, QuotaBody, StorageView};
 use crate::webhooks::delivery_log;
 use actix_web::web;
 use proto::log::command::Role::{Admin, Monitor, Operator, Viewer};

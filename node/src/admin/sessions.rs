@@ -2,13 +2,13 @@
 //! Invariant: one call for a list reads a limited number of sessions. A single session is read with everything that was acknowledged before.
 
 use super::accounts::{LIMIT_MAX, id_of, limit};
-use super::ask::{Ask, ask, ask_all, leader_of};
-use super::desk::ChannelName;
 use super::{Answer, read_meta};
+use crate::api::desk::ChannelName;
+use crate::calls::ask::{Ask, ask, ask_all, leader_of};
 use crate::http::names::agent_filter;
 use crate::http::problem::Problem;
-use crate::run::App;
 use crate::shard_calls::Local;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::SessionBrief;
 use cluster::node::ClusterNode;

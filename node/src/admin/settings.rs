@@ -2,9 +2,9 @@
 //! Invariant: values are checked before they are stored. A value that this version does not understand counts as not set.
 
 use super::{Answer, propose, read_meta};
-use crate::credentials::Permit;
+use crate::auth::credentials::Permit;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::web::{Bytes, Data, Json, Path};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use cluster::node::{ClusterNode, DEAD_AFTER, FINALIZE_AFTER};
@@ -82,7 +82,7 @@ const SETTINGS: &[Setting] = &[
         about: "Seconds without a call after which a session's actor leaves memory.",
     },
     Setting {
-        name: crate::disk_watch::FREE_PERCENT_MIN,
+        name: crate::health::disk_watch::FREE_PERCENT_MIN,
         kind: Kind::Number { least: 0, most: 100 },
         default: Some("5"),
         about: "Percent of free disk space below which a node warns, and refuses new visitors and uploads.",

@@ -2,8 +2,8 @@
 
 use super::{Answer, catch_up, propose, read_meta};
 use crate::http::problem::Problem;
-use crate::run::App;
-use crate::setup_link::{SetupLink, has_owner};
+use crate::startup::App;
+use crate::startup::setup_link::{SetupLink, has_owner};
 use actix_web::web::{Data, Json};
 use serde::Serialize;
 use utoipa::ToSchema;

@@ -2,12 +2,12 @@
 
 use super::Answer;
 use super::accounts::{LIMIT_MAX, limit};
-use super::ask::{Ask, ask};
 use super::nodes::known;
+use crate::calls::ask::{Ask, ask};
 use crate::connection::{Socket, Who};
 use crate::http::problem::Problem;
-use crate::run::App;
 use crate::shard_calls::Local;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Path, Query};
 use serde::{Deserialize, Serialize};
 use std::time::UNIX_EPOCH;

@@ -2,9 +2,9 @@
 //! group.
 
 use super::{Answer, propose, read_meta, settings};
-use crate::auth;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::shard::now_ms;
@@ -24,8 +24,8 @@ pub struct JoinToken {
 }
 
 pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
-    let secret = auth::mint_plain_token("join").map_err(|_| Problem::fault("the system gives no random numbers"))?;
-    let token = auth::Secret::new(format!("{}.{}", secret.expose(), app.cluster.join_pins()));
+    let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("the system gives no random numbers"))?;
+    let token = secrets::Secret::new(format!("{}.{}", secret.expose(), app.cluster.join_pins()));
     let expires_in_s = settings::number(&app.cluster, settings::JOIN_TOKEN_LIFE);
     let expires_ms = now_ms() + expires_in_s * 1_000;
     propose(&app, MetaCommand::CreateJoinToken { token: token.hash(), expires_ms }).await?;
@@ -116,7 +116,7 @@ pub fn expires_ms(expires_in_s: Option<u64>) -> Result<Option<u64>, Problem> {
 pub async fn create(app: Data<App>, body: Json<NewToken>) -> Result<HttpResponse, Problem> {
     let NewToken { name, role, expires_in_s } = body.into_inner();
     let expires_ms = expires_ms(expires_in_s)?;
-    let token = auth::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?;
+    let token = secrets::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?;
     let command =
         MetaCommand::CreateApiToken { token: token.hash(), name: name.clone(), role: role.into(), expires_ms };
     propose(&app, command).await?;

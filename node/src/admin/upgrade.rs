@@ -2,7 +2,7 @@
 
 use super::{Answer, META_WITHIN};
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
 use proto::ids::{NodeId, ShardId};

@@ -3,7 +3,7 @@
 
 use super::nodes::{NodeView, State};
 use super::shards::ShardView;
-use crate::warnings::Warning;
+use crate::telemetry::warnings::Warning;
 use cluster::node::ClusterNode;
 use proto::ids::{META_SHARD, NodeId, ShardId};
 use serde::Serialize;

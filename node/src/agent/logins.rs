@@ -1,7 +1,7 @@
 //! Checks an agent's logins at the leader of the agent's shard: whose token it is, and whether it has expired.
 //! Invariant: an answer takes into account everything acknowledged before, also at a leader that is cut off from the others.
 
-use crate::auth::same_hash;
+use crate::util::secrets::same_hash;
 use chat::AgentView;
 use cluster::meta::LoginRules;
 use cluster::node::ClusterNode;

@@ -5,8 +5,8 @@ mod actor;
 mod logins;
 mod seat_access;
 
-use crate::actors::{Actors, Kind};
 use crate::push::Subscribers;
+use crate::util::actors::{Actors, Kind};
 pub use actor::stands;
 use actor::{Agent, AgentArguments, AgentMessage};
 use cluster::node::ClusterNode;
@@ -92,7 +92,7 @@ impl Agents {
 
 #[cfg(test)]
 mod tests {
-    use crate::test_node;
+    use crate::testing::test_node;
     use proto::ids::{AgentId, ShardId, SiteId};
     use proto::log::command::Command;
     use proto::model::agent::AgentChange;

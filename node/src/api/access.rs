@@ -1,7 +1,7 @@
 //! Decides who may use which route of a site's API. Invariant: what is not allowed by name is denied.
 
 use crate::audit::Actor;
-use crate::credentials::Credential;
+use crate::auth::credentials::Credential;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Party, TokenHash};
 

@@ -7,16 +7,16 @@ use super::people::{OfAgent, above};
 use super::resources;
 use super::seat::call_agent;
 use crate::admin::accounts::MadeAgent;
-use crate::admin::ask::{Ask, ask, leader_of};
 use crate::admin::sessions::{led, read_led};
 use crate::admin::{Answer, propose, read_meta, unexpected};
 use crate::audit;
-use crate::auth::{self, same_hash};
+use crate::calls::ask::{Ask, ask, leader_of};
 use crate::gateway::{Account, NewLogin, Queue, device_of, new_token, tell_of};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::passwords::{self, busy};
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets::{self, same_hash};
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -111,14 +111,14 @@ pub async fn set_password(
 ) -> Answer<LoggedIn> {
     let agent = me(&caller)?;
     let PasswordBody { old, new } = body.into_inner();
-    let address = crate::client_address::of(&request, &app.trusted_proxies);
+    let address = crate::util::client_address::of(&request, &app.trusted_proxies);
     let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(wait_for)?;
     let Some(turn) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return Err(busy());
     };
     let stored = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
-    let is_right = turn.run(move || auth::verify_password(&old, stored.as_deref())).await;
+    let is_right = turn.run(move || secrets::verify_password(&old, stored.as_deref())).await;
     if !matches!(is_right, Some(Ok(true))) {
         return Err(Problem::refused("old: this is not your password"));
     }
@@ -147,7 +147,7 @@ pub async fn log_in_after_password(
     request: &HttpRequest,
     path: &'static str,
 ) -> Answer<LoggedIn> {
-    let address = audit::address_text(crate::client_address::of(request, &app.trusted_proxies));
+    let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
     let cluster = app.cluster.clone();
     let told = app.on_raft(async move { tell_of(&cluster, (agent, site, role), address, path).await }).await;
     if !matches!(told, Some(Ok(()))) {

@@ -3,14 +3,14 @@
 
 use super::access::{Caller, Who};
 use super::conversations::own;
+use super::desk::desk_of;
 use super::variables;
-use crate::admin::desk::desk_of;
 use crate::admin::sessions::SessionView;
 use crate::admin::{Answer, read_meta};
 use crate::api::resources;
 use crate::http::names::{Named, team_filter};
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use chat::text::is_same;

@@ -6,13 +6,13 @@ use super::conversations::{OfSession, call_session, done, own};
 use super::labels;
 use crate::admin::sessions::{Conversation, SessionView, closed, of};
 use crate::admin::{Answer, read_meta};
-use crate::auth::{self, mint_plain_token};
 use crate::backup::chunk::hex;
-use crate::conversation_actions::{self, Actor, Recipient};
+use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::http::idempotency;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets::{self, mint_plain_token};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_FIRST;
@@ -147,9 +147,9 @@ impl What {
         let hash = match self {
             What::Text { text, reply_to, attachments } => {
                 let files: String = attachments.iter().map(|id| format!(" {id}")).collect();
-                auth::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
+                secrets::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
             }
-            What::Act(act) => auth::hash_token(&hex(&proto::codec::encode_bare(act))),
+            What::Act(act) => secrets::hash_token(&hex(&proto::codec::encode_bare(act))),
         };
         hex(&hash)
     }
@@ -234,7 +234,7 @@ impl<'a> Deeds<'a> {
 
     /// The id by which a part is recognised when it is repeated.
     fn cid(&self, part: &str) -> String {
-        hex(&auth::hash_token(&format!("{part}\n{}\n{}", hex(&self.caller.hash), self.key)))
+        hex(&secrets::hash_token(&format!("{part}\n{}\n{}", hex(&self.caller.hash), self.key)))
     }
 
     /// Sends a message or another act in the caller's name.

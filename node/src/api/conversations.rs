@@ -1,13 +1,14 @@
 //! The routes to list and read a site's conversations. Invariant: a session of another site looks like one that does not exist.
 
+use crate::admin::Answer;
 use crate::admin::accounts::{id_of, limit};
 pub use crate::admin::sessions::Conversation;
 use crate::admin::sessions::{SessionState, SessionView, SessionsAsk, call_shard, found_in, known, of};
-use crate::admin::{Answer, Tenant};
 use crate::connection::{client_event, with_names};
 use crate::http::names::agent_filter;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query};
 use proto::client;

@@ -1,14 +1,14 @@
 //! The routes by which a site changes its teams and the seats of its agents.
 //! Invariant: what a request leaves out stays as it is. Operators replace all of it, as in the first release.
 
-use crate::admin::Answer;
-use crate::admin::desk::{
+use super::desk::{
     ChannelLimit, OfAgent, OfTeam, Seat, Team, TeamView, agent_to_set, desk_of, put_seat, put_team, team_to_set,
 };
+use crate::admin::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use chat::limits::OPEN_MAX_PER_AGENT;
 use proto::ids::TeamId;

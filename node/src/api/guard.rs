@@ -3,16 +3,16 @@
 use super::Access;
 use super::access::{Caller, Who, role_name};
 use super::mail_replies;
-use crate::admin::Route;
 use crate::admin::sessions::call_shard;
 use crate::audit::{self, Actor};
-use crate::auth::{self, Bearer};
-use crate::credentials::{Credential, Permit};
+use crate::auth::credentials::{Credential, Permit};
 use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
+use crate::http::route::Route;
 use crate::rate_limits::{Key, Limit};
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets::{self, Bearer};
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;
@@ -115,14 +115,14 @@ async fn caller(app: &Data<App>, route: Option<&Route<Access>>, request: &Servic
     {
         return caller_of(app, &key).await;
     }
-    let token = auth::credential(request.headers(), "Bearer").ok_or_else(unknown)?;
+    let token = secrets::credential(request.headers(), "Bearer").ok_or_else(unknown)?;
     caller_of(app, token).await
 }
 
 /// The key in `Authorization: Basic`. Providers of e-mail send it so, because they only take a URL: `https://everdesk:KEY@chat.example.com/...`.
 /// Only their route allows it.
 fn key_in_url(request: &ServiceRequest) -> Option<String> {
-    let encoded = auth::credential(request.headers(), "Basic")?;
+    let encoded = secrets::credential(request.headers(), "Basic")?;
     let text = String::from_utf8(Base64::decode_vec(encoded).ok()?).ok()?;
     let (_, password) = text.split_once(':')?;
     password.starts_with(KEY_PREFIX).then(|| password.to_owned())
@@ -136,7 +136,7 @@ pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> 
         return Err(unknown());
     }
     if token.starts_with(KEY_PREFIX) {
-        let hash = auth::hash_token(token);
+        let hash = secrets::hash_token(token);
         let row = in_meta(app, |state| state.api_key(&hash).cloned()).await?;
         let now_ms = cluster::shard::now_ms();
         if row.expires_ms.is_some_and(|expires_ms| now_ms >= expires_ms) {
@@ -145,7 +145,7 @@ pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> 
         let who = Who::Key { name: row.name, scopes: row.scopes };
         return Ok(Caller { site: row.site, who, hash, credential: Credential::Key(hash) });
     }
-    let Some((Bearer::Agent { agent, generation }, hash)) = auth::parse_token(token) else { return Err(unknown()) };
+    let Some((Bearer::Agent { agent, generation }, hash)) = secrets::parse_token(token) else { return Err(unknown()) };
     let (site, role) = in_meta(app, |state| state.logged_in(agent, generation).map(|row| (row.site, row.role))).await?;
     let shard = app.cluster.router.shard_of(Target::Agent(agent));
     match call_shard(app, shard, ShardCall::AgentToken { agent, token: hash }).await {

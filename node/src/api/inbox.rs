@@ -2,17 +2,18 @@
 //! own.
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
+use super::desk::ChannelName;
+use crate::admin::Answer;
 use crate::admin::accounts::id_of;
-use crate::admin::ask::{Ask, ask_all};
-use crate::admin::desk::ChannelName;
 use crate::admin::sessions::SessionState;
-use crate::admin::{Answer, Tenant};
 use crate::api::search::ratings;
+use crate::calls::ask::{Ask, ask_all};
 use crate::http::names::{agent_filter, team_filter};
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
-use crate::run::App;
+use crate::http::tenant::Tenant;
 use crate::shard_calls::inbox::{Counts, InboxAsk, InboxFound, LINES_MAX, Lines, Place, Sort, earlier};
+use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use jiff::tz::TimeZone;
 use proto::client::InboxLine;

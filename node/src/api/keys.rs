@@ -3,11 +3,12 @@
 use super::access::{SCOPES, Scope};
 use super::guard::KEY_PREFIX;
 use crate::admin::tokens::expires_ms;
-use crate::admin::{Answer, Tenant, propose, read_meta};
-use crate::auth;
+use crate::admin::{Answer, propose, read_meta};
 use crate::http::openapi::words;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
+use crate::util::secrets;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use cluster::meta::ApiKeyRow;
@@ -95,7 +96,7 @@ pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) ->
     if can_set_passwords(&scopes) {
         scopes.push(NO_PASSWORDS.to_owned());
     }
-    let secret = auth::mint_plain_token("key").map_err(|_| Problem::fault("no randomness"))?;
+    let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("no randomness"))?;
     assert!(secret.expose().starts_with(KEY_PREFIX));
     let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
     propose(&app, command).await?;

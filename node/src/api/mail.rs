@@ -5,12 +5,13 @@ use super::Caller;
 use super::appearance::check_unchanged;
 use super::conversations::{OfSession, call_session, own};
 use crate::admin::sessions::{call_shard, known};
-use crate::admin::{Answer, Tenant, catch_up, propose};
+use crate::admin::{Answer, catch_up, propose};
 use crate::audit;
 use crate::email::{self, Site, address, site_of};
 use crate::http::problem::Problem;
-use crate::run::App;
-use crate::site_clock::SiteClock;
+use crate::http::tenant::Tenant;
+use crate::site::site_clock::SiteClock;
+use crate::startup::App;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -275,7 +276,7 @@ async fn note_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: 
         phase: AuditPhase::Told { status: StatusCode::NO_CONTENT.as_u16() },
         who: actor.who,
         role: actor.role.to_owned(),
-        address: audit::address_text(crate::client_address::of(request, &app.trusted_proxies)),
+        address: audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies)),
         node: app.cluster.me.to_string(),
         method: "POST".into(),
         route: "/v1/conversations/{session}/transcript/mail".into(),

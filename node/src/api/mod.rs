@@ -44,6 +44,15 @@ pub(crate) mod variables;
 mod views;
 mod visitors;
 
+/// Handlers that the admin API mounts too, for the site that its path names.
+pub mod audit;
+pub(crate) mod desk;
+pub(crate) mod events;
+mod hours;
+pub(crate) mod rules;
+pub(crate) mod stream_places;
+pub(crate) mod webhooks;
+
 #[cfg(test)]
 mod guide_tests;
 

@@ -3,12 +3,12 @@
 
 use super::access::Caller;
 use super::conversations::done;
-use crate::admin::ask::{Ask, ask_heard};
 use crate::admin::{Answer, read_meta};
-use crate::credentials::Credential;
+use crate::auth::credentials::Credential;
+use crate::calls::ask::{Ask, ask_heard};
 use crate::http::problem::Problem;
 use crate::notices::{self, Browser, BrowserKeys};
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};

@@ -1,12 +1,13 @@
 //! Lists the visitors who are on a site now, with their pages, browsers and places. All nodes are asked each time; nothing is stored.
 //! Invariant: a visitor with several tabs is one entry, and only the site's own people and keys see it.
 
-use crate::admin::ask::{Ask, ask_all};
-use crate::admin::{Answer, Tenant};
+use crate::admin::Answer;
+use crate::calls::ask::{Ask, ask_all};
 use crate::connection::{Socket, Visited, Who};
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::http::tenant::Tenant;
 use crate::shard_calls::Local;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use cluster::node::ClusterNode;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};

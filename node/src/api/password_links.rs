@@ -9,13 +9,13 @@ use super::accounts::{LoggedIn, log_in_after_password, of_site};
 use super::people::OfAgent;
 use crate::admin::{Answer, catch_up, propose, read_meta, unexpected};
 use crate::audit;
-use crate::auth;
+use crate::auth::credentials::Credential;
 use crate::backup::chunk::hex;
-use crate::credentials::Credential;
 use crate::gateway::Queue;
 use crate::http::problem::Problem;
 use crate::passwords;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -87,7 +87,7 @@ pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Resu
         return Err(Problem::refused("the agent is suspended: lift the suspension first"));
     }
     let kind = format!("{LINK_KIND}.{}", read_meta(app, |state| stamp(state, agent, creator))?);
-    let link = auth::mint_plain_token(&kind).map_err(|_| Problem::fault("no randomness"))?;
+    let link = secrets::mint_plain_token(&kind).map_err(|_| Problem::fault("no randomness"))?;
     let until_ms = now_ms() + LINK_MS;
     let change = AccountChange::Link { link: link.hash(), until_ms };
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
@@ -130,9 +130,9 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
     let site = check(&app, &link).await?;
     let password = passwords::hash_new(&app, Queue::Site(site), password).await?;
     check(&app, &link).await?;
-    let command = MetaCommand::UseLink { link: auth::hash_token(&link), password };
+    let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
     let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected()) };
-    let address = audit::address_text(crate::client_address::of(&request, &app.trusted_proxies));
+    let address = audit::address_text(crate::util::client_address::of(&request, &app.trusted_proxies));
     tracing::info!(%agent, %address, "a password was set by a link");
     let known = read_meta(&app, |state| state.active_agent(agent).map(|row| (agent, row.site, row.role)))?;
     let known = known.ok_or_else(|| Problem::not_found("no such agent"))?;
@@ -151,7 +151,7 @@ async fn check(app: &App, link: &str) -> Result<SiteId, Problem> {
 
 /// The account whose password this link can set.
 fn account_of<'a>(state: &'a MetaState, now_ms: u64, link: &str) -> Option<&'a AgentRow> {
-    let agent = state.agent_of_link(now_ms, &auth::hash_token(link))?;
+    let agent = state.agent_of_link(now_ms, &secrets::hash_token(link))?;
     let row = state.active_agent(agent)?;
     let is_valid = match link.split('.').collect::<Vec<_>>()[..] {
         [_, given, _] => creators(state, now_ms, row).any(|creator| stamp(state, agent, creator) == given),
@@ -171,7 +171,7 @@ fn creators(state: &MetaState, now_ms: u64, account: &AgentRow) -> impl Iterator
     let outranks = |row: &AgentRow| row.role >= AgentRole::Admin && row.role > account.role;
     let agents = state.agents_of(account.site).filter(move |agent| state.active_agent(*agent).is_some_and(outranks));
     let tokens = state.api_tokens.iter().filter(move |(_, row)| row.expires_ms.is_none_or(|at_ms| now_ms < at_ms));
-    let founding = state.cluster.iter().flat_map(|row| [row.admin_token, auth::hash_token(&row.admin_password)]);
+    let founding = state.cluster.iter().flat_map(|row| [row.admin_token, secrets::hash_token(&row.admin_password)]);
     let operators = tokens.map(|(hash, _)| *hash).chain(founding).map(Creator::Operator);
     agents.map(|agent| Creator::Agent(agent, state.generation(agent))).chain(operators).chain([Creator::Node])
 }
@@ -184,7 +184,7 @@ fn stamp(state: &MetaState, agent: AgentId, creator: Creator) -> String {
         Creator::Node => "node".to_owned(),
     };
     let role = state.agents.get(&agent).map_or("", |row| super::role_name(row.role));
-    hex(&auth::hash_token(&format!("{agent}/{}/{role}/{creator}", state.generation(agent)))[..STAMP_BYTES])
+    hex(&secrets::hash_token(&format!("{agent}/{}/{role}/{creator}", state.generation(agent)))[..STAMP_BYTES])
 }
 
 #[cfg(test)]
@@ -227,7 +227,7 @@ mod tests {
             let stamped = format!("invite.{}.secret", stamp(&cluster(), ANN, Creator::Agent(ADMIN, 0)));
             for (link, ends) in [(stamped.as_str(), true), ("invite.secret", ends_unstamped)] {
                 let mut state = cluster();
-                change(&mut state, ANN, AccountChange::Link { link: auth::hash_token(link), until_ms: 100 });
+                change(&mut state, ANN, AccountChange::Link { link: secrets::hash_token(link), until_ms: 100 });
                 assert!(account_of(&state, 99, link).is_some() && account_of(&state, 100, link).is_none());
                 change(&mut state, agent, ending.clone());
                 assert_eq!(account_of(&state, 99, link).is_none(), ends, "{link}: {agent} {ending:?}");

@@ -3,11 +3,12 @@
 use super::access::{Caller, Who};
 use super::{accounts, keys};
 use crate::admin::accounts::{AgentView, Agents, MadeAgent, Role, RoleBody, agents_of, make_agent};
-use crate::admin::{Answer, Tenant, catch_up, propose, read_meta};
+use crate::admin::{Answer, catch_up, propose, read_meta};
 use crate::gateway::{Queue, cluster_page};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::node::UPGRADE_FIRST;

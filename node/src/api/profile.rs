@@ -7,7 +7,7 @@ use crate::admin::{Answer, catch_up, propose, read_meta};
 use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, file_in, portrait};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};

@@ -1,17 +1,19 @@
 //! Answers reports: asks all shards, and adds up their figures. The shards count when they apply events.
 //! Invariant: only figures of the credential's site are read. The answer says when a shard's figures are missing.
 
+use super::desk;
 use super::labels;
 use super::report_rows::{self, ReportView, RowView};
 use super::report_time::{Unit, date_of, starts};
 use crate::admin::accounts::id_of;
+use crate::admin::read_meta;
 use crate::admin::sessions::call_shard;
-use crate::admin::{Tenant, desk, read_meta};
 use crate::http::names::{agent_filter, team_filter};
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
-use crate::run::App;
+use crate::http::tenant::Tenant;
 use crate::shard_calls::reports::STRETCHES_MAX;
+use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{Data, Query};
 use actix_web::{HttpRequest, HttpResponse};
@@ -177,7 +179,8 @@ pub async fn summary(
     }
     let now_ms = cluster::shard::now_ms();
     let zone = zone_of(&app, site, &query, &asked).await?;
-    let tz = crate::business_hours::zone(&zone).ok_or_else(|| Problem::bad_request("there is no such time zone"))?;
+    let tz =
+        crate::site::business_hours::zone(&zone).ok_or_else(|| Problem::bad_request("there is no such time zone"))?;
     if app.cluster.version() >= QUARTERS_SINCE && (asked.by == By::Day || query.has_dates()) {
         asked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
     }
@@ -229,7 +232,7 @@ async fn zone_of(app: &Data<App>, site: SiteId, query: &ReportQuery, asked: &Ask
     }
     let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
     // A time zone that this build does not know must not prevent the report.
-    let zone = desk.rules.hours.map(|hours| hours.zone).filter(|zone| crate::business_hours::is_zone(zone));
+    let zone = desk.rules.hours.map(|hours| hours.zone).filter(|zone| crate::site::business_hours::is_zone(zone));
     Ok(zone.unwrap_or_else(|| "UTC".to_owned()))
 }
 

@@ -5,7 +5,7 @@ use super::conversations::done;
 use crate::admin::read_meta;
 use crate::admin::sessions::call_shard;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use chat::text::known;
 use cluster::node::UPGRADE_FIRST;
 use proto::ids::{AgentId, SiteId};

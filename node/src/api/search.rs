@@ -2,16 +2,17 @@
 //! Invariant: only messages of the credential's site are found. Pages hold every hit once, from the newest to the oldest, as long as the hits do
 //! not change.
 
-use crate::admin::desk::ChannelName;
+use super::desk::ChannelName;
+use crate::admin::Answer;
 use crate::admin::sessions::{SessionState, call_shard};
-use crate::admin::{Answer, Tenant};
 use crate::api::conversations::refusal;
 use crate::api::inbox::states;
 use crate::http::names::{agent_filter, team_filter};
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
-use crate::run::App;
+use crate::http::tenant::Tenant;
 use crate::search::Wanted;
+use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
 use jiff::tz::TimeZone;

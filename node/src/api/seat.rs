@@ -3,14 +3,14 @@
 
 use super::access::{Caller, Who};
 use super::conversations::{OfSession, call_session, done, own};
-use crate::admin::ask::{Ask, ask, leader_of};
-use crate::admin::desk::State;
+use super::desk::State;
 use crate::admin::sessions::{Conversation, call_shard, led, of, read_led};
 use crate::admin::{Answer, unexpected};
 use crate::api::conversation_writes::{Holder, settled};
-use crate::conversation_actions;
+use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::conversation_actions;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};

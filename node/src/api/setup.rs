@@ -7,8 +7,7 @@ use crate::audit;
 use crate::gateway::{Account, Queue};
 use crate::http::problem::Problem;
 use crate::passwords;
-use crate::run::App;
-use crate::setup_link;
+use crate::startup::{App, setup_link};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use cluster::meta::good_name;
@@ -68,7 +67,7 @@ async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Resul
     if is_valid()? {
         return Ok(());
     }
-    let address = crate::client_address::of(request, &app.trusted_proxies);
+    let address = crate::util::client_address::of(request, &app.trusted_proxies);
     let attempt = app.logins.admit(Account::Setup, address, Instant::now());
     let attempt = attempt.map_err(|wait| too_many("too many wrong links", wait))?;
     let node = app.cluster.clone();

@@ -2,10 +2,11 @@
 //! Invariant: a secret is shown once.
 
 use super::access::{Caller, Scope, Who};
-use crate::admin::{Answer, Tenant, catch_up, propose, read_meta};
+use crate::admin::{Answer, catch_up, propose, read_meta};
+use crate::auth::visitor_identity;
 use crate::http::problem::Problem;
-use crate::run::App;
-use crate::visitor_identity;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};

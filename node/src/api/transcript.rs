@@ -2,11 +2,12 @@
 //! Invariant: what people wrote appears as plain text, and notes between agents only on request.
 
 use super::conversations::{OfSession, call_session, own};
+use crate::admin::read_meta;
 use crate::admin::sessions::SessionView;
-use crate::admin::{Tenant, read_meta};
 use crate::http::problem::Problem;
-use crate::run::App;
-use crate::site_clock::SiteClock;
+use crate::http::tenant::Tenant;
+use crate::site::site_clock::SiteClock;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::{Data, Path, Query};

@@ -6,7 +6,7 @@ use crate::admin::Answer;
 use crate::api::resources;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};

@@ -3,11 +3,12 @@
 use super::access::Caller;
 use super::conversations::{Conversation, OfSession, call_session, done, own};
 use crate::admin::sessions::{SessionView, call_shard, of};
-use crate::admin::{Answer, Tenant, propose};
+use crate::admin::{Answer, propose};
 use crate::connection::client_event;
 use crate::gateway::session_of;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_FIRST;

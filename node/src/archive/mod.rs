@@ -7,11 +7,12 @@ mod files;
 mod marker;
 mod mover;
 mod pack;
+pub(crate) mod retention;
 #[cfg(test)]
 mod tests;
 
 use crate::backup::{BackupError, Place};
-use crate::circuit_breaker::{Breaker, State};
+use crate::util::circuit_breaker::{Breaker, State};
 use actix_web::web::Bytes;
 use cache::Cache;
 use chat::Archived;

@@ -2,10 +2,10 @@
 
 use super::files::FileMoves;
 use super::mover::{Rules, Turn};
+use super::retention::Aging;
 use super::{Archive, MARKER};
-use crate::retention::Aging;
 use crate::shard_calls::Outside;
-use crate::test_node;
+use crate::testing::test_node;
 use chat::HistoryRange;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;

@@ -1,8 +1,8 @@
 //! Limits the memory and the work that uploads take of a node.
 //! Invariant: an upload that waits for a slow line or for its turn takes no place of work, and visitors cannot use up the limits of agents.
 
-use crate::client_address::network_of;
 use crate::http::problem::Problem;
+use crate::util::client_address::network_of;
 use parking_lot::Mutex;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::TokenHash;

@@ -27,7 +27,7 @@ use crate::api::conversations::done;
 use crate::http::problem::Problem;
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
-use crate::run::App;
+use crate::startup::App;
 use actix_web::ResponseError;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::web::{self, ServiceConfig};
@@ -98,7 +98,7 @@ pub(crate) fn only(method: &'static str) -> actix_web::HttpResponse {
 
 /// The token of an `Authorization: Bearer` header.
 pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
-    crate::auth::credential(headers, "Bearer")
+    crate::util::secrets::credential(headers, "Bearer")
 }
 
 pub(crate) fn unauthorized() -> Problem {

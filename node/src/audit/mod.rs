@@ -7,12 +7,13 @@ pub mod verify;
 
 pub use refusals::Refusals;
 
-use crate::admin::{self, Route};
-use crate::client_address;
+use crate::admin;
 use crate::http::body::{clean_json, put_back};
 use crate::http::idempotency;
 use crate::http::problem::{Problem, too_large};
-use crate::run::App;
+use crate::http::route::Route;
+use crate::startup::App;
+use crate::util::client_address;
 use actix_web::ResponseError;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};

@@ -5,7 +5,7 @@ use super::erasures::erasure_of;
 use super::manifest::{self, Group, Manifest};
 use super::verify::{READS_MAX, fetch};
 use super::{BackupError, Place, since};
-use crate::setup_link;
+use crate::startup::setup_link;
 use cluster::meta::{Fresh, MetaState};
 use cluster::offline::{Draft, Drafted, ErasureOutcome, OfflineError};
 use futures_util::StreamExt;

@@ -3,9 +3,10 @@
 
 use super::call::{self, Target};
 use super::show::shown;
-use crate::admin::{Method, Route, table};
+use crate::admin::table;
 use crate::http::openapi;
-use crate::saved_text;
+use crate::http::route::{Method, Route};
+use crate::util::saved_text;
 use anyhow::{Context, bail};
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 use serde_json::{Map, Value};

@@ -4,9 +4,9 @@
 use super::admin::escaped;
 use super::output::Output;
 use super::{Target, call, time_text};
-use crate::admin::AuditView;
+use crate::api::audit::AuditView;
 use crate::audit::verify::{Broken, EntryView, PointView, Verifier};
-use crate::saved_text::Lines;
+use crate::util::saved_text::Lines;
 use anyhow::{Context, anyhow, bail};
 use serde::{Deserialize, Serialize};
 use std::io::{BufReader, BufWriter, Write};

@@ -2,9 +2,9 @@
 
 use super::new_directory::NewDirectory;
 use super::{Target, call};
-use crate::auth::{self, Secret};
 use crate::backup::{self, Manifest, Place, Restored};
-use crate::founding::password_line;
+use crate::startup::founding::password_line;
+use crate::util::secrets::{self, Secret};
 use anyhow::{Context, bail};
 use cluster::meta::{Ended, Fresh};
 use cluster::shard::now_ms;
@@ -176,7 +176,7 @@ async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials:
     for site in &restored.drafted.without_identity_keys {
         println!("{}", new_identity_key(site));
     }
-    println!("The admin token in {} is new.", dir.join(crate::run::CREDENTIAL).display());
+    println!("The admin token in {} is new.", dir.join(crate::startup::CREDENTIAL).display());
     match password {
         Some(password) => {
             print_ended(&restored.drafted.ended);
@@ -215,18 +215,18 @@ async fn restore_into(
     dir: &Path,
     keeps_credentials: bool,
 ) -> anyhow::Result<(Restored, Option<Secret>)> {
-    let token = auth::mint_plain_token("admin")?;
-    let password = if keeps_credentials { None } else { Some(auth::mint_password()?) };
+    let token = secrets::mint_plain_token("admin")?;
+    let password = if keeps_credentials { None } else { Some(secrets::mint_password()?) };
     let fresh = Fresh {
         cluster: super::random_u128()?,
         at_ms: now_ms(),
         restored: true,
         admin_token: Some(token.hash()),
-        admin_password: password.as_ref().map(|password| auth::hash_password(password.expose())).transpose()?,
+        admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
         ends_credentials: !keeps_credentials,
     };
     let restored = backup::restore(place, id, dir, &fresh).await?;
-    crate::run::save_credential(dir, "", &token)?;
+    crate::startup::save_credential(dir, "", &token)?;
     Ok((restored, password))
 }
 

@@ -1,7 +1,7 @@
 //! `everdesk health`: asks a node whether it can serve clients, for the health checks of containers.
 //! Invariant: it needs no credential and no data directory, and ends within the time that was given.
 
-use crate::addresses::listen_address;
+use crate::util::addresses::listen_address;
 use anyhow::{Context, bail};
 use serde_json::Value;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

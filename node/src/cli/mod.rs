@@ -14,7 +14,7 @@ mod show;
 mod terminal;
 
 use crate::audit::verify::Broken;
-use crate::config::Config;
+use crate::startup::config::Config;
 use anyhow::Context;
 use call::{Target, call};
 use clap::{CommandFactory, FromArgMatches};
@@ -203,7 +203,7 @@ fn status_of(error: &anyhow::Error) -> ExitCode {
 
 fn run(line: Line) -> anyhow::Result<()> {
     match line.command {
-        Command::Start(config) => crate::run::run(*config).map_err(marked),
+        Command::Start(config) => crate::startup::run(*config).map_err(marked),
         Command::Token { command: TokenCommand::Create { target } } => create_token(&target),
         Command::Agent { command: AgentCommand::Add { site, name, target, .. } } => add_agent(&target, &site, &name),
         Command::Site { command: SiteCommand::Add { name, named, target } } => {

@@ -1,7 +1,7 @@
 //! Creates the data directory that a restore or a recovery fills.
 //! Invariant: no node starts from the directory until it is complete, however this process ends. The node would found an empty cluster there.
 
-use crate::data_dir::DataDir;
+use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
 use cluster::node::{is_unfinished, mark_finished, mark_unfinished};
 use std::path::{Path, PathBuf};

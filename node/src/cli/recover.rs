@@ -3,7 +3,7 @@
 
 use super::new_directory::NewDirectory;
 use super::{print_drafted, time_text};
-use crate::data_dir::DataDir;
+use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
 use cluster::meta::Fresh;
 use cluster::offline::{Accepted, Choice, Survivors};
@@ -134,10 +134,10 @@ fn confirm(name: &str, given: Option<&str>) -> anyhow::Result<()> {
 /// Copies the admin credential of the first directory that has one; false when none has.
 fn copy_credential(from: &[PathBuf], into: &Path) -> anyhow::Result<bool> {
     for dir in from {
-        let path = dir.join(crate::run::CREDENTIAL);
+        let path = dir.join(crate::startup::CREDENTIAL);
         if path.is_file() {
             // The copy keeps the permissions: only its owner can read it.
-            std::fs::copy(&path, into.join(crate::run::CREDENTIAL))
+            std::fs::copy(&path, into.join(crate::startup::CREDENTIAL))
                 .with_context(|| format!("copy {}", path.display()))?;
             return Ok(true);
         }

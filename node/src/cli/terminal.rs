@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufReader, Write};
 use std::path::{Path, PathBuf};
 
-use crate::saved_text::{Lines, hint_about};
+use crate::util::saved_text::{Lines, hint_about};
 use anyhow::{Context, anyhow, bail};
 use proto::client::{Act, Event, EventKind, Party};
 use proto::ids::SessionId;

@@ -4,9 +4,9 @@
 use super::socket::Socket;
 use crate::connection::frame_limit::Checked;
 use crate::connection::requests;
-use crate::run::App;
-use crate::tcp_connection::Ends;
-use crate::tcp_watch;
+use crate::health::tcp_watch;
+use crate::startup::App;
+use crate::util::tcp_connection::Ends;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
 use actix_http::ws::Codec;
 use actix_web::web::{Bytes, Data, Payload};
@@ -68,7 +68,7 @@ pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket
     }
     let header = request.headers().get(actix_web::http::header::USER_AGENT).and_then(|value| value.to_str().ok());
     let user_agent = header.map(|text| text.chars().take(USER_AGENT_CHARS_MAX).collect());
-    let address = crate::client_address::of(request, &app.trusted_proxies);
+    let address = crate::util::client_address::of(request, &app.trusted_proxies);
     let socket = Socket::new(app.hub.clone(), address, user_agent, app.geo.place(address));
     let page = crate::gateway::ForeignPage::of(app, request);
     socket.with(|state| state.page = page);

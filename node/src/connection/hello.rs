@@ -2,11 +2,11 @@
 //! Invariant: the welcome is written before any event of its sessions.
 
 use super::socket::{Socket, Who, error_of};
-use crate::auth::{Bearer, IdentityKey};
+use crate::auth::visitor_login::{self, Standing};
 use crate::connection::delivery::Subscription;
 use crate::connection::watch;
 use crate::push::Hub;
-use crate::visitor_login::{self, Standing};
+use crate::util::secrets::{Bearer, IdentityKey};
 use proto::client::limits::PING_EVERY;
 use proto::client::{ErrorCode, ErrorInfo, Reply, ServerFrame, SessionHead, Welcome};
 use proto::ids::{AgentId, SessionId};

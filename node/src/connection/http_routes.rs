@@ -4,10 +4,10 @@
 
 use super::actor::admit;
 use super::http_connection::{HttpConnection, Taken, Way, new_name, node_of};
-use crate::admin::ask::{Ask, ask};
+use crate::calls::ask::{Ask, ask};
 use crate::gateway::{allow_origins, refuse, refuse_with};
 use crate::http::registry::register_public;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};

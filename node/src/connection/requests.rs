@@ -9,13 +9,13 @@ mod visitor;
 use super::hello::{HelloAsk, hello};
 use super::sent::Sent;
 use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
-use crate::admin::ask::{Ask, ask_node};
 use crate::admin::sessions::SessionView;
-use crate::auth;
+use crate::calls::ask::{Ask, ask_node};
 use crate::connection::client_view::{client_event, with_names};
 use crate::connection::{moderation, watch};
-use crate::label_names;
 use crate::push::Hub;
+use crate::site::label_names;
+use crate::util::secrets;
 use cluster::router::{ReplyTo, Router};
 use proto::client::limits::{FAULTS_IN_A_ROW_MAX, HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
 use proto::client::{
@@ -138,7 +138,7 @@ fn say_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
     if hello_said {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "this socket has said hello"));
     }
-    let Some((bearer, token)) = auth::parse_token(&ask.token) else {
+    let Some((bearer, token)) = secrets::parse_token(&ask.token) else {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid"));
     };
     socket.with(|state| {

@@ -1,17 +1,17 @@
 //! The state of one client connection: who it is, the sessions it follows, its requests under way, and the frames it must get.
 //! Invariant: the state changes only under one short lock, and the actor is woken after that.
 
-use crate::auth::IdentityKey;
 use crate::connection::client_view::{client_event, client_party, with_names};
 use crate::connection::delivery::{Frames, Item, Pumped, Subscription, WAITING_BYTES_MAX};
 use crate::connection::page_visit::Visited;
 use crate::connection::sent::Sent;
 use crate::gateway::ForeignPage;
-use crate::geo::Place;
-use crate::message_trace::Step;
 use crate::push::Hub;
-use crate::site_lists::Hold;
+use crate::site::site_lists::Hold;
+use crate::telemetry::message_trace::Step;
 use crate::triggers::Told;
+use crate::util::geo::Place;
+use crate::util::secrets::IdentityKey;
 use cluster::router::{Pending, ReplySink};
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;

@@ -2,8 +2,8 @@
 
 use super::delivery::{Subscription, WAITING_BYTES_MAX};
 use super::socket::{Socket, Who};
-use crate::geo::Place;
 use crate::push::Hub;
+use crate::util::geo::Place;
 use proto::client::{CloseCode, ErrorCode, ErrorInfo, Reply, ServerFrame};
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::Party;

@@ -6,7 +6,7 @@ use super::reply_text::SentText;
 use super::texts::{self, Texts, language_of};
 use crate::api::transcript::{Line, Transcript, escaped, lines};
 use crate::backup::chunk::hex;
-use crate::site_clock::SiteClock;
+use crate::site::site_clock::SiteClock;
 use chat::EmailKey;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};

@@ -1,7 +1,7 @@
 //! Finds out whether a visitor has a page open, on any node.
 //! Invariant: a node that does not answer counts as having no open page, because it has most likely failed.
 
-use crate::admin::ask::{Ask, ask_every_node};
+use crate::calls::ask::{Ask, ask_every_node};
 use crate::push::Hub;
 use cluster::node::ClusterNode;
 use proto::ids::SessionId;

@@ -4,10 +4,10 @@
 use super::refusals::{Fault, Refusals, Refused};
 use super::reply_address::{self, RepliesTo};
 use super::smtp::{Failure, Server};
-use crate::auth::Secret;
-use crate::circuit_breaker::{Breaker, State};
-use crate::saved_text::{hint_about, secret_of_file};
-use crate::warnings::{self, Warning};
+use crate::telemetry::warnings::{self, Warning};
+use crate::util::circuit_breaker::{Breaker, State};
+use crate::util::saved_text::{hint_about, secret_of_file};
+use crate::util::secrets::Secret;
 use cluster::shard::now_ms;
 use lettre::{Address, Message};
 use parking_lot::Mutex;

@@ -1,7 +1,7 @@
 //! Talks to the SMTP server: opens one connection per e-mail, and reports at which command a failure happened.
 //! Invariant: an answer always belongs to the last command, because a connection is never used for a second e-mail.
 
-use crate::auth::Secret;
+use crate::util::secrets::Secret;
 use chat::percent;
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};

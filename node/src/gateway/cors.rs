@@ -5,9 +5,9 @@
 use super::visitors::find_site;
 use crate::admin::sessions::of;
 use crate::attachments::bearer;
-use crate::auth::{self, Bearer};
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets::{self, Bearer};
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::Method;
@@ -171,7 +171,7 @@ async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<Sit
         return Ok(app.on_raft(async move { find_site(&cluster, &name).await.ok() }).await.flatten());
     }
     let named = request.match_info().get("session").and_then(|session| session.parse::<SessionId>().ok());
-    let of_token = || match auth::parse_token(bearer(request.headers())?)? {
+    let of_token = || match secrets::parse_token(bearer(request.headers())?)? {
         (Bearer::Visitor { session, .. }, _) => Some(session),
         _ => None,
     };

@@ -2,10 +2,10 @@
 
 use super::{Account, refuse, refuse_with};
 use crate::audit;
-use crate::auth::{self, Bearer};
 use crate::connection::error_of;
-use crate::run::App;
+use crate::startup::App;
 use crate::telemetry::excerpt;
+use crate::util::secrets::{self, Bearer};
 use actix_web::web::{Data, Json};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::node::ClusterNode;
@@ -41,7 +41,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
     // Keyboards of phones put a blank behind a word, and no name has one.
     let login = Login { site: site.trim().to_owned(), name: name.trim().to_owned(), password };
     let account = Account::Agent { site: &login.site, name: &login.name };
-    let client = crate::client_address::of(&request, &app.trusted_proxies);
+    let client = crate::util::client_address::of(&request, &app.trusted_proxies);
     let attempt = match app.logins.admit(account, client, Instant::now()) {
         Ok(attempt) => attempt,
         Err(wait) => {
@@ -70,7 +70,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         // An invited agent has no password yet.
         let stored = found.as_ref().map(|(.., stored)| stored.clone()).filter(|stored| !stored.is_empty());
         let password = login.password.clone();
-        let checked = turn.run(move || auth::verify_password(&password, stored.as_deref())).await;
+        let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
         let (Some(Ok(true)), Some((agent, site, role, generation, name, _))) = (checked, found) else {
             login.log_refusal(&address, "name or password is wrong");
             return Err(ErrorInfo::new(ErrorCode::Unauthorized, "name or password is wrong"));
@@ -146,7 +146,7 @@ pub struct NewLogin {
 pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let NewLogin { agent, site, name, generation, device } = login;
     let fault = || ErrorInfo::new(ErrorCode::Internal, "a fault of the node");
-    let token = auth::mint_token(Bearer::Agent { agent, generation }).map_err(|_| fault())?;
+    let token = secrets::mint_token(Bearer::Agent { agent, generation }).map_err(|_| fault())?;
     let hash = token.hash();
     let command = if cluster.version() >= 2 {
         Command::Agent { agent, change: Box::new(AgentChange::LogIn { site, name, token: hash, device }) }

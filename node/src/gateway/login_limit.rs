@@ -2,8 +2,8 @@
 //! Invariant: an attempt counts before its password is checked, so attempts at the same time cannot pass the limit. Nobody can lock out an agent at an
 //! address where that agent has logged in before.
 
-use crate::auth;
-use crate::client_address::network_of;
+use crate::util::client_address::network_of;
+use crate::util::secrets;
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::TokenHash;
@@ -53,7 +53,7 @@ pub enum Account<'a> {
 impl Account<'_> {
     /// Hashed, because the client chooses how long a name is.
     fn hash(self, address: &str) -> TokenHash {
-        auth::hash_token(&match self {
+        secrets::hash_token(&match self {
             // `Ann` is the same account as `ann`.
             Account::Agent { site, name } => {
                 let (site, name) = (site.to_lowercase(), name.to_lowercase());
@@ -140,7 +140,7 @@ impl LoginLimit {
         let here = account.hash(&address);
         let is_known = self.known.lock().get(&here).is_some_and(|at| now.duration_since(*at) < KNOWN_FOR);
         let is_stranger = !is_known && matches!(account, Account::Agent { .. });
-        let address = is_stranger.then(|| auth::hash_token(&format!("address/{address}")));
+        let address = is_stranger.then(|| secrets::hash_token(&format!("address/{address}")));
         let attempt = Attempt { here, everywhere: (!is_known).then(|| account.hash("")), address };
         let added = attempt.keys().count();
         let mut failed = self.failed.lock();

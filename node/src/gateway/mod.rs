@@ -27,7 +27,7 @@ use crate::http::body::{self, BodyError};
 use crate::http::problem::PROBLEM_JSON;
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
-use crate::saved_text::NotUnicode;
+use crate::util::saved_text::NotUnicode;
 use crate::{connection, health};
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};

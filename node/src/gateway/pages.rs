@@ -6,7 +6,7 @@ use super::cors::operators_origins;
 use super::refuse;
 use crate::api::has_tag;
 use crate::http::registry::register_public;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{self, Data, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};

@@ -4,7 +4,7 @@
 use crate::api::{Appearance, appearance_of};
 use crate::gateway::widget::WidgetView;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::web::Bytes;
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SiteId};

@@ -2,12 +2,14 @@
 
 use super::{read_body, refuse, refuse_with, refuse_with_challenge};
 use crate::admin::sessions::{call_shard, of};
-use crate::auth::{self, Bearer, IdentityKey, Secret};
+use crate::auth::visitor_identity::{self, Given, Proven};
 use crate::backup::chunk::hex;
 use crate::connection::error_of;
-use crate::run::App;
-use crate::visitor_identity::{self, Given, Proven};
-use crate::{client_address, rate_limits, storage_quota};
+use crate::rate_limits;
+use crate::site::storage_quota;
+use crate::startup::App;
+use crate::util::client_address;
+use crate::util::secrets::{self, Bearer, IdentityKey, Secret};
 use actix_web::web::{Bytes, Data, Path};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::limits::MERGED_MAX;
@@ -138,14 +140,14 @@ async fn known_visitor(
     proven: Proven,
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    let hash = auth::hash_token(&format!("{site} user {}", proven.user));
+    let hash = secrets::hash_token(&format!("{site} user {}", proven.user));
     let visitor = VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a hash is longer")));
     let session = session_of(site, visitor);
     let Proven { user, name, email, proof, until_ms, signed_by } = proven;
     // Nodes of version 1 cannot read a token that names its key.
     let names_key = app.cluster.with_meta(|state| state.version() >= 2) == Some(true);
     let proven_by = names_key.then(|| IdentityKey::new(site, &signed_by));
-    let token = auth::mint_token(Bearer::Visitor { session, proven_by }).map_err(|_| fault())?;
+    let token = secrets::mint_token(Bearer::Visitor { session, proven_by }).map_err(|_| fault())?;
     let command = Command::Identify { session, site, visitor, token: token.hash(), proof, until_ms };
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(app, shard, ShardCall::Propose(command)).await {
@@ -184,7 +186,7 @@ async fn known_visitor(
 /// # Errors
 /// The cluster cannot answer now.
 async fn merge(app: &Data<App>, site: SiteId, was: &str, into: SessionId) -> Result<bool, ErrorInfo<'static>> {
-    let Some((Bearer::Visitor { session, .. }, token)) = auth::parse_token(was) else { return Ok(false) };
+    let Some((Bearer::Visitor { session, .. }, token)) = secrets::parse_token(was) else { return Ok(false) };
     match of(app, session).await {
         Ok(view) if view.site == site => {}
         Err(problem) if problem.status != 404 => return Err(error_of(&ShardReply::Unknown)),
@@ -208,7 +210,7 @@ fn created(visitor: VisitorId, session: SessionId, token: &Secret) -> serde_json
 
 /// `POST /v1/visitors/logout`: revokes the visitor's token in the header. A token that is not valid any more gets the same answer.
 pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
-    let token = auth::credential(request.headers(), "Bearer").and_then(auth::parse_token);
+    let token = secrets::credential(request.headers(), "Bearer").and_then(secrets::parse_token);
     let Some((Bearer::Visitor { session, .. }, hash)) = token else {
         return refuse(ErrorCode::Unauthorized, "the token is not a visitor's");
     };
@@ -270,7 +272,7 @@ async fn open(router: &Arc<Router>, site: SiteId) -> Result<serde_json::Value, E
     getrandom::fill(&mut bytes).map_err(|_| fault())?;
     let visitor = VisitorId(u128::from_be_bytes(bytes));
     let session = session_of(site, visitor);
-    let token = auth::mint_token(Bearer::Visitor { session, proven_by: None }).map_err(|_| fault())?;
+    let token = secrets::mint_token(Bearer::Visitor { session, proven_by: None }).map_err(|_| fault())?;
     let command = Command::OpenSession { session, site, visitor, token: token.hash() };
     let shard = router.shard_of(Target::Session(session));
     match router.call(shard, ShardCall::Propose(command)).await {

@@ -3,11 +3,12 @@
 
 use super::visitors::find_site;
 use super::{refuse, refuse_with};
-use crate::admin::desk::{self, State};
-use crate::admin::{Tenant, read_meta};
+use crate::admin::read_meta;
+use crate::api::desk::{self, State};
 use crate::api::{Appearance, ProfileView, appearance_of, has_tag, median_response_ms, tag_of};
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{Data, Path};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};

@@ -2,7 +2,7 @@
 //! Invariant: a route gets UTF-8 without a byte order mark, whatever the file was that somebody sent.
 
 use super::problem::{Problem, too_large};
-use crate::saved_text::{self, NotUnicode};
+use crate::util::saved_text::{self, NotUnicode};
 use actix_web::dev::{Payload, ServiceRequest};
 use actix_web::web::Bytes;
 use std::borrow::Cow;

@@ -1,9 +1,9 @@
 //! Limits how long request bodies may take, and how many of their bytes a node holds: in all and for each address.
 //! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the others.
 
-use crate::client_address;
 use crate::gateway::refuse_with;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::client_address;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};
 use actix_web::error::PayloadError;

@@ -1,9 +1,9 @@
 //! The HTTP server for clients: visitors, agents and their pages. Connections that become WebSockets go on in `upgraded`.
 
 use super::body_budget::limit_body;
+use super::listener::{KEEP_ALIVE, protect};
 use super::upgraded;
-use crate::listener::{KEEP_ALIVE, protect};
-use crate::run::App;
+use crate::startup::App;
 use actix_http::{HttpService, Request, Response};
 use actix_service::{ServiceFactoryExt, map_config};
 use actix_web::body::BoxBody;

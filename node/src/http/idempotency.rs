@@ -7,7 +7,7 @@ use super::problem::{Problem, too_large};
 use super::route::{Content, Route};
 use crate::admin::{propose, unexpected};
 use crate::api::Caller;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::body::{BoxBody, MessageBody, to_bytes_limited};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::HeaderMap;
@@ -212,7 +212,7 @@ fn hash(parts: &[&[u8]]) -> TokenHash {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::auth::same_hash;
+    use crate::util::secrets::same_hash;
 
     #[test]
     fn a_key_belongs_to_one_token() {

@@ -3,9 +3,9 @@
 
 use super::problem::{Problem, of_body};
 use super::tenant::Tenant;
-use crate::admin::desk::{TeamView, desk_of};
 use crate::admin::read_meta;
-use crate::run::App;
+use crate::api::desk::{TeamView, desk_of};
+use crate::startup::App;
 use actix_web::dev::Payload;
 use actix_web::error::JsonPayloadError;
 use actix_web::web::{Data, Json};
@@ -162,7 +162,7 @@ fn each(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::admin::desk::Team;
+    use crate::api::desk::Team;
     use serde_json::json;
 
     fn team(team: u32, name: &str) -> TeamView {

@@ -2,9 +2,9 @@
 //! Invariant: no path can lead a credential to another site.
 
 use super::problem::Problem;
-use crate::admin::desk::site_of;
 use crate::api::Caller;
-use crate::run::App;
+use crate::api::desk::site_of;
+use crate::startup::App;
 use actix_web::dev::Payload;
 use actix_web::web::Data;
 use actix_web::{FromRequest, HttpMessage, HttpRequest};

@@ -2,7 +2,7 @@
 //! connection is open. The routes and their middleware are the same as for other requests.
 //! Invariant: an idle connection has no buffer.
 
-use crate::tcp_connection::Ends;
+use crate::util::tcp_connection::Ends;
 use actix_codec::{Encoder, Framed, FramedParts};
 use actix_http::body::{BodySize, BoxBody, MessageBody};
 use actix_http::h1::{Codec, Message};

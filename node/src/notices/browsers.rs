@@ -2,8 +2,8 @@
 //! Invariant: a browser belongs to a login, and gets nothing once that login has ended.
 
 use super::signature::SiteKey;
-use crate::admin::ask::{Ask, ask_leader};
 use crate::api::Logins;
+use crate::calls::ask::{Ask, ask_leader};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;

@@ -15,7 +15,7 @@ pub use browsers::{Browser, agents_here, allow, forbid, has, login_text, site_ke
 pub use delivery::watch;
 pub use encryption::BrowserKeys;
 
-use crate::admin::ask::{Ask, ask_every_node};
+use crate::calls::ask::{Ask, ask_every_node};
 use crate::push::Hub;
 use chat::Effect;
 use cluster::node::ClusterNode;

@@ -1,10 +1,10 @@
 //! Checks and hashes new passwords. Stored passwords are not checked again, so they stay valid.
 //! Invariant: hashing takes a turn, like a login, so the memory that it needs is bounded.
 
-use crate::auth;
 use crate::gateway::Queue;
 use crate::http::problem::Problem;
-use crate::run::App;
+use crate::startup::App;
+use crate::util::secrets;
 
 /// Shortest new password, in characters.
 const CHARS_MIN: usize = 8;
@@ -19,7 +19,7 @@ const COMMON: &str = include_str!("common.txt");
 pub async fn hash_new(app: &App, queue: Queue, password: String) -> Result<String, Problem> {
     check(&password).map_err(Problem::refused)?;
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
-    let hash = turn.run(move || auth::hash_password(&password)).await;
+    let hash = turn.run(move || secrets::hash_password(&password)).await;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
 }
 

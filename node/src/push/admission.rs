@@ -1,8 +1,8 @@
 //! Limits the open sockets of a node: in all, per address, per token, and of clients that have not said hello.
 //! Invariant: each open socket is counted once, and a closed one is not counted.
 
-use crate::client_address::public_network;
-use crate::sparse_map::shrink_if_sparse;
+use crate::util::client_address::public_network;
+use crate::util::sparse_map::shrink_if_sparse;
 use proto::log::command::TokenHash;
 use std::collections::{BTreeSet, HashMap};
 use std::net::IpAddr;

@@ -2,23 +2,23 @@
 //! Invariant: a socket is registered here before its attach is sent, so that it misses no push.
 
 use super::admission::{Admission, Introduced, SocketLimits};
-use crate::blocklist::Blocklist;
 use crate::connection::{HttpConnections, Socket, Who};
 use crate::gateway::PublicSites;
 use crate::gateway::embedding_pages::EmbeddingPages;
-use crate::label_names::LabelNames;
-use crate::leader_history::LeaderHistory;
-use crate::message_trace::Trace;
-use crate::metrics::StageMetrics;
+use crate::health::leader_history::LeaderHistory;
+use crate::health::recent_figures::RecentFigures;
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
 use crate::push::queue_position::Places;
 use crate::rate_limits::RateLimits;
-use crate::recent_figures::RecentFigures;
-use crate::site_lists::SiteLists;
-use crate::sparse_map::shrink_if_sparse;
-use crate::storage_quota::StorageQuotas;
+use crate::site::blocklist::Blocklist;
+use crate::site::label_names::LabelNames;
+use crate::site::site_lists::SiteLists;
+use crate::site::storage_quota::StorageQuotas;
+use crate::telemetry::message_trace::Trace;
+use crate::telemetry::metrics::StageMetrics;
 use crate::triggers::Triggers;
+use crate::util::sparse_map::shrink_if_sparse;
 use crate::webhooks::DeliveryLog;
 use cluster::node::ClusterNode;
 use cluster::router::{ReplyTo, Router};

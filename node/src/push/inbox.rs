@@ -2,7 +2,7 @@
 //! Invariant: a node asks once per site for all its agents. A change that it misses shows when the page loads the list again.
 
 use super::hub::Hub;
-use crate::admin::ask::{Ask, ask_node, members};
+use crate::calls::ask::{Ask, ask_node, members};
 use crate::connection::{Socket, Who};
 use crate::shard_calls::inbox::{Changes, ChangesAsk, LINES_MAX};
 use parking_lot::Mutex;

@@ -1,7 +1,7 @@
 //! Knows which nodes have subscribed to the sessions and agents that this node leads.
 //! Invariant: a node may be listed too long, but never missing: nodes subscribe again after every change of leader or link.
 
-use crate::sparse_map::shrink_if_sparse;
+use crate::util::sparse_map::shrink_if_sparse;
 use chat::Effect;
 use cluster::shard::Shard;
 use parking_lot::Mutex;

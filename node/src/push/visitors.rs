@@ -2,8 +2,8 @@
 //! Invariant: this node's copy of the meta group's state decides, as soon as it has changed.
 
 use super::hub::Hub;
+use crate::auth::visitor_login::is_still_proven;
 use crate::connection::{Socket, Who};
-use crate::visitor_login::is_still_proven;
 use cluster::meta::{IdentityKeysRow, MetaState, SiteRulesRow};
 use cluster::node::ClusterNode;
 use proto::client::{CloseCode, ErrorCode, ErrorInfo};

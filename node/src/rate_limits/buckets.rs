@@ -1,7 +1,7 @@
 //! Counts requests with the generic cell rate algorithm (GCRA): one timestamp for each key.
 //! Invariant: a refused request is not counted, and the table never has more than `KEYS_MAX` keys.
 
-use crate::sparse_map::shrink_if_sparse;
+use crate::util::sparse_map::shrink_if_sparse;
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::time::{Duration, Instant};

@@ -4,7 +4,7 @@
 use super::buckets::Rate;
 use super::{Key, Limit, Limited};
 use crate::backup::chunk::hex;
-use crate::run::App;
+use crate::startup::App;
 use actix_web::web;
 use altcha::{Challenge, CreateChallengeOptions, Payload, VerifySolutionOptions};
 use proto::ids::SiteId;
@@ -45,7 +45,7 @@ pub async fn admit_visitor(
 /// The key that signs challenges. Every node derives it from secrets that only the meta group holds.
 fn secret(app: &App) -> Option<String> {
     let row = app.cluster.with_meta(|state| state.cluster.clone())??;
-    Some(hex(&crate::auth::hash_token(&format!("challenge {} {}", hex(&row.admin_token), row.admin_password))))
+    Some(hex(&crate::util::secrets::hash_token(&format!("challenge {} {}", hex(&row.admin_token), row.admin_password))))
 }
 
 fn create(data: BTreeMap<String, Value>, secret: String) -> Option<Challenge> {

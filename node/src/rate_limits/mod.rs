@@ -187,7 +187,7 @@ pub(crate) fn advice(node: &ClusterNode) -> Option<String> {
 
 /// Shows every series of the metric before its first hit.
 pub(crate) fn register_metrics() {
-    for limit in Limit::ALL.iter().map(|limit| limit.name()).chain([crate::disk_watch::FREE_PERCENT_MIN]) {
+    for limit in Limit::ALL.iter().map(|limit| limit.name()).chain([crate::health::disk_watch::FREE_PERCENT_MIN]) {
         for mode in [Mode::Observe, Mode::Enforce] {
             hits(limit, mode).absolute(0);
         }

@@ -3,11 +3,11 @@
 use super::index::{Index, Progress};
 use super::tests::{SITE, found};
 use crate::archive::MARKER;
-use crate::retention::Aging;
+use crate::archive::retention::Aging;
 use crate::search::background_thread::BackgroundThread;
 use crate::search::indexer::{Follower, Turn};
 use crate::shard_calls::Outside;
-use crate::test_node;
+use crate::testing::test_node;
 use chat::{HistoryRange, archived_range};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;

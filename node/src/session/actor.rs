@@ -1,8 +1,8 @@
 //! The actor of one session at the shard's leader: it handles the session's calls in order and answers its reads.
 //! Invariant: commands are proposed in the order in which they arrived here.
 
-use crate::label_names::as_the_conversation;
 use crate::push::Subscribers;
+use crate::site::label_names::as_the_conversation;
 use cluster::node::ClusterNode;
 use cluster::router::Guarded;
 use cluster::shard::Shard;
@@ -172,7 +172,9 @@ async fn attach(here: &SessionArguments, caller: NodeId, token: Option<TokenHash
             let Some(view) = state.session(rows, session)? else {
                 return Ok(ShardReply::Refused(Refused::UnknownSession));
             };
-            if token.is_some_and(|token| !view.tokens.iter().any(|known| crate::auth::same_hash(known, &token))) {
+            if token
+                .is_some_and(|token| !view.tokens.iter().any(|known| crate::util::secrets::same_hash(known, &token)))
+            {
                 return Ok(ShardReply::Refused(Refused::BadToken));
             }
             // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node may follow the session.

@@ -7,8 +7,8 @@ mod bounds_tests;
 #[cfg(test)]
 mod tests;
 
-use crate::actors::{Active, Actors, Kind};
 use crate::push::Subscribers;
+use crate::util::actors::{Active, Actors, Kind};
 use actor::{Session, SessionArguments, SessionMessage};
 use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;

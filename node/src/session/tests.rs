@@ -1,6 +1,6 @@
 //! Tests that a fault in one session does not affect the others. The actors run on a cluster of one node.
 
-use crate::test_node;
+use crate::testing::test_node;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use proto::ids::{SessionId, ShardId, SiteId, VisitorId};
@@ -92,7 +92,7 @@ impl Node {
 }
 
 /// Waits until the counter of panics has this value.
-async fn panics_are(figures: &crate::metric_recorder::Recorder, count: u64) {
+async fn panics_are(figures: &crate::telemetry::metric_recorder::Recorder, count: u64) {
     let wanted = format!("\nchat_session_panics_total {count}\n");
     let counted = async {
         while !figures.render().contains(&wanted) {
@@ -104,7 +104,7 @@ async fn panics_are(figures: &crate::metric_recorder::Recorder, count: u64) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_panic_in_one_session_leaves_its_state_intact_and_the_others_untouched() {
-    let figures = crate::metrics::install().unwrap();
+    let figures = crate::telemetry::metrics::install().unwrap();
     let node = Node::start().await;
     let (before, come_again) =
         (node.state_of(HARMED), |reply: &ShardReply| matches!(reply, ShardReply::Overloaded { .. }));

@@ -1,7 +1,7 @@
 //! Reads a session's attachments at the shard's leader. This needs no session actor, because a finished attachment can only be deleted.
 //! Invariant: an answer takes into account everything acknowledged before the call.
 
-use crate::auth::same_hash;
+use crate::util::secrets::same_hash;
 use cluster::shard::Shard;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{SecretBytes, TokenHash};

@@ -9,13 +9,13 @@ pub(crate) mod reports;
 
 use crate::agent::Agents;
 use crate::archive::Archive;
-use crate::egress::Allowed;
+use crate::archive::retention::Aging;
 use crate::email::Mailer;
-use crate::message_trace::Step;
 use crate::push::{Hub, Missed, Subscribers};
-use crate::retention::Aging;
 use crate::search::Indexes;
 use crate::session::Sessions;
+use crate::telemetry::message_trace::Step;
+use crate::util::egress::Allowed;
 use bytes::Bytes;
 use chat::{Archived, Effect};
 use cluster::hooks::Hooks;
@@ -64,11 +64,11 @@ impl NodeHooks {
         hub.watch_inboxes();
         hub.spawn(crate::agent::follow_accounts(Arc::downgrade(&hub)));
         hub.spawn(crate::push::watch_accounts(Arc::downgrade(&hub)));
-        hub.spawn(crate::business_hours::watch(Arc::downgrade(&hub)));
-        hub.spawn(crate::site_lists::watch(Arc::downgrade(&hub)));
+        hub.spawn(crate::site::business_hours::watch(Arc::downgrade(&hub)));
+        hub.spawn(crate::site::site_lists::watch(Arc::downgrade(&hub)));
         hub.spawn(crate::triggers::watch(Arc::downgrade(&hub)));
         let Outside { allowed, mailer, aging: Aging { day, archive } } = outside;
-        hub.spawn(crate::retention::watch(Arc::downgrade(&hub), day));
+        hub.spawn(crate::archive::retention::watch(Arc::downgrade(&hub), day));
         hub.spawn(crate::archive::watch(Arc::downgrade(&hub), archive.clone(), day));
         hub.spawn(crate::archive::watch_files(Arc::downgrade(&hub), archive.clone(), day));
         hub.spawn(crate::webhooks::watch(Arc::downgrade(&hub), allowed.clone()));
@@ -193,7 +193,7 @@ impl Hooks for NodeHooks {
 
     fn asked(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>> {
         let local = self.local();
-        Box::pin(async move { crate::admin::answer(&local, &question).await })
+        Box::pin(async move { crate::calls::ask::answer(&local, &question).await })
     }
 
     fn archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {

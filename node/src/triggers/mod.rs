@@ -10,8 +10,8 @@ mod speak;
 pub use rule::{Known, Page, Rule, Staff};
 pub use speak::{Silent, Told, look, speak};
 
-use crate::admin::ask::{Ask, ask_leader};
-use crate::admin::desk::{DeskView, State};
+use crate::api::desk::{DeskView, State};
+use crate::calls::ask::{Ask, ask_leader};
 use crate::push::Hub;
 use cluster::node::ClusterNode;
 use parking_lot::RwLock;

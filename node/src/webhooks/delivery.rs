@@ -4,8 +4,8 @@
 use super::Target;
 use super::delivery_log::Delivery;
 use super::signature::sign;
-use crate::circuit_breaker::State;
 use crate::connection::client_event;
+use crate::util::circuit_breaker::State;
 use chat::delivery::webhook_delivery::{BatchSource, DeliveryQueue, DeliveryResult, EventBatch};
 use cluster::meta::WebhookRow;
 use cluster::router::ReplyTo;
@@ -239,7 +239,7 @@ impl Target {
         visitor: VisitorId,
         event: &Event,
         is_trial: bool,
-    ) -> Result<(), crate::egress::Failed> {
+    ) -> Result<(), crate::util::egress::Failed> {
         let id = proto::peer::feed::event_id(session, event.seq);
         let seen = client_event(session, visitor, event, true);
         let kind = seen.kind.name();
@@ -247,7 +247,7 @@ impl Target {
         let body = serde_json::to_string(&body).expect("events are plain data");
         let at_ms = now_ms();
         let started = Instant::now();
-        let failed = |why: &str| crate::egress::Failed { why: why.to_owned(), ..Default::default() };
+        let failed = |why: &str| crate::util::egress::Failed { why: why.to_owned(), ..Default::default() };
         let known =
             self.node.upgrade().and_then(|node| node.with_meta(|state| state.webhook_secrets.get(&self.id).cloned()));
         let Some(secrets) = known.flatten() else { return Err(failed("there is no secret to sign it")) };

@@ -11,9 +11,9 @@ pub(crate) use delivery::is_wanted;
 pub(crate) use delivery_log::DeliveryLog;
 pub use signature::{SECRET_BYTES, secret_text};
 
-use crate::circuit_breaker::Breaker;
-use crate::egress::{Allowed, Egress, Senders};
 use crate::push::Hub;
+use crate::util::circuit_breaker::Breaker;
+use crate::util::egress::{Allowed, Egress, Senders};
 use cluster::meta::WebhookRow;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;

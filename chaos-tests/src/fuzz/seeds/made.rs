@@ -309,7 +309,7 @@ pub fn manifests() -> Seeds {
 
 pub fn backup_chunks() -> Seeds {
     let rows: Vec<(&[u8], &[u8])> = vec![(b"a", b"one"), (b"b", &[7; 300]), (b"c", b"")];
-    let (packed, plain) = node::fuzzing::packed(&rows);
+    let (packed, plain) = node::testing::fuzzing::packed(&rows);
     vec![packed, plain]
 }
 

@@ -2,8 +2,8 @@
 
 use super::*;
 use chaos_tests::http as plain;
-use node::admin::Route;
 use node::api::{Access, SCOPES, Scope, Who, table};
+use node::http::route::Route;
 use proto::log::command::AgentRole;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};

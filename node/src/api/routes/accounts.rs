@@ -1,8 +1,8 @@
 //! The routes for accounts: passwords, logins, and who may still work here. Invariant: no key can set a password.
 
-use crate::admin::Route;
 use crate::api::access::{Access, Scope};
 use crate::api::{accounts, password_links};
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Viewer};
 

@@ -1,9 +1,9 @@
 //! The routes for what visitors see: how the site looks, and who its agents are.
 
-use crate::admin::Route;
 use crate::api::access::{Access, Scope};
 use crate::api::{appearance, profile};
 use crate::gateway::embedding_pages;
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Viewer};
 

@@ -1,8 +1,8 @@
 //! The routes of a site's labels.
 
-use crate::admin::Route;
 use crate::api::access::{Access, Scope};
 use crate::api::labels;
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Supervisor, Viewer};
 

@@ -11,9 +11,10 @@ pub(crate) mod visitors;
 pub(crate) mod webhooks;
 
 use super::access::{Access, Scope};
+use super::{audit, desk, events, rules};
 use super::{canned, conversations, desk_changes, dry_run, inbox, keys, macros, people, search, transcript, views};
-use crate::admin::{Route, audit, desk, events, rules};
 use crate::api::conversation_writes;
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 

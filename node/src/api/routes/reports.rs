@@ -1,8 +1,8 @@
 //! The routes for reports.
 
-use crate::admin::Route;
 use crate::api::access::{Access, Scope};
 use crate::api::{report_rows, reports};
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::Viewer;
 

@@ -1,8 +1,8 @@
 //! The routes for an agent's own seat. Invariant: no key can use them, because agents do this in their own name.
 
-use crate::admin::Route;
 use crate::api::access::{Access, Scope};
 use crate::api::{conversations, notices, seat};
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::Agent;
 

@@ -1,11 +1,11 @@
 //! The routes for visitors, and for the settings of the whole site.
 
-use crate::admin::Route;
 use crate::api::access::{Access, Scope};
 use crate::api::{
     attributes, blocklist, conversation_writes, conversations, invitations, mail, mail_replies, online, site, triggers,
     visitors,
 };
+use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 
@@ -182,7 +182,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
             "Let a network or a word through no longer",
             || web::put().to(blocklist::set),
         )
-        .takes::<crate::blocklist::Blocked>()
+        .takes::<crate::site::blocklist::Blocked>()
         .answers::<blocklist::BlockedView>(200)
         .audited(),
         Route::delete(
@@ -212,9 +212,9 @@ pub fn of_settings() -> Vec<Route<Access>> {
             Access::new(Admin, Scope::ReadDesk),
             "storage show",
             "Get the storage use and quota",
-            || web::get().to(crate::storage_quota::show),
+            || web::get().to(crate::site::storage_quota::show),
         )
-        .answers::<crate::storage_quota::StorageView>(200),
+        .answers::<crate::site::storage_quota::StorageView>(200),
         Route::put("/v1/settings", write, "settings set", "Set what holds for the whole site", || {
             web::put().to(site::set)
         })

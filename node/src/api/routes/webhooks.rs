@@ -1,7 +1,8 @@
 //! The routes for webhooks.
 
-use crate::admin::{Route, webhooks};
 use crate::api::access::{Access, Scope};
+use crate::api::webhooks;
+use crate::http::route::Route;
 use crate::webhooks::delivery_log;
 use actix_web::web;
 use proto::log::command::AgentRole::Admin;

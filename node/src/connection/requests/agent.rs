@@ -2,9 +2,9 @@
 //! Invariant: agents act only at the desk of their own site, and only in their own name.
 
 use super::{ask_shard, ask_target, forbidden};
+use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::connection::socket::{Socket, Who};
 use crate::connection::watch;
-use crate::conversation_actions::{self, Actor, Recipient};
 use proto::client::limits::{FACTS_MAX, QUEUE_LIMIT_DEFAULT};
 use proto::client::{About, Queue, Reply, Transfer, TransferTo, Verb, Waiting};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};

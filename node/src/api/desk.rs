@@ -1,0 +1,391 @@
+//! The routes for a site's desk: its teams, its seats and its queue. The rules are stored by the desk itself, in its shard.
+//! Invariant: a refusal says which part of the request is wrong.
+
+use super::rules::Rules;
+use crate::admin::sessions::{call_shard, led, read_led};
+use crate::admin::{Answer, read_meta};
+use crate::calls::ask::{Ask, ask, leader_of};
+use crate::http::names::{Named, agent_of, team_of};
+use crate::http::problem::Problem;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
+use actix_web::HttpResponse;
+use actix_web::web::{Data, Json, Path, Query};
+use chat::{fault_of_seat, fault_of_team};
+use cluster::node::ClusterNode;
+use proto::client::limits::QUEUE_LIMIT_MAX;
+use proto::ids::{AgentId, SessionId, SiteId, TeamId};
+use proto::log::command::{Command, Target};
+use proto::model::desk::{Channel, SeatRules, SeatState, TeamRules};
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// How a team works.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Team {
+    #[schema(min_length = 1, max_length = 256, example = "sales")]
+    pub name: String,
+    /// Seconds in which an agent must accept a conversation that is offered to them; 0: agents get conversations without being asked.
+    #[serde(default)]
+    #[schema(maximum = 3600)]
+    pub accept_s: u32,
+    /// True when the team also takes conversations of other teams that have nobody free.
+    #[serde(default)]
+    pub helps: bool,
+    /// True when the team takes part in sharing the conversations that no route sends to a team.
+    #[serde(default)]
+    pub shares: bool,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TeamView {
+    #[schema(value_type = String, example = "t2")]
+    pub team: TeamId,
+    #[serde(flatten)]
+    pub rules: Team,
+}
+
+/// What an agent can take.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Seat {
+    /// Most conversations at the same time.
+    #[schema(maximum = 10000)]
+    pub capacity: u32,
+    /// Most conversations at the same time for single channels. Other channels are limited by `capacity` only.
+    #[serde(default)]
+    pub channels: Vec<ChannelLimit>,
+    /// The teams of the agent, e.g. t2.
+    #[serde(default)]
+    #[schema(value_type = Vec<String>, max_items = 64)]
+    pub teams: Vec<TeamId>,
+    #[serde(default)]
+    #[schema(max_items = 32)]
+    pub skills: Vec<String>,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ChannelLimit {
+    pub channel: ChannelName,
+    pub capacity: u32,
+}
+
+/// The channel by which a visitor writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum ChannelName {
+    /// A web page.
+    Web,
+    /// A mobile app.
+    App,
+    Api,
+    Email,
+    Wechat,
+    Wecom,
+    Feishu,
+}
+
+impl ChannelName {
+    /// In the order of [`Channel::NAMES`].
+    const ALL: [ChannelName; Channel::NAMES.len()] = [
+        ChannelName::Web,
+        ChannelName::App,
+        ChannelName::Api,
+        ChannelName::Email,
+        ChannelName::Wechat,
+        ChannelName::Wecom,
+        ChannelName::Feishu,
+    ];
+
+    pub fn of(channel: Channel) -> ChannelName {
+        ChannelName::ALL.get(usize::from(channel.0)).copied().unwrap_or(ChannelName::Web)
+    }
+
+    pub fn channel(self) -> Channel {
+        Channel(self as u8)
+    }
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+#[schema(as = SeatState)]
+pub enum State {
+    Offline,
+    Online,
+    Busy,
+    Away,
+}
+
+impl From<SeatState> for State {
+    fn from(state: SeatState) -> State {
+        match state {
+            SeatState::Offline => State::Offline,
+            SeatState::Online | SeatState::Unreachable => State::Online,
+            SeatState::Busy => State::Busy,
+            SeatState::Away => State::Away,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct SeatView {
+    #[schema(value_type = String, example = "a17")]
+    pub agent: AgentId,
+    pub state: State,
+    /// Number of conversations that the agent has or is offered.
+    pub open: u32,
+    /// How many of them are only offered.
+    pub offered: usize,
+    #[serde(flatten)]
+    pub rules: Seat,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeskView {
+    #[schema(value_type = String, example = "site1")]
+    pub site: SiteId,
+    pub teams: Vec<TeamView>,
+    pub seats: Vec<SeatView>,
+    pub rules: Rules,
+    /// Number of conversations that wait for an agent.
+    pub queued: u64,
+    /// How many of them were just declined by everybody who could take them. They are offered again in a moment.
+    pub aside: u64,
+    /// When the site opens again by its opening hours, in milliseconds since 1970; 0 when no time is known; null while it is open.
+    pub closed_until_ms: Option<u64>,
+}
+
+#[derive(Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+pub struct QueueQuery {
+    #[param(minimum = 1, maximum = 200, nullable = false)]
+    limit: Option<u32>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct QueueView {
+    /// The first conversations of the queue, in the order in which agents get them.
+    pub waiting: Vec<WaitingView>,
+    /// Length of the whole queue.
+    pub total: u64,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct WaitingView {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    /// Number of the conversation within its session.
+    pub conversation: u64,
+    /// The team that it waits for; null when any agent may take it.
+    #[schema(value_type = Option<String>)]
+    pub team: Option<TeamId>,
+    pub priority: u8,
+    /// When it joined the queue, in milliseconds since 1970.
+    pub since_ms: u64,
+}
+
+impl Team {
+    fn of(rules: TeamRules) -> Team {
+        let TeamRules { name, accept_ms, helps, hashed } = rules;
+        Team { name, accept_s: accept_ms / 1_000, helps, shares: hashed }
+    }
+
+    fn rules(self) -> TeamRules {
+        let Team { name, accept_s, helps, shares } = self;
+        TeamRules { name, accept_ms: accept_s.saturating_mul(1_000), helps, hashed: shares }
+    }
+}
+
+impl Seat {
+    fn of(rules: SeatRules) -> Seat {
+        let SeatRules { capacity, channels, teams, skills } = rules;
+        let channels = channels
+            .into_iter()
+            .map(|(of, capacity)| ChannelLimit { channel: ChannelName::of(of), capacity })
+            .collect();
+        Seat { capacity, channels, teams, skills }
+    }
+
+    fn rules(self) -> SeatRules {
+        let Seat { capacity, channels, teams, skills } = self;
+        let mut channels: Vec<(Channel, u32)> =
+            channels.into_iter().map(|limit| (limit.channel.channel(), limit.capacity)).collect();
+        channels.sort_unstable();
+        SeatRules { capacity, channels, teams: sorted(teams), skills: sorted(skills) }
+    }
+}
+
+pub(super) fn sorted<T: Ord>(mut list: Vec<T>) -> Vec<T> {
+    list.sort_unstable();
+    list.dedup();
+    list
+}
+
+pub fn site_of(app: &App, name: &str) -> Result<SiteId, Problem> {
+    let site = read_meta(app, |state| state.site_by_name(name).map(|(site, _)| site))?;
+    site.ok_or_else(|| Problem::not_found("no such site"))
+}
+
+/// Reads a desk at the leader of its shard.
+/// # Errors
+/// This node does not lead that shard.
+pub async fn inspect(node: &ClusterNode, site: SiteId) -> Result<DeskView, Problem> {
+    let shard = led(node, Target::Desk(site), "site")?;
+    let view = read_led(&shard, "site", |state, rows| state.desk(rows, site)).await?;
+    let seat = |seat: chat::SeatView| SeatView {
+        agent: seat.agent,
+        state: seat.state.into(),
+        open: seat.open,
+        offered: seat.offered,
+        rules: Seat::of(seat.rules),
+    };
+    Ok(DeskView {
+        site,
+        teams: view.teams.into_iter().map(|(team, rules)| TeamView { team, rules: Team::of(rules) }).collect(),
+        seats: view.seats.into_iter().map(seat).collect(),
+        rules: Rules::of(view.rules),
+        queued: view.queue_len,
+        aside: view.aside,
+        closed_until_ms: view.closed,
+    })
+}
+
+/// Reads a site's desk, wherever its leader is.
+/// # Errors
+/// Its shard has no leader just now.
+pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+    ask(app, leader, &Ask::Desk { site }).await
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<DeskView> {
+    Ok(Json(desk_of(&app, site).await?))
+}
+
+pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery>) -> Answer<QueueView> {
+    let limit = query.limit.unwrap_or(50);
+    if !(1..=QUEUE_LIMIT_MAX as u32).contains(&limit) {
+        return Err(Problem::bad_request("limit must be 1 to 200"));
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    match call_shard(&app, shard, ShardCall::Queue { site, limit }).await {
+        ShardReply::Queue { waiting, total } => {
+            let view = |one: proto::peer::Waiting| WaitingView {
+                session: one.session,
+                conversation: one.conversation,
+                team: (one.team != TeamId(0)).then_some(one.team),
+                priority: one.priority,
+                since_ms: one.since_ms,
+            };
+            Ok(Json(QueueView { waiting: waiting.into_iter().map(view).collect(), total }))
+        }
+        _ => Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+    }
+}
+
+/// Stores a change of a desk. `fault` names what is wrong with it, if anything is.
+pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'static str>) -> Result<(), Problem> {
+    if let Some(what) = fault {
+        return Err(Problem::refused(format!("{what} is empty, too long, too many, or out of range")));
+    }
+    let shard = app.cluster.router.shard_of(Target::Desk(site));
+    match call_shard(app, shard, ShardCall::Propose(command)).await {
+        ShardReply::Done => Ok(()),
+        ShardReply::Refused(Refused::LimitReached) => {
+            Err(Problem::refused("the site has reached the limit: remove one first"))
+        }
+        ShardReply::Refused(_) => Err(Problem::refused("this change is not allowed")),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+    }
+}
+
+/// The team's part of a path.
+#[derive(Debug, Deserialize)]
+pub struct OfTeam {
+    team: String,
+}
+
+/// Finds the team to set by its id or name. A new team needs an id.
+/// # Errors
+/// As `team_of`.
+pub async fn team_to_set(app: &App, site: SiteId, of: &OfTeam) -> Result<TeamId, Problem> {
+    let new = |problem: Problem| match problem.status {
+        404 => Problem::not_found(format!("{}: create a new team under an id, such as t3", problem.detail)),
+        _ => problem,
+    };
+    team_of(app, site, &of.team).await.map_err(new)
+}
+
+/// # Errors
+/// A rule is out of range, or the site has too many teams.
+pub async fn put_team(app: &App, site: SiteId, team: TeamId, rules: Team) -> Answer<TeamView> {
+    let rules = rules.rules();
+    let fault = fault_of_team(team, Some(&rules));
+    set(app, site, Command::PutTeam { site, team, rules: Some(rules.clone()) }, fault).await?;
+    Ok(Json(TeamView { team, rules: Team::of(rules) }))
+}
+
+pub async fn set_team(app: Data<App>, Tenant(site): Tenant, of: Path<OfTeam>, body: Json<Team>) -> Answer<TeamView> {
+    let team = team_to_set(&app, site, &of).await?;
+    put_team(&app, site, team, body.into_inner()).await
+}
+
+/// Succeeds also when there is no such team.
+pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, of: Path<OfTeam>) -> Result<HttpResponse, Problem> {
+    let team = team_of(&app, site, &of.team).await?;
+    set(&app, site, Command::PutTeam { site, team, rules: None }, fault_of_team(team, None)).await?;
+    Ok(HttpResponse::NoContent().finish())
+}
+
+/// The agent's part of a path.
+#[derive(Debug, Deserialize)]
+pub struct OfAgent {
+    agent: String,
+}
+
+/// Finds the agent whose seat is to be set.
+/// # Errors
+/// The site has no such agent.
+pub fn agent_to_set(app: &App, site: SiteId, of: &OfAgent) -> Result<AgentId, Problem> {
+    let agent = agent_of(app, Some(site), &of.agent)?;
+    if read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))? != Some(site) {
+        return Err(Problem::not_found("no such agent"));
+    }
+    Ok(agent)
+}
+
+/// # Errors
+/// A rule is out of range.
+pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> Answer<Seat> {
+    let rules = rules.rules();
+    let fault = fault_of_seat(&rules);
+    set(app, site, Command::PutSeat { site, agent, rules: rules.clone() }, fault).await?;
+    Ok(Json(Seat::of(rules)))
+}
+
+pub async fn set_seat(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<OfAgent>,
+    Named(body): Named<Seat>,
+) -> Answer<Seat> {
+    let agent = agent_to_set(&app, site, &of)?;
+    put_seat(&app, site, agent, body).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_channel_has_the_name_that_the_rules_know_it_by() {
+        for (number, name) in (0..).zip(Channel::NAMES) {
+            let told = ChannelName::of(Channel(number));
+            assert_eq!(serde_json::to_value(told).unwrap(), name);
+            assert_eq!(told.channel(), Channel(number));
+        }
+    }
+}

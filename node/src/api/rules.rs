@@ -1,0 +1,279 @@
+//! The routes for how a site assigns conversations. The desk stores these rules in its shard.
+//! Invariant: of two changes at the same time, neither undoes the other.
+
+use super::desk::{desk_of, set, sorted};
+use super::hours::HoursView;
+use crate::admin::sessions::call_shard;
+use crate::api::Caller;
+use crate::http::names::Named;
+use crate::http::problem::Problem;
+use crate::http::tenant::Tenant;
+use crate::startup::App;
+use crate::triggers::address::with_usual_host;
+use crate::util::secrets::hash_token;
+use actix_web::http::StatusCode;
+use actix_web::http::header::{ETAG, IF_MATCH};
+use actix_web::web::Data;
+use actix_web::{HttpMessage, HttpRequest, HttpResponse};
+use chat::{fault_of_site, rules_hash};
+use proto::ids::{SiteId, TeamId};
+use proto::log::command::{Command, Target};
+use proto::model::desk::{Condition, Route, SiteRules, Test};
+use proto::peer::{Refused, ShardCall, ShardReply};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// How often a change is tried when others change the rules at the same time.
+const TRIES: usize = 5;
+
+/// How a site assigns its conversations.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Rules {
+    /// The routes. The first one whose conditions all hold is used.
+    #[serde(default)]
+    #[schema(max_items = 256)]
+    pub routes: Vec<RouteView>,
+    /// Seconds after a conversation during which the visitor's next one goes to the same agent first; 0: never.
+    #[serde(default)]
+    pub sticky_s: u32,
+    /// Seconds after which an agent who is disconnected loses their open conversations to the queue; 0: never.
+    #[serde(default = "requeue_s")]
+    pub requeue_s: u32,
+    /// Opening hours. Outside of them, agents get no conversations by themselves. Without any, the site is always open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hours: Option<HoursView>,
+}
+
+/// The default for sites that have not set it.
+fn requeue_s() -> u32 {
+    (chat::limits::REQUEUE_MS / 1_000) as u32
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RouteView {
+    /// The conditions. A route without any is always used.
+    #[serde(default)]
+    #[schema(max_items = 32)]
+    pub when: Vec<ConditionView>,
+    /// The team that gets the conversation, unless the visitor chose one. Without it, one of the teams that share the rest gets it.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, example = "t2")]
+    pub team: Option<TeamId>,
+    /// Skills that the agent must have.
+    #[serde(default)]
+    #[schema(max_items = 32)]
+    pub skills: Vec<String>,
+    /// Conversations with a higher priority are served first.
+    #[serde(default)]
+    pub priority: u8,
+}
+
+/// A condition on a fact about the visitor. Give exactly one of `is`, `starts_with` and `contains`.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ConditionView {
+    #[schema(min_length = 1, max_length = 256, example = "page")]
+    pub fact: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(max_items = 32)]
+    pub is: Option<Vec<String>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub starts_with: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub contains: Option<String>,
+}
+
+/// The rules to set. In the API of a site, what is left out stays as it is. In the admin API, it returns to its default.
+#[derive(Debug, Clone, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RulesBody {
+    /// The routes. The first one whose conditions all hold is used; `[]` removes all.
+    #[serde(default)]
+    #[schema(max_items = 256)]
+    pub routes: Option<Vec<RouteView>>,
+    /// Seconds after a conversation during which the visitor's next one goes to the same agent first; 0: never.
+    #[serde(default)]
+    pub sticky_s: Option<u32>,
+    /// Seconds after which an agent who is disconnected loses their open conversations to the queue; 0: never.
+    #[serde(default)]
+    pub requeue_s: Option<u32>,
+    /// Opening hours. Outside of them, agents get no conversations by themselves. Null: the site is always open.
+    #[serde(default, deserialize_with = "told")]
+    #[schema(value_type = Option<HoursView>)]
+    pub hours: Option<Option<HoursView>>,
+}
+
+/// Distinguishes null from a field that was left out.
+fn told<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Option<HoursView>>, D::Error> {
+    Option::deserialize(from).map(Some)
+}
+
+impl RulesBody {
+    /// Gives the addresses in conditions the form in which browsers say them. Only in new routes: those that are stored are compared letter by letter.
+    fn with_usual_hosts(mut self) -> RulesBody {
+        let conditions = self.routes.iter_mut().flatten().flat_map(|route| &mut route.when);
+        for ConditionView { is, starts_with, .. } in conditions {
+            for address in is.iter_mut().flatten() {
+                *address = with_usual_host(address).into_owned();
+            }
+            if let Some(start) = starts_with {
+                // The host may go on, as in `https://shop`, so no slash ends it.
+                let usual = with_usual_host(start);
+                let usual = if start.ends_with('/') { &usual } else { usual.strip_suffix('/').unwrap_or(&usual) };
+                *start = usual.to_owned();
+            }
+        }
+        self
+    }
+
+    fn over(self, now: Rules) -> Rules {
+        Rules {
+            routes: self.routes.unwrap_or(now.routes),
+            sticky_s: self.sticky_s.unwrap_or(now.sticky_s),
+            requeue_s: self.requeue_s.unwrap_or(now.requeue_s),
+            hours: self.hours.unwrap_or(now.hours),
+        }
+    }
+}
+
+impl Rules {
+    /// The rules of a site that has not set any.
+    fn unset() -> Rules {
+        Rules { routes: Vec::new(), sticky_s: 0, requeue_s: requeue_s(), hours: None }
+    }
+
+    pub fn of(rules: SiteRules) -> Rules {
+        let route = |Route { when, team, skills, priority }: Route| RouteView {
+            when: when.into_iter().map(ConditionView::of).collect(),
+            team,
+            skills,
+            priority,
+        };
+        Rules {
+            routes: rules.routes.into_iter().map(route).collect(),
+            sticky_s: u32::try_from(rules.sticky_ms / 1_000).unwrap_or(u32::MAX),
+            requeue_s: u32::try_from(rules.requeue_ms / 1_000).unwrap_or(u32::MAX),
+            hours: rules.hours.map(HoursView::of),
+        }
+    }
+
+    fn rules(self) -> Result<SiteRules, Problem> {
+        let mut routes = Vec::with_capacity(self.routes.len());
+        for RouteView { when, team, skills, priority } in self.routes {
+            let when = when.into_iter().map(ConditionView::condition).collect::<Result<_, _>>()?;
+            routes.push(Route { when, team, skills: sorted(skills), priority });
+        }
+        let [sticky_ms, requeue_ms] = [self.sticky_s, self.requeue_s].map(|seconds| u64::from(seconds) * 1_000);
+        let hours = self.hours.map(HoursView::hours).transpose()?;
+        Ok(SiteRules { routes, sticky_ms, requeue_ms, hours })
+    }
+}
+
+impl ConditionView {
+    fn of(Condition { fact, test }: Condition) -> ConditionView {
+        let mut view = ConditionView { fact, is: None, starts_with: None, contains: None };
+        match test {
+            Test::Is(any) => view.is = Some(any),
+            Test::StartsWith(start) => view.starts_with = Some(start),
+            Test::Contains(part) => view.contains = Some(part),
+        }
+        view
+    }
+
+    fn condition(self) -> Result<Condition, Problem> {
+        let test = match (self.is, self.starts_with, self.contains) {
+            (Some(any), None, None) => Test::Is(sorted(any)),
+            (None, Some(start), None) => Test::StartsWith(start),
+            (None, None, Some(part)) => Test::Contains(part),
+            _ => return Err(Problem::refused("a condition needs exactly one of `is`, `starts_with` and `contains`")),
+        };
+        Ok(Condition { fact: self.fact, test })
+    }
+}
+
+async fn rules_of(app: &App, site: SiteId) -> Result<Rules, Problem> {
+    Ok(desk_of(app, site).await?.rules)
+}
+
+/// The `ETag` of these rules.
+fn tag_of(rules: &Rules) -> String {
+    let text = serde_json::to_string(rules).unwrap_or_default();
+    format!("\"{}\"", &crate::backup::chunk::hex(&hash_token(&text))[..16])
+}
+
+fn answer(rules: &Rules) -> HttpResponse {
+    HttpResponse::Ok().insert_header((ETAG, tag_of(rules))).json(rules)
+}
+
+pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
+    Ok(answer(&rules_of(&app, site).await?))
+}
+
+/// With `If-Match`, sets the rules only if they still have that `ETag`. In the API of a site, what is left out stays as it is. Operators replace
+/// all rules, as in the first release.
+pub async fn set_rules(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    request: HttpRequest,
+    Named(body): Named<RulesBody>,
+) -> Result<HttpResponse, Problem> {
+    let (is_of_site, body) = (request.extensions().contains::<Caller>(), body.with_usual_hosts());
+    let expected = request.headers().get(IF_MATCH).and_then(|value| value.to_str().ok());
+    for _ in 0..TRIES {
+        let now = rules_of(&app, site).await?;
+        if expected.is_some_and(|tag| tag != "*" && tag != tag_of(&now)) {
+            let changed =
+                "somebody has changed the rules since you read them: read them again, then repeat your change";
+            return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
+        }
+        let before = rules_hash(&now.clone().rules()?);
+        let rules = body.clone().over(if is_of_site { now } else { Rules::unset() }).rules()?;
+        if app.cluster.version() < 2 {
+            let fault = fault_of_site(&rules);
+            set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
+            return Ok(answer(&Rules::of(rules)));
+        }
+        if let Some(what) = fault_of_site(&rules) {
+            return Err(Problem::refused(format!("{what} is empty, too long, too many, or out of range")));
+        }
+        let shard = app.cluster.router.shard_of(Target::Desk(site));
+        let command = Command::ChangeSite { site, rules: Box::new(rules.clone()), before };
+        match call_shard(&app, shard, ShardCall::Propose(command)).await {
+            ShardReply::Done => return Ok(answer(&Rules::of(rules))),
+            ShardReply::Refused(Refused::Changed) => {}
+            ShardReply::Refused(_) => return Err(Problem::refused("this change is not allowed")),
+            _ => return Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+        }
+    }
+    Err(Problem::conflict("others are changing the rules just now: try again"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_in_new_routes_are_written_as_browsers_say_them() {
+        let body = r#"{"routes":[{"when":[{"fact":"page","is":["https://Shop.example","/cart"]},
+            {"fact":"page","starts_with":"HTTPS://Shop.example:443/Cart"},{"fact":"page","contains":"Shop"},
+            {"fact":"page","starts_with":"https://Shop"}]}]}"#;
+        let body: RulesBody = serde_json::from_str(body).unwrap();
+        let when = &body.with_usual_hosts().routes.unwrap()[0].when;
+        assert_eq!(when[0].is.as_deref(), Some(&["https://shop.example/".to_owned(), "/cart".to_owned()][..]));
+        assert_eq!(when[1].starts_with.as_deref(), Some("https://shop.example/Cart"));
+        assert_eq!(when[2].contains.as_deref(), Some("Shop"));
+        assert_eq!(when[3].starts_with.as_deref(), Some("https://shop"));
+    }
+
+    #[test]
+    fn rules_are_read_as_they_are_stored_or_no_change_would_be_taken() {
+        for text in ["https://shop.example/鞋", "https://Shop.example/%e9%9e%8b?to=%2F", "50%25 off"] {
+            let when = vec![Condition { fact: "page".into(), test: Test::StartsWith(text.into()) }];
+            let rules = SiteRules { routes: vec![Route { when, ..Route::default() }], ..SiteRules::default() };
+            let read = Rules::of(rules.clone()).rules().unwrap();
+            assert_eq!(rules_hash(&read), rules_hash(&rules), "{text}");
+        }
+    }
+}

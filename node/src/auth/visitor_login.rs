@@ -1,0 +1,63 @@
+//! Finds the session of a visitor's token, and checks that the site still has the key that proved the visitor. Whether the token itself is valid,
+//! the session's leader checks.
+//! Invariant: removing an identity key ends the logins that it proved, at every node, unless the site says that they stay.
+
+use crate::http::problem::Problem;
+use crate::startup::App;
+use crate::util::secrets::{self, Bearer, IdentityKey};
+use cluster::meta::MetaState;
+use cluster::node::ClusterNode;
+use proto::ids::SessionId;
+use proto::log::command::TokenHash;
+use std::time::Duration;
+
+/// Longest wait until this node has caught up with the site's keys.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+
+/// Whether a login is valid, as far as the site's keys tell.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Standing {
+    Good,
+    Ended,
+    /// This node is behind, and cannot reach a majority.
+    Unknown,
+}
+
+/// Whether the site still has the key that proved the visitor. Always true for visitors without a proof.
+pub fn is_still_proven(state: &MetaState, proven_by: Option<IdentityKey>) -> bool {
+    let Some(key) = proven_by else { return true };
+    let keeps_logins = state.site_rules.get(&key.site).is_some_and(|rules| rules.keeps_logins);
+    let keys = state.identity_keys.get(&key.site).map_or(&[][..], |row| &row.keys);
+    keeps_logins || keys.iter().any(|(_, secret)| IdentityKey::new(key.site, secret) == key)
+}
+
+/// The same. A node that may be behind first catches up with the others before it refuses anybody.
+pub async fn standing(node: &ClusterNode, proven_by: Option<IdentityKey>) -> Standing {
+    let look = || node.with_meta(|state| is_still_proven(state, proven_by)) == Some(true);
+    if look() {
+        return Standing::Good;
+    }
+    match node.meta_catch_up(CATCH_UP_WITHIN).await {
+        false => Standing::Unknown,
+        true if look() => Standing::Good,
+        true => Standing::Ended,
+    }
+}
+
+/// The session of a visitor's token, and the hash by which its leader knows the token. `None` when it is not a visitor's token.
+/// # Errors
+/// 401: the login has ended. 503: nobody can tell now.
+pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, TokenHash)>, Problem> {
+    let Some((Bearer::Visitor { session, proven_by }, hash)) = secrets::parse_token(token) else { return Ok(None) };
+    if proven_by.is_some() {
+        let node = app.cluster.clone();
+        match app.on_raft(async move { standing(&node, proven_by).await }).await {
+            Some(Standing::Good) => {}
+            Some(Standing::Ended) => return Err(crate::attachments::unauthorized()),
+            Some(Standing::Unknown) | None => {
+                return Err(Problem::unavailable("this node cannot tell just now who you are, try again"));
+            }
+        }
+    }
+    Ok(Some((session, hash)))
+}

@@ -1,0 +1,236 @@
+//! Transfers and closes conversations. Sockets, REST, macros and operators all call these functions.
+//! Invariant: all of them follow the same rules.
+
+use super::ask::{Ask, ask_leader};
+use crate::admin::move_session::Seat;
+use crate::admin::sessions::{self, SessionView};
+use crate::push::Hub;
+use cluster::node::ClusterNode;
+use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
+use proto::log::command::{Command, Event, EventBody, Party, Target};
+use proto::model::action::Act;
+use proto::peer::{Refused, SessionState, ShardCall, ShardReply};
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Longest wait until this node knows an agent who was just added.
+const KNOWN_WITHIN: Duration = Duration::from_secs(3);
+/// The first and the longest pause until desk and session agree who has a conversation. Each is twice as long as the one before: 2.5 s in all.
+const TAKEN_PAUSES: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(2));
+
+/// Who asks for the action.
+#[derive(Debug, Clone, Copy)]
+pub struct Actor {
+    /// Only conversations of this site may be changed.
+    pub site: SiteId,
+    /// `None` for a system or an operator.
+    pub agent: Option<AgentId>,
+    /// May change the conversations of others, too: supervisors, keys and operators.
+    pub may_all: bool,
+    /// May give a conversation to an agent without room: operators.
+    pub may_overfill: bool,
+}
+
+/// Who gets a conversation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Recipient {
+    Agent(AgentId),
+    /// Any free agent of the team.
+    Team(TeamId),
+    /// Any free agent.
+    Queue,
+}
+
+/// Gives the open conversation to somebody else. Refused if it was closed, assigned, snoozed or queued after event `seen`. Agents give away their
+/// own conversations; with `may_all` also those of others. Agents can take over a conversation even without room for it. Idempotent.
+/// # Errors
+/// The reply that refuses, or says that no leader could answer.
+pub async fn transfer(
+    (node, hub): (&Arc<ClusterNode>, &Arc<Hub>),
+    actor: Actor,
+    session: SessionId,
+    to: Recipient,
+    seen: u64,
+) -> Result<(), ShardReply> {
+    let state = look(node, hub, session, seen).await?;
+    if state.site != actor.site {
+        return Err(ShardReply::Refused(Refused::NotYours));
+    }
+    if let Recipient::Agent(to) = to
+        && state.agent == Some(to)
+    {
+        // This is a repetition.
+        return Ok(());
+    }
+    let is_own = actor.agent.is_some() && state.agent == actor.agent;
+    if !is_own && !actor.may_all {
+        let me = actor.agent.map(Party::Agent);
+        let gave_it_back = |event: &Event| matches!(event.body, EventBody::Queued { by, .. } if Some(by) == me);
+        return if !matches!(to, Recipient::Agent(_)) && state.events.iter().any(gave_it_back) {
+            // This is a repetition, too: the first answer was lost with a leader.
+            Ok(())
+        } else {
+            Err(ShardReply::Refused(Refused::NotYours))
+        };
+    }
+    let to = match to {
+        Recipient::Agent(to) if is_of_site(node, to, state.site).await? => to,
+        Recipient::Agent(_) => return Err(ShardReply::Refused(Refused::NotThere)),
+        Recipient::Team(_) | Recipient::Queue => {
+            let team = if let Recipient::Team(team) = to { Some(team) } else { None };
+            let by = if is_own { state.agent.map_or(Party::System, Party::Agent) } else { Party::System };
+            return to_session(node, session, Command::Release { session, by, seen, team }).await;
+        }
+    };
+    if state.events.iter().any(|event| !stays_in_part(&event.body)) {
+        // The conversation left the agent and came back meanwhile, so the request meant an earlier state.
+        return Err(ShardReply::Refused(Refused::Changed));
+    }
+    let seen = seen.min(state.head);
+    if actor.agent == Some(to) {
+        return to_session(node, session, Command::ReassignSeen { session, agent: to, seen }).await;
+    }
+    let (site, conversation, part) = (state.site, state.conversation, state.part);
+    match state.agent {
+        // The desk knows who is online and has room.
+        Some(agent) if !actor.may_overfill => {
+            let hand = Command::Hand { site, agent, session, conversation, part, to };
+            let desk = node.router.shard_of(Target::Desk(site));
+            propose(node, desk, hand).await
+        }
+        _ => {
+            sees_it(node, to).await?;
+            to_session(node, session, Command::ReassignSeen { session, agent: to, seen }).await
+        }
+    }
+}
+
+/// Gives a waiting conversation to an agent who asks for it, and returns once they have it. Desk and session learn of each other's changes a moment
+/// later, so the desk does not know yet what was just reopened: it is asked again while nobody has the conversation. Idempotent.
+/// # Errors
+/// The reply that refuses, or says that no leader could answer.
+pub async fn take(
+    node: &Arc<ClusterNode>,
+    (site, agent): (SiteId, AgentId),
+    (session, conversation): (SessionId, u64),
+) -> Result<(), ShardReply> {
+    let (desk, shard) = (node.router.shard_of(Target::Desk(site)), node.router.shard_of(Target::Session(session)));
+    let (mut pause, longest) = TAKEN_PAUSES;
+    loop {
+        let taken = propose(node, desk, Command::Take { site, agent, session, conversation }).await;
+        if !matches!(taken, Ok(()) | Err(ShardReply::Refused(Refused::OfferGone))) {
+            return taken;
+        }
+        let view: Option<SessionView> = ask_leader(node, shard, &Ask::Session { session }).await;
+        let Some(view) = view else { return taken.and(Err(ShardReply::Unknown)) };
+        let is_this_one = view.site == site && view.conversation == Some(conversation);
+        match view.agent {
+            // The desk does not have what is snoozed.
+            _ if !is_this_one || view.state == sessions::SessionState::Snoozed => return taken,
+            Some(holder) if holder == agent => return Ok(()),
+            Some(_) => return taken,
+            None if pause > longest => return taken.and(Err(ShardReply::Unknown)),
+            None => {}
+        }
+        tokio::time::sleep(pause).await;
+        pause *= 2;
+    }
+}
+
+/// Whether the agent works for the site. A node that does not know the agent first catches up with the meta group.
+async fn is_of_site(node: &ClusterNode, agent: AgentId, site: SiteId) -> Result<bool, ShardReply> {
+    let look = || node.with_meta(|state| state.active_agent(agent).map(|row| row.site)).flatten() == Some(site);
+    if look() {
+        return Ok(true);
+    }
+    if !node.meta_catch_up(KNOWN_WITHIN).await {
+        return Err(ShardReply::Unknown);
+    }
+    Ok(look())
+}
+
+/// Closes the conversation that was open at event `seen`, never a later one. Agents close their own; with `may_all`, those of others are closed in
+/// the name of the site.
+/// # Errors
+/// The reply that refuses, or says that no leader could answer.
+pub async fn close(
+    (node, hub): (&Arc<ClusterNode>, &Arc<Hub>),
+    actor: Actor,
+    session: SessionId,
+    seen: u64,
+    reason: String,
+) -> Result<(), ShardReply> {
+    let state = look(node, hub, session, seen).await?;
+    if state.site != actor.site {
+        return Err(ShardReply::Refused(Refused::NotYours));
+    }
+    let by = closed_by(actor.agent.map_or(Party::System, Party::Agent), state.agent, actor.may_all);
+    to_session(node, session, Command::CloseSeen { session, by, seen, reason }).await
+}
+
+/// In whose name a conversation is closed. With `may_all`, those of others are closed in the name of the site.
+pub fn closed_by(me: Party, holder: Option<AgentId>, may_all: bool) -> Party {
+    let is_own = holder.map(Party::Agent) == Some(me);
+    if may_all && !is_own { Party::System } else { me }
+}
+
+/// The state of a session, with what happened after event `seen`.
+async fn look(
+    node: &Arc<ClusterNode>,
+    hub: &Arc<Hub>,
+    session: SessionId,
+    seen: u64,
+) -> Result<SessionState, ShardReply> {
+    let shard = node.router.shard_of(Target::Session(session));
+    let call = ShardCall::Attach { session, token: None, after: Some(seen) };
+    let state = match node.router.call(shard, call).await {
+        ShardReply::Attached(state) => state,
+        reply if is_refusal(&reply) => return Err(reply),
+        _ => return Err(ShardReply::Unknown),
+    };
+    if !hub.follows(session) {
+        hub.unfollow(session);
+    }
+    Ok(state)
+}
+
+async fn to_session(node: &Arc<ClusterNode>, session: SessionId, command: Command) -> Result<(), ShardReply> {
+    let shard = node.router.shard_of(Target::Session(session));
+    propose(node, shard, command).await
+}
+
+async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> Result<(), ShardReply> {
+    let reply = node.router.call(shard, ShardCall::Propose(command)).await;
+    if is_refusal(&reply) { Err(reply) } else { Ok(()) }
+}
+
+/// Refuses agents who are offline, because they would not see the conversation, and agents whose seat is full.
+async fn sees_it(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), ShardReply> {
+    let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &Ask::Seat { agent }).await;
+    let seat: Seat = seat.ok_or(ShardReply::Unknown)?;
+    match () {
+        () if !seat.online => Err(ShardReply::Refused(Refused::NotThere)),
+        () if seat.open >= chat::limits::OPEN_MAX_PER_AGENT as usize => Err(ShardReply::Refused(Refused::SeatFull)),
+        () => Ok(()),
+    }
+}
+
+fn is_refusal(reply: &ShardReply) -> bool {
+    matches!(
+        reply,
+        ShardReply::Refused(_) | ShardReply::NotLeader { .. } | ShardReply::Overloaded { .. } | ShardReply::Unknown
+    )
+}
+
+/// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed, reopened or closed.
+fn stays_in_part(body: &EventBody) -> bool {
+    match body {
+        EventBody::Message { .. } => true,
+        EventBody::Act { act, .. } => !matches!(act, Act::Snooze { .. } | Act::Reopen { .. }),
+        EventBody::Assigned { .. }
+        | EventBody::Closed { .. }
+        | EventBody::Queued { .. }
+        | EventBody::Gone
+        | EventBody::Erased { .. } => false,
+    }
+}

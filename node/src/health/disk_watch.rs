@@ -1,0 +1,57 @@
+//! Warns when the log waits long for this node's disk, and when the disk is almost full.
+
+use super::recent_figures::{DiskSpace, disk_space};
+use crate::telemetry::warnings::{self, Debounce, Warning};
+use cluster::node::ClusterNode;
+use std::sync::Weak;
+use std::time::{Duration, Instant};
+
+/// Time between two looks.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// Slower syncs are reported: every message waits for one.
+const SYNC_MAX: Duration = Duration::from_millis(150);
+/// The setting for the free space, in percent, below which a disk is almost full.
+pub const FREE_PERCENT_MIN: &str = "disk_free_percent_min";
+
+/// Watches the disk until the node is gone.
+pub async fn watch(node: Weak<ClusterNode>) {
+    let mut syncs = Debounce::after_two();
+    loop {
+        tokio::time::sleep(LOOK_EVERY).await;
+        let Some(node) = node.upgrade() else { return };
+        let slowest = node.take_slowest_sync();
+        let slow = (slowest > SYNC_MAX).then_some(Warning::SlowDisk { sync_ms: slowest.as_millis() as u64 });
+        let slow = syncs.measured(slow, Instant::now());
+        warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "the disk is fast enough again");
+        let dir = node.data_dir().to_owned();
+        let percent = crate::admin::settings::number(&node, FREE_PERCENT_MIN);
+        drop(node);
+        // A broken disk may not answer. Then the next look waits, and the log's own error ends the node.
+        let Ok(Some(space)) = tokio::task::spawn_blocking(move || disk_space(&dir)).await else { continue };
+        let full = is_below(space, percent).then_some(Warning::DiskSpace { free_bytes: space.free_bytes });
+        warnings::update(full, |known| matches!(known, Warning::DiskSpace { .. }), "the disk has space again");
+    }
+}
+
+/// Whether this node's disk was almost full at the last look.
+pub fn is_almost_full() -> bool {
+    warnings::all().iter().any(|warning| matches!(warning, Warning::DiskSpace { .. }))
+}
+
+fn is_below(DiskSpace { free_bytes, bytes }: DiskSpace, percent: u64) -> bool {
+    free_bytes < bytes / 100 * percent
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_disk_is_almost_full_below_its_share_of_free_space() {
+        let full = |free_gib: u64, gib: u64, percent| {
+            is_below(DiskSpace { free_bytes: free_gib << 30, bytes: gib << 30 }, percent)
+        };
+        assert!(full(0, 1, 5) && full(9, 250, 5));
+        assert!(!full(1, 10, 5) && !full(0, 1, 0));
+    }
+}

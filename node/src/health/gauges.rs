@@ -1,0 +1,106 @@
+//! Sets the gauges of the cluster, of replication lag and of desks when somebody reads the metrics.
+//! Invariant: this waits for no other node. Only the leader of a shard reports its figures, so sums over all nodes are right.
+
+use crate::startup::App;
+use cluster::node::{ClusterNode, ClusterStatus};
+use proto::ids::SiteId;
+use proto::log::command::Target;
+use proto::model::desk::SeatState;
+use std::time::{Duration, Instant};
+
+/// The sums over all sites whose desks this node leads.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Desks {
+    waiting: u64,
+    assigned: u64,
+    agents_online: u64,
+}
+
+/// How long the figures stay fresh. Reading them looks at the desks of all sites, on the threads that run the replicas.
+const FRESH_FOR: Duration = Duration::from_secs(1);
+
+/// When the figures were read last. Callers that come while they are read wait for them.
+#[derive(Debug, Default)]
+pub struct Figures(tokio::sync::Mutex<Option<Instant>>);
+
+impl Figures {
+    /// Reads the figures unless they are fresh.
+    async fn refresh(&self, read: impl Future<Output = ()>) {
+        let mut last = self.0.lock().await;
+        if last.is_none_or(|at| at.elapsed() >= FRESH_FOR) {
+            read.await;
+            *last = Some(Instant::now());
+        }
+    }
+}
+
+/// Sets the gauges if they are older than a second. A node that is stopping keeps its last values.
+pub async fn refresh(app: &App) {
+    app.figures.refresh(read(app)).await;
+}
+
+async fn read(app: &App) {
+    let node = app.cluster.clone();
+    // The state of a shard may be on disk, so an HTTP thread must not read it.
+    let Some((status, desks)) = app.on_raft(async move { (node.status(), desks(&node)) }).await else { return };
+    show_cluster(&status);
+    metrics::gauge!("chat_desk_waiting").set(desks.waiting as f64);
+    metrics::gauge!("chat_desk_assigned").set(desks.assigned as f64);
+    metrics::gauge!("chat_desk_agents_online").set(desks.agents_online as f64);
+}
+
+fn show_cluster(status: &ClusterStatus) {
+    let count = |count: usize| count as f64;
+    let led = status.shards.iter().filter(|shard| shard.serving);
+    let lag = led.clone().flat_map(|shard| &shard.replicas).filter_map(|replica| replica.lag).max();
+    let (up, down): (Vec<_>, Vec<_>) = status.nodes.iter().partition(|node| node.up);
+    metrics::gauge!("chat_cluster_shards").set(count(status.shards.len()));
+    metrics::gauge!("chat_cluster_shards_led").set(count(led.count()));
+    metrics::gauge!("chat_cluster_shards_leaderless")
+        .set(count(status.shards.iter().filter(|shard| !shard.is_led).count()));
+    metrics::gauge!("chat_cluster_lag_max").set(lag.unwrap_or(0) as f64);
+    metrics::gauge!("chat_cluster_nodes_up").set(count(up.len()));
+    metrics::gauge!("chat_cluster_nodes_down").set(count(down.len()));
+    metrics::gauge!("chat_cluster_nodes_dead").set(count(status.nodes.iter().filter(|node| node.dead).count()));
+}
+
+fn desks(node: &ClusterNode) -> Desks {
+    let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
+    let mut sum = Desks::default();
+    for shard in node.router.locals().iter().filter(|shard| shard.serving().is_some()) {
+        let here = sites.iter().filter(|site| Target::Desk(**site).shard(node.shards) == shard.id);
+        for site in here {
+            // Reads one site at a time, so that the shard can do its own work in between.
+            match shard.peek(|state, rows| state.desk(rows, *site)) {
+                Ok(desk) => {
+                    sum.waiting += desk.queue_len;
+                    let is_here = |seat: &&chat::SeatView| seat.state != SeatState::Offline;
+                    sum.agents_online += desk.seats.iter().filter(is_here).count() as u64;
+                    sum.assigned += desk.seats.iter().map(|seat| u64::from(seat.open)).sum::<u64>();
+                }
+                Err(error) => drop(shard.halt(&error.to_string())),
+            }
+        }
+    }
+    sum
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    #[tokio::test]
+    async fn a_hundred_readers_at_once_cost_one_look() {
+        let (figures, looks) = (Figures::default(), AtomicUsize::new(0));
+        let look = || async {
+            tokio::task::yield_now().await;
+            looks.fetch_add(1, Ordering::Relaxed);
+        };
+        futures_util::future::join_all((0..100).map(|_| figures.refresh(look()))).await;
+        assert_eq!(looks.load(Ordering::Relaxed), 1);
+        *figures.0.lock().await = Instant::now().checked_sub(FRESH_FOR);
+        figures.refresh(look()).await;
+        assert_eq!(looks.load(Ordering::Relaxed), 2, "a second later they are read again");
+    }
+}

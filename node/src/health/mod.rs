@@ -1,0 +1,86 @@
+//! Answers health checks and serves the metrics.
+//! Invariant: live means that the process answers; ready means that clients can be served now.
+
+pub(crate) mod disk_watch;
+pub mod gauges;
+pub(crate) mod leader_history;
+pub(crate) mod peer_watch;
+pub(crate) mod recent_figures;
+pub(crate) mod tcp_watch;
+
+use crate::gateway::{refuse, retry_after};
+use crate::startup::App;
+use crate::util::client_address;
+use actix_web::web::Data;
+use actix_web::{HttpRequest, HttpResponse};
+use ipnet::IpNet;
+use proto::client::ErrorCode;
+use std::net::IpAddr;
+use std::sync::atomic::Ordering;
+
+/// When to ask again while the node is not ready, in milliseconds.
+const ASK_AGAIN_MS: u64 = 1_000;
+
+pub async fn live() -> HttpResponse {
+    HttpResponse::Ok().json(serde_json::json!({ "live": true }))
+}
+
+/// Why clients cannot be served now; empty when they can.
+fn unready(app: &App) -> Vec<&'static str> {
+    let mut reasons = Vec::new();
+    if app.draining.load(Ordering::Acquire) {
+        reasons.push("this node is going away");
+    }
+    if !app.cluster.is_ready() {
+        reasons.push("not every shard has a leader that this node can reach and that a majority answers");
+    }
+    reasons
+}
+
+pub async fn ready(app: Data<App>) -> HttpResponse {
+    let reasons = unready(&app);
+    if reasons.is_empty() {
+        return HttpResponse::Ok().json(serde_json::json!({ "ready": true, "reasons": reasons }));
+    }
+    let body = serde_json::json!({ "ready": false, "reasons": reasons, "retry_after_ms": ASK_AGAIN_MS });
+    HttpResponse::ServiceUnavailable().insert_header(retry_after(ASK_AGAIN_MS)).json(body)
+}
+
+/// `GET /metrics` at the clients' listener: for everybody, or for the networks that the operator named.
+pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    let peer = request.peer_addr().map(|address| address.ip().to_canonical());
+    let address = client_address::of(&request, &app.trusted_proxies);
+    // Behind a proxy that was not named to this node, the real address of the caller is unknown.
+    let is_hidden = address == peer && client_address::is_forwarded(&request);
+    if !may_read(&app.metrics_allow, address.filter(|_| !is_hidden)) {
+        return refuse(ErrorCode::Forbidden, "--metrics-allow does not name your network");
+    }
+    figures(app).await
+}
+
+fn may_read(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
+    allowed.is_empty() || address.is_some_and(|address| allowed.iter().any(|network| network.contains(&address)))
+}
+
+/// All metrics, in the text format of Prometheus.
+pub async fn figures(app: Data<App>) -> HttpResponse {
+    // Reads the gauges now, so that they are current.
+    crate::health::gauges::refresh(&app).await;
+    metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(unready(&app).is_empty())));
+    let text = crate::telemetry::metric_aliases::with_aliases(app.metrics.render());
+    HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_are_for_everybody_or_for_the_networks_that_are_named() {
+        let address = |text: &str| text.parse().ok();
+        assert!(may_read(&[], address("198.51.100.7")) && may_read(&[], None));
+        let allowed = ["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];
+        assert!(may_read(&allowed, address("10.1.2.3")) && may_read(&allowed, address("fd00::7")));
+        assert!(!may_read(&allowed, address("198.51.100.7")) && !may_read(&allowed, None));
+    }
+}

@@ -1,0 +1,115 @@
+//! Asks the other nodes for their time, and warns when this node's clock differs from theirs, because a leader dates messages by its own clock, or when the
+//! network to them is slow. Invariant: a node calls its clock wrong only when it differs from most of the cluster. Of two nodes, both report the difference.
+
+use crate::calls::ask::clock_of;
+use crate::telemetry::warnings::{self, Debounce, Warning};
+use cluster::node::ClusterNode;
+use cluster::shard::now_ms;
+use futures_util::future::join_all;
+use proto::ids::NodeId;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
+
+/// Time between two questions.
+const ASK_EVERY: Duration = Duration::from_millis(400);
+/// An answer that took longer is ignored: it says too little about the other clock.
+const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+/// Slower answers are reported: every message waits for one node at least. Between regions, an answer takes less.
+const SLOW: Duration = Duration::from_millis(150);
+/// Larger differences are reported, in milliseconds: people would see messages out of order.
+const OFF_MAX_MS: i64 = 2_000;
+
+/// What another node answered.
+struct Answer {
+    from: NodeId,
+    took: Duration,
+    /// How far this node's clock is ahead of the other; `None` when the answer took too long to say.
+    ahead_ms: Option<i64>,
+}
+
+/// Compares this node with the others until it is gone.
+pub async fn watch(node: Weak<ClusterNode>) {
+    let (mut clock, mut links) = (Debounce::after_one(), Debounce::after_two());
+    let mut ticks = tokio::time::interval(ASK_EVERY);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    loop {
+        ticks.tick().await;
+        let Some(node) = node.upgrade() else { return };
+        let peers = node.transport.peers().into_iter().filter(|peer| node.hears(peer.node));
+        let answers: Vec<Answer> = join_all(peers.map(|peer| ask(&node, peer.node))).await;
+        let off = clock.measured(clock_warning(&answers), Instant::now());
+        warnings::update(
+            off,
+            |known| matches!(known, Warning::Clock { .. }),
+            "the clock agrees with the other nodes again",
+        );
+        // A node that stopped meanwhile is no slow link.
+        let answers = answers.into_iter().filter(|answer| node.hears(answer.from)).collect();
+        let slow = links.measured(link_warning(node.me, answers), Instant::now());
+        warnings::update(
+            slow,
+            |known| matches!(known, Warning::SlowLink { .. }),
+            "the other nodes answer in time again",
+        );
+    }
+}
+
+async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> Answer {
+    let (asked, asked_ms) = (Instant::now(), now_ms());
+    let theirs_ms = tokio::time::timeout(ANSWER_WITHIN, clock_of(node, peer)).await.ok().flatten();
+    let took = asked.elapsed();
+    let then_ms = asked_ms + took.as_millis() as u64 / 2;
+    Answer { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
+}
+
+fn clock_warning(answers: &[Answer]) -> Option<Warning> {
+    let mut ahead: Vec<i64> = answers.iter().filter_map(|answer| answer.ahead_ms).chain([0]).collect();
+    let (ahead_ms, of_two) = (typical(&mut ahead), ahead.len() == 2);
+    metrics::gauge!("chat_clock_ahead_seconds").set(ahead_ms as f64 / 1e3);
+    (ahead_ms.abs() > OFF_MAX_MS).then_some(Warning::Clock { ahead_ms, of_two })
+}
+
+/// Both ends of a link measure the same. The node with the lower number reports it.
+fn link_warning(me: NodeId, answers: Vec<Answer>) -> Option<Warning> {
+    let slow: Vec<Answer> = answers.into_iter().filter(|answer| answer.took > SLOW && answer.from > me).collect();
+    let answer_ms = slow.iter().map(|answer| answer.took.as_millis() as u64).max()?;
+    Some(Warning::SlowLink { to: slow.into_iter().map(|answer| answer.from).collect(), answer_ms })
+}
+
+/// How far my clock is ahead of theirs.
+fn difference(mine_ms: u64, theirs_ms: u64) -> i64 {
+    i64::try_from(i128::from(mine_ms) - i128::from(theirs_ms)).unwrap_or(i64::MAX)
+}
+
+/// The median of how far this clock is ahead of each clock, itself included. With two nodes, the whole difference.
+fn typical(ahead_ms: &mut [i64]) -> i64 {
+    ahead_ms.sort_unstable();
+    match ahead_ms {
+        [one, other] => *if *one == 0 { other } else { one },
+        all => all.get(all.len() / 2).copied().unwrap_or(0),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_clock_that_is_off_is_called_wrong() {
+        let off = 3 * 3_600_000;
+        // Three nodes: as seen by the one with the wrong clock, and by another.
+        assert_eq!(typical(&mut [0, off, off + 3]), off);
+        assert_eq!(typical(&mut [0, 2, -off]), 0);
+        assert_eq!((typical(&mut [0, off]), typical(&mut [0, -off]), typical(&mut [0])), (off, -off, 0));
+    }
+
+    #[test]
+    fn a_slow_link_is_reported_by_one_of_its_ends() {
+        let answer = |node: u32, ms| Answer { from: NodeId(node), took: Duration::from_millis(ms), ahead_ms: None };
+        let slow = |me: u32, answers| link_warning(NodeId(me), answers);
+        let expected = Warning::SlowLink { to: vec![NodeId(2), NodeId(3)], answer_ms: 300 };
+        assert_eq!(slow(1, vec![answer(2, 200), answer(3, 300), answer(4, 3)]), Some(expected));
+        assert_eq!(slow(2, vec![answer(1, 200), answer(3, 3)]), None);
+    }
+}

@@ -1,0 +1,55 @@
+//! Writes times for people, by the clock of a site: the time zone of its opening hours.
+
+use super::business_hours::zone;
+use crate::api::desk::DeskView;
+use crate::calls::ask::{Ask, ask_leader};
+use cluster::node::ClusterNode;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use proto::ids::SiteId;
+use proto::log::command::Target;
+
+/// The clock of a site. One without opening hours has UTC, and says so.
+#[derive(Debug, Clone, Default)]
+pub struct SiteClock(Option<TimeZone>);
+
+impl SiteClock {
+    /// Asks the site's desk for its time zone. Without an answer it is UTC, so that a transcript does not have to wait.
+    /// Call it on the cluster's runtime.
+    pub async fn of(node: &ClusterNode, site: SiteId) -> SiteClock {
+        let desk: Option<DeskView> =
+            ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site }).await;
+        SiteClock(desk.and_then(|desk| desk.rules.hours).and_then(|hours| zone(&hours.zone)))
+    }
+
+    /// The time of a line (RFC 3339) in this form, as `strftime` takes it.
+    pub fn written(&self, at: &str, form: &str) -> String {
+        let Ok(time) = at.parse::<Timestamp>() else { return at.to_owned() };
+        match &self.0 {
+            Some(zone) => time.to_zoned(zone.clone()).strftime(form).to_string(),
+            None => format!("{} UTC", time.to_zoned(TimeZone::UTC).strftime(form)),
+        }
+    }
+}
+
+#[cfg(test)]
+impl SiteClock {
+    pub fn in_zone(name: &str) -> SiteClock {
+        SiteClock(zone(name))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_is_written_by_the_sites_clock() {
+        let at = "2026-12-18T15:39:36.048Z";
+        let form = "%-d %B %Y, %H:%M";
+        assert_eq!(SiteClock::in_zone("Asia/Shanghai").written(at, form), "18 December 2026, 23:39");
+        assert_eq!(SiteClock::in_zone("Asia/Kolkata").written(at, "%Y年%-m月%-d日 %H:%M"), "2026年12月18日 21:09");
+        assert_eq!(SiteClock::default().written(at, form), "18 December 2026, 15:39 UTC");
+        assert_eq!(SiteClock::default().written("", form), "");
+    }
+}

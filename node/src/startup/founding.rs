@@ -1,0 +1,220 @@
+//! Tells the operator what the first start of a data directory created: the cluster's name, the admin password, the link for the first owner, the
+//! credential of the commands.
+//! Invariant: a new cluster is founded only when that was asked for, and a secret is printed only to a terminal.
+
+use super::config::Config;
+use super::setup_link::{self, SetupLink};
+use super::{App, CREDENTIAL, save_credential};
+use crate::util::secrets::{self, Secret};
+use actix_web::web::Data;
+use anyhow::{Context, bail};
+use cluster::node::{ClusterNode, Identity};
+use proto::log::command::NodeAddress;
+use proto::peer::MetaReply;
+use std::io::IsTerminal;
+use std::path::Path;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+use tokio::runtime::Handle;
+
+/// Longest wait for the new cluster before the next steps are printed anyway.
+const READY_WITHIN: Duration = Duration::from_secs(10);
+const LOOK_EVERY: Duration = Duration::from_millis(300);
+/// The file for the password when standard output is not a terminal.
+const PASSWORD_FILE: &str = "admin-password";
+
+/// Refuses to found a second cluster when the flags suggest that the operator wants to join one.
+/// # Errors
+/// The flags to use instead.
+pub fn check(config: &Config) -> anyhow::Result<()> {
+    if config.token.is_some() && config.join.is_none() && Identity::load(&config.data_dir)?.is_none() {
+        bail!(
+            "--token is given without --join: add --join HOST:PEERPORT, the peer address of any node of the cluster; to found a new cluster, leave out --token"
+        );
+    }
+    Ok(())
+}
+
+/// Prints which cluster the directory now belongs to. A new cluster also gets its admin password and a link for its first owner, and in a terminal the
+/// next steps.
+/// # Errors
+/// The password cannot be written.
+pub fn announce(
+    node: &Arc<ClusterNode>,
+    dir: &Path,
+    address: &NodeAddress,
+    password: &Secret,
+    runtime: &Handle,
+) -> anyhow::Result<()> {
+    let shown = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+    let (cluster, place) = (node.cluster, shown.display());
+    if node.founded() {
+        println!("founded cluster {cluster} in {place}");
+        let is_terminal = std::io::stdout().is_terminal();
+        let password = password_line(&shown, password, is_terminal)?;
+        let link = match runtime.block_on(store_link(node)) {
+            Ok(link) => Some(link.address(&address.client)),
+            Err(why) => {
+                tracing::warn!(%why, "no link for the first owner: create one with `everdesk admin setup-links create`");
+                None
+            }
+        };
+        if is_terminal {
+            let program = std::env::args().next().unwrap_or_else(|| "everdesk".to_owned());
+            let steps = next_steps(address, &program, &shown);
+            let link = link.map(|link| link_text(&link)).unwrap_or_default();
+            let text = format!("\n{steps}\n{password}{link}");
+            runtime.spawn(print_when_ready(Arc::downgrade(node), text));
+        } else {
+            println!("{password}");
+            if let Some(link) = link {
+                println!("{}", save_link(&shown, &link)?);
+            }
+        }
+    } else if node.is_first_start() {
+        println!("{} of cluster {cluster} in {place}", node.me);
+    }
+    Ok(())
+}
+
+/// Creates the link for the first owner, and returns it once it is valid.
+async fn store_link(node: &ClusterNode) -> Result<SetupLink, String> {
+    let link = SetupLink::new().map_err(|error| error.to_string())?;
+    match node.meta_propose(link.command(), READY_WITHIN).await {
+        MetaReply::Done => Ok(link),
+        MetaReply::Refused { reason } => Err(reason),
+        _ => Err("the meta group did not answer in time".to_owned()),
+    }
+}
+
+fn link_text(link: &str) -> String {
+    format!("\n\nBegin here: create your site and your account. This link works once, for a day.\n{link}")
+}
+
+/// Saves the link for the first owner where only the user of this node can read it, and returns the line that names the file.
+fn save_link(dir: &Path, link: &str) -> anyhow::Result<String> {
+    cluster::atomic_file::replace(dir, setup_link::FILE, &[link.as_bytes(), b"\n"])
+        .context("the link for the first owner could not be saved")?;
+    Ok(format!("setup link: {}", dir.join(setup_link::FILE).display()))
+}
+
+/// Prints a text below the log lines of the start, so that people see it.
+async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
+    let until = Instant::now() + READY_WITHIN;
+    loop {
+        tokio::time::sleep(LOOK_EVERY).await;
+        let Some(node) = node.upgrade() else { return };
+        let status = node.upgrade_status();
+        // Each shard logs when it gets the newest version, and that would follow the text.
+        let is_quiet = status.shards.iter().all(|(_, version)| *version == status.version);
+        if node.is_ready() && is_quiet || Instant::now() >= until {
+            println!("{text}");
+            return;
+        }
+    }
+}
+
+/// What to do with a new cluster, with commands that can be copied.
+fn next_steps(address: &NodeAddress, program: &str, dir: &Path) -> String {
+    let NodeAddress { client, admin, .. } = address;
+    let (program, dir) = (quoted(program), quoted(&dir.display().to_string()));
+    format!(
+        "Everdesk is ready. Write as a visitor at http://{client}/demo/
+Add yourself as an agent, in another terminal:
+  printf %s 'a long password' | {program} agent add --site demo \\
+    --name ann --password-stdin --data-dir {dir}
+and answer at http://{client}/console/
+The admin API is at http://{admin}/docs/ for the user admin."
+    )
+}
+
+/// Quotes a word for the shell if it needs that.
+fn quoted(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/._-+:@%".contains(c);
+    if !word.is_empty() && word.chars().all(is_plain) {
+        return word.to_owned();
+    }
+    format!("'{}'", word.replace('\'', r"'\''"))
+}
+
+/// The line that tells the password. Without a terminal it names a file, because the output of services is kept for years and read by many.
+pub fn password_line(dir: &Path, password: &Secret, is_terminal: bool) -> anyhow::Result<String> {
+    if is_terminal {
+        return Ok(format!("admin password: {}", password.expose()));
+    }
+    cluster::atomic_file::replace(dir, PASSWORD_FILE, &[password.expose().as_bytes(), b"\n"]).context(
+        "the admin password could not be saved; `everdesk admin credentials renew password` creates a new one",
+    )?;
+    Ok(format!("admin password: {}", dir.join(PASSWORD_FILE).display()))
+}
+
+/// Creates a new credential for the commands on this machine when the one in the data directory was the founder's token and that was replaced.
+pub async fn follow_credential(app: Data<App>, dir: std::path::PathBuf) {
+    loop {
+        let Some(mut changes) = app.cluster.watch_meta() else {
+            // A node that is joining has no replica of the meta group yet.
+            actix_web::rt::time::sleep(std::time::Duration::from_millis(500)).await;
+            continue;
+        };
+        loop {
+            let is_void = app.cluster.with_meta(|state| state.is_void(&app.local_token.lock())) == Some(true);
+            if is_void && let Err(error) = replace_credential(&app, &dir) {
+                tracing::error!(%error, "no new credential could be written to {CREDENTIAL}: use --api-token for commands on this machine");
+            }
+            if changes.changed().await.is_err() {
+                break;
+            }
+        }
+    }
+}
+
+fn replace_credential(app: &App, dir: &Path) -> anyhow::Result<()> {
+    let token = secrets::mint_plain_token("admin")?;
+    let text = std::fs::read_to_string(dir.join(CREDENTIAL)).unwrap_or_default();
+    let known: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+    let address = known["url"].as_str().unwrap_or_default().trim_start_matches("http://");
+    save_credential(dir, address, &token)?;
+    *app.local_token.lock() = token.hash();
+    tracing::info!("the founder's token was replaced: {CREDENTIAL} has a new one, which is valid at this node");
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn a_first_start_ends_with_addresses_and_a_command_to_copy() {
+        let text = |port: u16| format!("127.0.0.1:{port}");
+        let address = NodeAddress { peer: text(7080), client: text(8080), admin: text(9080) };
+        let steps = next_steps(&address, "./everdesk", Path::new("/srv/it's data"));
+        assert!(steps.contains("http://127.0.0.1:8080/demo/") && steps.contains("http://127.0.0.1:8080/console/"));
+        assert!(steps.contains("| ./everdesk agent add --site demo"), "{steps}");
+        assert!(steps.contains(r"--data-dir '/srv/it'\''s data'"), "{steps}");
+        assert!(steps.lines().all(|line| line.len() <= 80), "{steps}");
+    }
+
+    #[test]
+    fn the_password_is_printed_to_people_and_else_written_for_its_owner() {
+        let dir = tempfile::tempdir().unwrap();
+        let password = Secret::new("correct-horse".into());
+        assert_eq!(password_line(dir.path(), &password, true).unwrap(), "admin password: correct-horse");
+        assert!(std::fs::read_dir(dir.path()).unwrap().next().is_none());
+        let line = password_line(dir.path(), &password, false).unwrap();
+        let file = Path::new(line.strip_prefix("admin password: ").unwrap());
+        assert_eq!(std::fs::read_to_string(file).unwrap(), "correct-horse\n");
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    }
+
+    #[test]
+    fn the_link_of_a_first_start_is_saved_for_its_owner_alone() {
+        let dir = tempfile::tempdir().unwrap();
+        let link = "http://127.0.0.1:8080/admin/#start=setup.secret";
+        let line = save_link(dir.path(), link).unwrap();
+        assert!(!line.contains("secret"), "{line}");
+        let file = Path::new(line.strip_prefix("setup link: ").unwrap());
+        assert_eq!(std::fs::read_to_string(file).unwrap().trim_end(), link);
+        assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    }
+}

@@ -1,0 +1,385 @@
+//! Starts and stops a node process: its runtimes, listeners and background tasks.
+//! Invariant: the cluster has a runtime of its own, and HTTP threads only hand work over to it.
+
+pub mod config;
+pub mod data_dir;
+pub(crate) mod founding;
+pub(crate) mod setup_link;
+
+use crate::admin::settings;
+use crate::archive::Archive;
+use crate::archive::retention::Aging;
+use crate::email::Mailer;
+use crate::gateway::LoginLimit;
+use crate::http::body_budget::{BodyBudget, limit_body};
+use crate::http::clients_server;
+use crate::http::listener::{Capacity, KEEP_ALIVE, protect};
+use crate::push::{Hub, SocketLimits};
+use crate::rate_limits;
+use crate::search::Indexes;
+use crate::shard_calls::{NodeHooks, Outside};
+use crate::startup::config::{Config, half_the_cores};
+use crate::startup::data_dir::DataDir;
+use crate::util::egress::Allowed;
+use crate::util::geo::{self, Geo};
+use crate::util::secrets::{self, Secret};
+use actix_web::middleware::from_fn;
+use actix_web::web::Data;
+use actix_web::{App as HttpApp, HttpServer};
+use anyhow::Context;
+use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
+use parking_lot::Mutex;
+use proto::log::command::{NodeAddress, NodeState, TokenHash};
+use std::net::TcpListener;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use tokio::runtime::{Builder, Handle};
+
+/// Open files that a process may have when the system does not say.
+const FILES_DEFAULT: u64 = 1_024;
+/// Longest time from the signal until the replicas have stopped. The process has 10 s in all.
+const STOP_WITHIN: Duration = Duration::from_secs(8);
+/// Time over which clients are disconnected when the node stops.
+const STOP_OVER: Duration = Duration::from_secs(1);
+/// Longest time for moving the shard leaders to other nodes.
+const HAND_OVER_WITHIN: Duration = Duration::from_secs(2);
+/// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the periodic work would keep
+/// hundreds alive after a peak, each with a stack and the allocators' caches.
+const IDLE_THREAD_ENDS_AFTER: Duration = Duration::from_secs(1);
+
+/// What every request handler can use.
+pub struct App {
+    pub cluster: Arc<ClusterNode>,
+    pub hub: Arc<Hub>,
+    pub runtime: Handle,
+    pub draining: AtomicBool,
+    /// Networks of proxies whose `X-Forwarded-For` is believed.
+    pub trusted_proxies: Vec<ipnet::IpNet>,
+    pub logins: LoginLimit,
+    /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
+    pub password_seen: Mutex<Option<TokenHash>>,
+    pub metrics: Arc<crate::telemetry::metric_recorder::Recorder>,
+    /// Networks that may read the metrics at the clients' listener. Empty: everybody may.
+    pub metrics_allow: Vec<ipnet::IpNet>,
+    pub figures: crate::health::gauges::Figures,
+    /// Hash of this node's own admin token, which is in its data directory.
+    pub local_token: Mutex<TokenHash>,
+    /// Backups that this node is making.
+    pub backups: crate::backup::Jobs,
+    pub admin: crate::admin::Shared,
+    pub audit: crate::audit::Audit,
+    pub(crate) bodies: BodyBudget,
+    pub uploads: crate::attachments::Uploads,
+    pub geo: Arc<Geo>,
+    /// `None` when this node sends no e-mails.
+    pub mailer: Option<Arc<Mailer>>,
+    pub downloads: crate::email::Downloads,
+    pub archive: Arc<Archive>,
+}
+
+impl App {
+    /// Runs cluster work on the cluster's runtime, and waits for it without blocking the HTTP thread.
+    /// # Errors
+    /// `None`: the work panicked, or the node is stopping.
+    pub async fn on_raft<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
+        self.runtime.spawn(work).await.ok()
+    }
+}
+
+/// Runs a node until it is told to stop.
+/// # Errors
+/// What keeps the node from starting, as one line.
+pub fn run(config: Config) -> anyhow::Result<()> {
+    config.validate()?;
+    #[cfg(feature = "failpoints")]
+    proto::testing::failpoints::arm_from_environment().map_err(anyhow::Error::msg)?;
+    crate::telemetry::init(&config.log).map_err(anyhow::Error::msg)?;
+    // Locked before the ports are opened: a second node that is started by mistake is told about the directory, not about a port.
+    let _claim = DataDir::claim(&config.data_dir)?;
+    founding::check(&config)?;
+    tracing::debug!(?config, "starting");
+    let capacity = capacity();
+    let metrics = crate::telemetry::metrics::install()?;
+    let geo = Geo::open(config.geo_file.as_deref()).map_err(|error| {
+        let file = config.geo_file.as_deref().unwrap_or(Path::new("")).display();
+        anyhow::anyhow!("--geo-file {file} {error}")
+    })?;
+    let bind = |address: std::net::SocketAddr| {
+        cluster::transport::listen(address).with_context(|| format!("cannot listen on {address}"))
+    };
+    let (clients, peers, admin) = (bind(config.listen)?, bind(config.peer_listen)?, bind(config.admin_listen)?);
+    let address = NodeAddress {
+        peer: config.advertised(peers.local_addr()?),
+        client: config.advertised(clients.local_addr()?),
+        admin: config.advertised(admin.local_addr()?),
+    };
+    let runtime = Builder::new_multi_thread()
+        .worker_threads(config.raft_threads.unwrap_or_else(half_the_cores))
+        .thread_name("raft")
+        .thread_keep_alive(IDLE_THREAD_ENDS_AFTER)
+        .enable_all()
+        .build()?;
+    let handle = runtime.handle().clone();
+    let hub = Hub::new(handle.clone());
+    hub.limit_sockets(SocketLimits { all: capacity.sockets, of_address: config.sockets_per_address });
+    let token = match (kept_credential(&config), &config.admin_token_file) {
+        (Some(kept), _) => kept,
+        (None, Some(file)) => secrets::read_admin_token(file)?,
+        (None, None) => secrets::mint_plain_token("admin")?,
+    };
+    // The token is saved before the cluster is founded, or it could be lost while only the cluster knows it.
+    save_credential(&config.data_dir, &address.admin, &token)?;
+    let allowed = Allowed::new(config.webhook_allow.clone());
+    let mailer = Mailer::new(&config.smtp, &handle).map_err(anyhow::Error::msg)?;
+    let aging = Aging::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
+    let archive = aging.archive.clone();
+    let outside = Outside { allowed: allowed.clone(), mailer: mailer.clone(), aging };
+    let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, outside)?;
+    hub.attach(&cluster);
+    let app = Data::new(App {
+        cluster,
+        hub,
+        runtime: handle,
+        draining: AtomicBool::new(false),
+        logins: LoginLimit::default(),
+        password_seen: Mutex::default(),
+        trusted_proxies: config.trusted_proxy.clone(),
+        metrics,
+        metrics_allow: config.metrics_allow.clone(),
+        figures: Default::default(),
+        local_token: Mutex::new(token.hash()),
+        backups: Default::default(),
+        admin: crate::admin::Shared::new(config.allow_drills, allowed),
+        audit: Default::default(),
+        bodies: BodyBudget::default(),
+        uploads: Default::default(),
+        geo: Arc::new(geo),
+        mailer,
+        downloads: Default::default(),
+        archive,
+    });
+    spawn_watchers(&app);
+    serve(&config, app.clone(), &address, clients, admin, capacity)?;
+    let reason = app.cluster.watch_end().borrow().clone();
+    runtime.shutdown_timeout(Duration::from_secs(1));
+    reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
+}
+
+/// Starts the tasks that watch the cluster, on its runtime.
+fn spawn_watchers(app: &App) {
+    app.runtime.spawn(crate::backup::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(crate::health::peer_watch::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(crate::health::disk_watch::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(crate::site::storage_quota::watch(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(crate::health::leader_history::watch_meta(Arc::downgrade(&app.hub)));
+}
+
+/// Raises the limit of open files as far as the system allows, and computes how many clients that allows.
+fn capacity() -> Capacity {
+    // If the system does not say, this is what every Linux allows.
+    let files = rlimit::increase_nofile_limit(u64::MAX).unwrap_or(FILES_DEFAULT);
+    let capacity = Capacity::of(files);
+    tracing::info!(files, sockets = capacity.sockets, "limits of this node: open files, and sockets of clients");
+    capacity
+}
+
+/// Prints the node's addresses, for people who start it by hand.
+fn say_where(address: &NodeAddress) {
+    println!(
+        "everdesk {}: clients http://{} peers {} admin http://{}",
+        env!("CARGO_PKG_VERSION"),
+        address.client,
+        address.peer,
+        address.admin
+    );
+}
+
+/// The file with the address and token of the admin API, for the commands on this machine.
+pub(crate) const CREDENTIAL: &str = "admin.json";
+
+fn start_cluster(
+    config: &Config,
+    address: NodeAddress,
+    peers: TcpListener,
+    handle: &Handle,
+    hub: Arc<Hub>,
+    token: &Secret,
+    outside: Outside,
+) -> anyhow::Result<Arc<ClusterNode>> {
+    // Only founding a cluster uses the password. If that was interrupted, this start continues it.
+    let password = secrets::mint_password()?;
+    let (founding, addresses) = (password.clone(), address.clone());
+    let join = config.join.clone().map(|address| Join {
+        address,
+        token: config.token.as_ref().map(|token| token.expose().to_owned()).unwrap_or_default(),
+    });
+    let node_config = NodeConfig {
+        data_dir: config.data_dir.clone(),
+        address,
+        join,
+        shards: config.shards,
+        timings: config.timings(),
+        compaction: Default::default(),
+        dead_after: Duration::from_secs(config.dead_after_s),
+        zone: config.zone.clone(),
+        admin_token: token.hash(),
+    };
+    peers.set_nonblocking(true)?;
+    let (runtime, allow_drills) = (handle.clone(), config.allow_drills);
+    let indexes = Indexes::new(Some(config.data_dir.clone()));
+    let started = handle.block_on(async move {
+        let listener = tokio::net::TcpListener::from_std(peers)?;
+        let make_hooks = move |weak| NodeHooks::new(weak, hub, runtime, allow_drills, outside, indexes) as Arc<_>;
+        let password = move || secrets::hash_password(founding.expose()).map_err(|error| error.to_string());
+        anyhow::Ok(ClusterNode::start(node_config, None, listener.into(), make_hooks, password).await?)
+    });
+    let node = started.with_context(|| format!("data directory {}", config.data_dir.display()))?;
+    if node.founded() {
+        handle.block_on(rate_limits::set_first_mode(&node, config.rate_limits));
+    }
+    founding::announce(&node, &config.data_dir, &addresses, &password, handle)?;
+    Ok(node)
+}
+
+/// The token of an earlier start. It must not change, because the founder's is valid at every node.
+fn kept_credential(config: &Config) -> Option<Secret> {
+    let text = std::fs::read_to_string(config.data_dir.join(CREDENTIAL)).ok()?;
+    let body: serde_json::Value = serde_json::from_str(&text).ok()?;
+    body["token"].as_str().filter(|token| !token.is_empty()).map(|token| Secret::new(token.to_owned()))
+}
+
+/// Saves the credential for the commands on this machine. Only the owner can read the file.
+pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow::Result<()> {
+    let body = serde_json::json!({ "url": format!("http://{admin}"), "token": token.expose() });
+    Ok(cluster::atomic_file::replace(dir, CREDENTIAL, &[body.to_string().as_bytes()])?)
+}
+
+fn operators_server(app: Data<App>, listener: TcpListener) -> std::io::Result<actix_web::dev::Server> {
+    let server = HttpServer::new(move || {
+        HttpApp::new()
+            .app_data(app.clone())
+            .wrap(from_fn(limit_body))
+            .wrap(from_fn(crate::gateway::allow_operators_pages))
+            .wrap(from_fn(protect))
+            .configure(crate::admin::configure)
+    });
+    let server = server.workers(1).keep_alive(KEEP_ALIVE).disable_signals().shutdown_timeout(1);
+    Ok(server.listen(listener)?.run())
+}
+
+fn serve(
+    config: &Config,
+    app: Data<App>,
+    address: &NodeAddress,
+    clients: TcpListener,
+    admin: TcpListener,
+    capacity: Capacity,
+) -> anyhow::Result<()> {
+    let workers = config.http_workers.unwrap_or_else(half_the_cores);
+    let data_dir = config.data_dir.clone();
+    let system = actix_web::rt::System::new();
+    system.block_on(async move {
+        // Before anybody can learn that the node is ready: until then, a signal ends the process like a crash.
+        let signalled = catch_signals().context("cannot catch signals")?;
+        say_where(address);
+        let threads = (workers, capacity.per_worker(workers));
+        let server = clients_server::start(&app, clients, threads)?;
+        let admin = operators_server(app.clone(), admin)?;
+        let (stop_clients, stop_admin) = (server.handle(), admin.handle());
+        let follower = actix_web::rt::spawn(follow_wanted(app.clone()));
+        actix_web::rt::spawn(settings::follow_log_filter(app.clone()));
+        actix_web::rt::spawn(crate::startup::setup_link::end_after_first_owner(app.clone(), data_dir.clone()));
+        actix_web::rt::spawn(founding::follow_credential(app.clone(), data_dir));
+        actix_web::rt::spawn(geo::watch(Arc::downgrade(&app.geo)));
+        // Not on the cluster's runtime: each look makes some hundred system calls, for which messages would wait.
+        actix_web::rt::spawn(crate::health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
+        let stopping = async {
+            tokio::select! {
+                () = signalled => tracing::info!("stopping"),
+                () = removed(&app) => tracing::warn!("this node was removed from the cluster, and ends"),
+                () = must_end(&app) => {}
+            }
+            let deadline = tokio::time::Instant::now() + STOP_WITHIN;
+            // A node that is stopping cannot be told to serve again.
+            follower.abort();
+            app.draining.store(true, Ordering::Release);
+            let cluster = app.cluster.clone();
+            let handed = app.on_raft(async move { cluster.hand_over(HAND_OVER_WITHIN, true).await }).await;
+            if let Some(HandedOver { moved, kept }) = handed {
+                tracing::info!(moved, kept, "handed its leaders over");
+            }
+            app.hub.drain(drain_retry(&app), STOP_OVER).await;
+            stop_clients.stop(true).await;
+            stop_admin.stop(true).await;
+            let cluster = app.cluster.clone();
+            let stopped =
+                app.on_raft(async move { tokio::time::timeout_at(deadline, cluster.stop()).await.is_ok() }).await;
+            if stopped != Some(true) {
+                tracing::warn!("the replicas did not stop in time; the next start replays their logs");
+            }
+        };
+        actix_web::rt::spawn(report_repeated_lines());
+        actix_web::rt::spawn(crate::health::recent_figures::follow(app.clone()));
+        let (clients, admin, ()) = futures_util::future::join3(server, admin, stopping).await;
+        clients?;
+        admin?;
+        anyhow::Ok(())
+    })
+}
+
+/// Tells of log lines that were held back.
+async fn report_repeated_lines() {
+    loop {
+        actix_web::rt::time::sleep(Duration::from_secs(5)).await;
+        crate::telemetry::repeated_lines::report();
+    }
+}
+
+/// How long sockets are told to wait before they connect elsewhere.
+fn drain_retry(app: &App) -> Duration {
+    Duration::from_millis(settings::number(&app.cluster, settings::DRAIN_RETRY))
+}
+
+async fn must_end(app: &App) {
+    let mut end = app.cluster.watch_end();
+    if end.wait_for(Option::is_some).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+}
+
+async fn removed(app: &App) {
+    let mut wanted = app.cluster.watch_wanted();
+    if wanted.wait_for(|state| *state == NodeState::Removed).await.is_err() {
+        std::future::pending::<()>().await;
+    }
+}
+
+/// Disconnects the clients while this node is being drained, and accepts them again afterwards.
+async fn follow_wanted(app: Data<App>) {
+    let mut wanted = app.cluster.watch_wanted();
+    // A node that was drained and restarted already has its state, and would see no change.
+    wanted.mark_changed();
+    while wanted.changed().await.is_ok() {
+        let goes = *wanted.borrow_and_update() != NodeState::Active;
+        let went = app.draining.swap(goes, Ordering::AcqRel);
+        if goes && !went {
+            let over = Duration::from_secs(settings::number(&app.cluster, settings::DRAIN_OVER));
+            app.hub.drain(drain_retry(&app), over).await;
+        }
+    }
+}
+
+/// Catches SIGTERM and SIGINT from now on. The future ends with the first of them.
+fn catch_signals() -> std::io::Result<impl Future<Output = ()>> {
+    use tokio::signal::unix::{SignalKind, signal};
+    let (mut term, mut int) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    Ok(async move {
+        tokio::select! {
+            _ = term.recv() => {}
+            _ = int.recv() => {}
+        }
+    })
+}

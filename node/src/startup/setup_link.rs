@@ -1,0 +1,156 @@
+//! The link with which the first owner of a cluster is created in a browser. The meta group stores its hash, so it is valid at every node.
+//! Invariant: it ends with its first use, after a day, and for good as soon as the cluster has an owner.
+
+use super::App;
+use crate::backup::chunk::hex;
+use crate::util::secrets::{self, AuthError, Secret};
+use actix_web::web::{self, Data};
+use cluster::meta::MetaState;
+use cluster::shard::now_ms;
+use proto::log::command::{AgentRole, MetaCommand, TokenHash};
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// The first word of the link's token.
+const KIND: &str = "setup";
+/// How long a link is valid, in milliseconds.
+const LINK_MS: u64 = 86_400_000;
+/// The meta group stores the link as a setting that no operator sees: the token's SHA-256 in hexadecimal digits, a blank, and when it expires, in
+/// milliseconds since 1970.
+const SETTING: &str = "setup_link";
+/// The file with the link of the first start, when that start had no terminal.
+pub const FILE: &str = "setup-link";
+/// Longest wait for the meta group.
+const META_WITHIN: Duration = Duration::from_secs(10);
+
+/// A link that was just created.
+pub struct SetupLink {
+    token: Secret,
+    /// When it expires, in milliseconds since 1970.
+    pub until_ms: u64,
+}
+
+impl SetupLink {
+    /// # Errors
+    /// `NoRandomness`.
+    pub fn new() -> Result<SetupLink, AuthError> {
+        Ok(SetupLink { token: secrets::mint_plain_token(KIND)?, until_ms: now_ms() + LINK_MS })
+    }
+
+    /// The command that makes the link valid. It replaces an earlier link.
+    pub fn command(&self) -> MetaCommand {
+        let value = format!("{} {}", hex(&self.token.hash()), self.until_ms);
+        MetaCommand::SetSetting { name: SETTING.to_owned(), value: Some(value) }
+    }
+
+    /// The address to open. Browsers send nothing behind `#`, so the token is in no log of a proxy.
+    /// `client`: the `host:port` of a node for clients.
+    pub fn address(&self, client: &str) -> String {
+        format!("http://{client}/admin/#start={}", self.token.expose())
+    }
+}
+
+/// The hash of a link's token. People may give the whole link or only its token.
+pub fn hash_of(link: &str) -> TokenHash {
+    let link = link.trim();
+    secrets::hash_token(link.rsplit_once('=').map_or(link, |(_, token)| token))
+}
+
+/// The command that revokes the link.
+pub fn revoke() -> MetaCommand {
+    MetaCommand::SetSetting { name: SETTING.to_owned(), value: None }
+}
+
+/// Whether the link can still be used.
+pub fn is_valid(state: &MetaState, now_ms: u64, link: &TokenHash) -> bool {
+    let Some((known, until_ms)) = state.setting(SETTING).and_then(|value| value.split_once(' ')) else { return false };
+    let is_timely = until_ms.parse().is_ok_and(|until_ms: u64| now_ms < until_ms);
+    is_timely && known == hex(link) && !has_owner(state)
+}
+
+/// Whether a site of the cluster has an owner, or had one who was removed.
+pub fn has_owner(state: &MetaState) -> bool {
+    state.agents.values().any(|row| row.role == AgentRole::Owner)
+}
+
+/// Ends the link and removes its file once the cluster has an owner, however that owner was created. Otherwise the link would work again after the
+/// owner got another role.
+pub async fn end_after_first_owner(app: Data<App>, dir: PathBuf) {
+    let mut file = Some(dir.join(FILE));
+    loop {
+        let Some(mut changes) = app.cluster.watch_meta() else {
+            // A node that is joining has no replica of the meta group yet.
+            actix_web::rt::time::sleep(Duration::from_millis(500)).await;
+            continue;
+        };
+        loop {
+            let seen = app.cluster.with_meta(|state| {
+                let is_stored = state.setting(SETTING).is_some();
+                ((is_stored || file.is_some()) && has_owner(state), is_stored)
+            });
+            let (is_over, is_stored) = seen.unwrap_or_default();
+            if is_over && let Some(file) = file.take() {
+                // Most nodes have no such file.
+                let _ = web::block(move || std::fs::remove_file(file)).await;
+            }
+            if is_over && is_stored {
+                let node = app.cluster.clone();
+                // Without an answer, the next change of the meta state leads here again.
+                let _ = app.on_raft(async move { node.meta_propose(revoke(), META_WITHIN).await }).await;
+            }
+            if changes.changed().await.is_err() {
+                break;
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proto::ids::AgentId;
+    use proto::log::command::NodeAddress;
+
+    fn cluster() -> MetaState {
+        let text = || "127.0.0.1:1".to_owned();
+        let address = NodeAddress { peer: text(), client: text(), admin: text() };
+        let mut state = MetaState::default();
+        let found = MetaCommand::Bootstrap {
+            cluster: 1,
+            shards: 1,
+            address,
+            admin_token: [1; 32],
+            admin_password: String::new(),
+        };
+        state.apply(1, found);
+        state
+    }
+
+    #[test]
+    fn a_link_is_valid_until_it_expires_or_is_replaced() {
+        let mut state = cluster();
+        let (first, second) = (SetupLink::new().unwrap(), SetupLink::new().unwrap());
+        let address = first.address("127.0.0.1:8080");
+        assert!(address.starts_with("http://127.0.0.1:8080/admin/#start=setup."), "{address}");
+        let hash = hash_of(&format!(" {address}\n"));
+        assert_eq!((hash, hash), (first.token.hash(), hash_of(first.token.expose())));
+        assert!(!is_valid(&state, 0, &hash), "nobody stored it yet");
+        state.apply(2, first.command());
+        assert!(is_valid(&state, first.until_ms - 1, &hash) && !is_valid(&state, first.until_ms, &hash));
+        assert!(!is_valid(&state, 0, &second.token.hash()));
+        state.apply(3, second.command());
+        assert!(is_valid(&state, 0, &second.token.hash()) && !is_valid(&state, 0, &hash));
+    }
+
+    #[test]
+    fn a_link_ends_with_the_first_owner_and_not_with_other_agents() {
+        let mut state = cluster();
+        let link = SetupLink::new().unwrap();
+        state.apply(2, link.command());
+        let ann = MetaCommand::AddAgent { site: "demo".into(), name: "ann".into(), password: "hash".into() };
+        state.apply(3, ann);
+        assert!(is_valid(&state, 0, &link.token.hash()) && !has_owner(&state));
+        state.apply(4, MetaCommand::SetAgentRole { agent: AgentId(1), role: AgentRole::Owner });
+        assert!(!is_valid(&state, 0, &link.token.hash()) && has_owner(&state));
+    }
+}

@@ -1,0 +1,113 @@
+//! Lets the fuzz targets reach the code that reads bytes from clients, administrators and backups.
+//! Invariant: the bytes go through the same functions that a node or command calls.
+
+pub use crate::admin::fuzzing::{json as admin_json, text as admin_text};
+pub use crate::email::fuzz as email;
+
+use crate::backup::chunk::Chunk;
+use crate::backup::{Manifest, Place};
+use crate::connection::frame_limit::Heads;
+use crate::startup::config::Config;
+use crate::util::secrets::{self, Bearer};
+use clap::Parser;
+use std::net::SocketAddr;
+
+/// Reads the headers of WebSocket frames, once as a whole and once in pieces.
+/// # Panics
+/// The two readings do not stop at the same byte.
+pub fn heads(bytes: &[u8], piece: usize) {
+    let whole = Heads::default().take(bytes);
+    let (mut heads, mut before) = (Heads::default(), 0);
+    let cut = bytes.chunks(piece.max(1)).find_map(|piece| {
+        let found = heads.take(piece).map(|at| before + at);
+        before += piece.len();
+        found
+    });
+    assert_eq!(whole, cut, "in pieces of {piece}");
+}
+
+/// Reads a stored manifest, and bytes that are a manifest without a checksum.
+/// # Panics
+/// The manifest changes when it is written and read again.
+pub fn manifest(bytes: &[u8]) {
+    let id = serde_json::from_slice::<serde_json::Value>(bytes).ok();
+    let id = id.and_then(|value| value["manifest"]["id"].as_str().map(str::to_owned)).unwrap_or_default();
+    let _ = Manifest::parse(&id, bytes);
+    let Ok(unsealed) = serde_json::from_slice::<Manifest>(bytes) else { return };
+    if let Ok(manifest) = Manifest::parse(&unsealed.id, &unsealed.sealed()) {
+        assert!(manifest == unsealed, "a manifest is read as it was written");
+        // `everdesk backup list` shows these.
+        let _ = (manifest.rows(), manifest.bytes(), manifest.chunks().count());
+    }
+}
+
+/// Reads a stored chunk, and bytes that are the rows of one.
+/// # Panics
+/// The chunk changes when it is written and read again.
+pub fn chunk(bytes: &[u8]) {
+    let _ = Chunk::unpack(&"0".repeat(64), bytes);
+    let mut chunk = Chunk { rows: 0, bytes: bytes.to_vec() };
+    let counted = chunk.each(&mut |_, _| Ok::<(), String>(()));
+    let read = Chunk::unpack(&chunk.name(), &chunk.pack());
+    assert_eq!(counted.is_ok(), read.is_ok(), "{counted:?}");
+    if let Ok(read) = read {
+        chunk.rows = read.rows;
+        assert!(read == chunk, "a chunk is read as it was written");
+    }
+}
+
+/// Reads tokens, admin tokens and stored password hashes.
+/// # Panics
+/// A token does not have the text from which it was read.
+pub fn token(text: &str) {
+    if let Some((bearer, hash)) = secrets::parse_token(text) {
+        let secret = text.rsplit('.').next().unwrap_or_default();
+        let written = match bearer {
+            Bearer::Visitor { session, proven_by: None } => format!("v1.{session}.{secret}"),
+            Bearer::Visitor { session, proven_by: Some(key) } => format!("v2.{session}.{key}.{secret}"),
+            Bearer::Agent { agent, generation: 0 } => format!("a1.{agent}.{secret}"),
+            Bearer::Agent { agent, generation } => format!("a2.{agent}.{generation}.{secret}"),
+        };
+        assert_eq!(written, text);
+        assert_eq!(secrets::hash_token(text), hash);
+    }
+    let _ = secrets::checked_admin_token(text);
+    let _ = argon2::password_hash::PasswordHash::new(text);
+}
+
+#[derive(Debug, Parser)]
+struct Flags {
+    #[command(flatten)]
+    config: Config,
+}
+
+/// Reads the flags of `everdesk start`, one per line. True when a node could start with them.
+pub fn flags(text: &str) -> bool {
+    let Ok(Flags { config }) = Flags::try_parse_from(std::iter::once("start").chain(text.lines())) else {
+        return false;
+    };
+    let told = config.advertised(SocketAddr::from(([0, 0, 0, 0], 9)));
+    assert!(told.ends_with(":9"));
+    config.validate().is_ok()
+}
+
+/// Reads the name of a backup's place. S3 is left out: each call would start an HTTP client.
+pub fn place(text: &str) {
+    if !text.starts_with("s3://") {
+        let _ = Place::open(text, false);
+    }
+}
+
+/// The stored form of rows, for the corpus.
+pub fn packed(rows: &[(&[u8], &[u8])]) -> (Vec<u8>, Vec<u8>) {
+    let mut chunk = Chunk::default();
+    for (key, value) in rows {
+        chunk.push(key, value);
+    }
+    (chunk.pack(), chunk.bytes)
+}
+
+/// What the Rust client reads, one frame per line.
+pub fn client(frames: &str) {
+    everdesk_client::fuzzing::hear(frames);
+}

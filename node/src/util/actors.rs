@@ -1,0 +1,131 @@
+//! Keeps the actors of one kind that this node runs: those of sessions, or those of agents.
+//! Invariant: an id has at most one actor here. One that fails is forgotten, and the next call starts another.
+
+use super::sparse_map::shrink_if_sparse;
+use parking_lot::Mutex;
+use proto::ids::ShardId;
+use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SpawnErr, SupervisionEvent};
+use std::collections::HashMap;
+use std::hash::Hash;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Instant;
+use tokio::runtime::Handle;
+
+/// What differs between kinds of actors.
+pub struct Kind {
+    /// For log lines.
+    pub name: &'static str,
+    /// Told how many run, after each change.
+    pub counted: fn(usize),
+    pub failed: fn(),
+}
+
+pub struct Active<Message> {
+    pub actor: ActorRef<Message>,
+    pub shard: ShardId,
+    /// When a call last asked for it.
+    pub used: Instant,
+}
+
+pub struct Actors<Id, Message> {
+    kind: Kind,
+    active: Mutex<HashMap<Id, Active<Message>>>,
+    supervisor: OnceLock<ActorRef<()>>,
+}
+
+impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id, Message> {
+    pub fn start(kind: Kind, runtime: &Handle) -> Arc<Self> {
+        let _entered = runtime.enter();
+        let actors = Arc::new(Actors { kind, active: Mutex::default(), supervisor: OnceLock::new() });
+        let supervisor = Supervisor { actors: Arc::downgrade(&actors) };
+        match ractor::ActorRuntime::spawn_instant(None, supervisor, ()) {
+            Ok((actor, _)) => drop(actors.supervisor.set(actor)),
+            Err(error) => tracing::error!(%error, kind = actors.kind.name, "the supervisor of actors does not start"),
+        }
+        actors
+    }
+
+    /// The actor of `id`. If there is none, `start` starts it below the supervisor that it gets. `None`: it does not start.
+    pub fn get(
+        &self,
+        id: Id,
+        shard: ShardId,
+        start: impl FnOnce(ActorCell) -> Result<ActorRef<Message>, SpawnErr>,
+    ) -> Option<ActorRef<Message>> {
+        let mut active = self.active.lock();
+        let now = Instant::now();
+        if let Some(found) = active.get_mut(&id) {
+            found.used = now;
+            return Some(found.actor.clone());
+        }
+        let started = start(self.supervisor.get()?.get_cell());
+        let actor = started.map_err(|error| tracing::error!(%error, kind = self.kind.name, "an actor does not start"));
+        let actor = actor.ok()?;
+        active.insert(id, Active { actor: actor.clone(), shard, used: now });
+        (self.kind.counted)(active.len());
+        Some(actor)
+    }
+
+    pub fn contains(&self, id: Id) -> bool {
+        self.active.lock().contains_key(&id)
+    }
+
+    pub fn len(&self) -> usize {
+        self.active.lock().len()
+    }
+
+    /// What `look` says of each.
+    pub fn map<T>(&self, look: impl FnMut(&Active<Message>) -> T) -> Vec<T> {
+        self.active.lock().values().map(look).collect()
+    }
+
+    /// Forgets the actors for which `is_due` holds, and returns them.
+    pub fn take(&self, is_due: impl Fn(&Active<Message>) -> bool) -> Vec<ActorRef<Message>> {
+        let mut active = self.active.lock();
+        let due = active.extract_if(|_, one| is_due(one)).map(|(_, one)| one.actor).collect();
+        shrink_if_sparse(&mut active);
+        (self.kind.counted)(active.len());
+        due
+    }
+
+    /// Forgets the actor of `id`, unless another one has taken its place.
+    pub fn forget(&self, id: Id, actor: ActorId) {
+        let mut active = self.active.lock();
+        if active.get(&id).is_some_and(|one| one.actor.get_id() == actor) {
+            active.remove(&id);
+            (self.kind.counted)(active.len());
+        }
+    }
+}
+
+struct Supervisor<Id, Message> {
+    actors: Weak<Actors<Id, Message>>,
+}
+
+impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actor for Supervisor<Id, Message> {
+    type Msg = ();
+    type State = ();
+    type Arguments = ();
+
+    async fn pre_start(&self, _: ActorRef<()>, (): ()) -> Result<(), ActorProcessingErr> {
+        Ok(())
+    }
+
+    /// Only a failure matters: actors that were told to leave are forgotten already.
+    async fn handle_supervisor_evt(
+        &self,
+        _: ActorRef<()>,
+        event: SupervisionEvent,
+        (): &mut (),
+    ) -> Result<(), ActorProcessingErr> {
+        if let SupervisionEvent::ActorFailed(who, error) = event
+            && let Some(actors) = self.actors.upgrade()
+        {
+            (actors.kind.failed)();
+            let kind = actors.kind.name;
+            tracing::error!(actor = %who.get_id(), kind, %error, "an actor failed; the next call starts it anew");
+            actors.take(|one| one.actor.get_id() == who.get_id());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,78 @@
+//! Finds the address of the client that sent a request.
+//! Invariant: `X-Forwarded-For` is believed only as far as it was written by proxies that the operator named.
+
+use actix_web::HttpRequest;
+use ipnet::IpNet;
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+
+/// The header in which proxies write the address of their client.
+const FORWARDED: &str = "x-forwarded-for";
+
+/// The client's address. `trusted`: networks of the operator's proxies.
+pub fn of(request: &HttpRequest, trusted: &[IpNet]) -> Option<IpAddr> {
+    let values = request.headers().get_all(FORWARDED).filter_map(|value| value.to_str().ok());
+    let hops: Vec<&str> = values.flat_map(|value| value.split(',')).collect();
+    Some(behind(request.peer_addr()?.ip(), &hops, trusted))
+}
+
+/// Whether the request says that a proxy forwarded it.
+pub fn is_forwarded(request: &HttpRequest) -> bool {
+    request.headers().contains_key(FORWARDED)
+}
+
+/// The part of an address that counts for limits. Each customer with IPv6 has at least a whole /64.
+pub fn network_of(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(six) => IpAddr::V6(Ipv6Addr::from_bits(six.to_bits() >> 64 << 64)),
+        four => four,
+    }
+}
+
+/// The network by which a client is limited. Private addresses have none: they are often a proxy that was not named.
+pub fn public_network(address: IpAddr) -> Option<IpAddr> {
+    crate::util::geo::is_public(address.to_canonical()).then(|| network_of(address))
+}
+
+/// The nearest address that is not a trusted proxy. `hops`: the addresses as they were written, the nearest last.
+fn behind(peer: IpAddr, hops: &[&str], trusted: &[IpNet]) -> IpAddr {
+    let mut address = peer.to_canonical();
+    for hop in hops.iter().rev() {
+        let hop = hop.trim();
+        let with_port = || hop.parse::<SocketAddr>().ok().map(|address| address.ip());
+        let written = hop.parse::<IpAddr>().ok().or_else(with_port);
+        match written.filter(|_| trusted.iter().any(|network| network.contains(&address))) {
+            Some(before) => address = before.to_canonical(),
+            None => break,
+        }
+    }
+    address
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_of_one_customer_count_as_one() {
+        let network = |text: &str| network_of(text.parse().unwrap()).to_string();
+        assert_eq!(network("2001:db8:1:2:3:4:5:6"), "2001:db8:1:2::");
+        assert_eq!((network("::ffff:192.0.2.1"), network("192.0.2.2")), ("192.0.2.1".into(), "192.0.2.2".into()));
+    }
+
+    #[test]
+    fn a_header_is_believed_as_far_as_our_own_proxies_wrote_it() {
+        let ours: Vec<IpNet> = vec!["10.0.0.0/8".parse().unwrap()];
+        for (peer, hops, client) in [
+            ("192.0.2.1", vec!["198.51.100.7"], "192.0.2.1"),
+            ("10.0.0.1", vec!["198.51.100.7"], "198.51.100.7"),
+            ("10.0.0.1", vec!["1.1.1.1", " 198.51.100.7 "], "198.51.100.7"),
+            ("10.0.0.1", vec!["198.51.100.7", "10.0.0.2"], "198.51.100.7"),
+            ("10.0.0.1", vec!["198.51.100.7:4711"], "198.51.100.7"),
+            ("10.0.0.1", vec!["nonsense"], "10.0.0.1"),
+            ("10.0.0.1", vec![], "10.0.0.1"),
+            ("::ffff:192.0.2.1", vec![], "192.0.2.1"),
+        ] {
+            assert_eq!(behind(peer.parse().unwrap(), &hops, &ours).to_string(), client, "{peer} {hops:?}");
+        }
+    }
+}

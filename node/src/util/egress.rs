@@ -1,0 +1,324 @@
+//! Sends HTTP requests to addresses that users chose, such as webhooks and the push services of browsers.
+//! Invariant: it connects only to an address that was checked, whatever a name resolves to later and wherever a receiver redirects to.
+
+use actix_web::http::header::HttpDate;
+use ipnet::IpNet;
+use reqwest::dns::{Addrs, Name, Resolve, Resolving};
+use reqwest::header::{HeaderMap, RETRY_AFTER};
+use reqwest::redirect::{Attempt, Policy};
+use reqwest::{Body, Client, StatusCode, Url};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, SystemTime};
+use url::Host;
+
+/// Longest wait for a connection.
+const CONNECT_WITHIN: Duration = Duration::from_secs(3);
+/// Longest wait for a complete answer: the shortest time that Standard Webhooks allows.
+const ANSWER_WITHIN: Duration = Duration::from_secs(15);
+/// Most bytes of an answer that are read, so that the connection can be reused. The content is ignored.
+const ANSWER_BYTES_MAX: usize = 64 << 10;
+/// Most redirects that are followed.
+const REDIRECTS_MAX: usize = 3;
+/// Most idle connections to one receiver.
+const IDLE_MAX: usize = 8;
+/// The longest pause that a receiver may ask for.
+const WAIT_MAX: Duration = Duration::from_secs(3_600);
+
+/// Networks that do not belong to the internet, beside everything outside of 2000::/3.
+/// Source: IANA's registries of special-purpose addresses, November 2026.
+const CLOSED: [&str; 24] = [
+    "0.0.0.0/8",
+    "10.0.0.0/8",
+    "100.64.0.0/10",
+    "127.0.0.0/8",
+    "169.254.0.0/16",
+    "172.16.0.0/12",
+    "192.0.0.0/24",
+    "192.0.2.0/24",
+    "192.31.196.0/24",
+    "192.52.193.0/24",
+    "192.88.99.0/24",
+    "192.168.0.0/16",
+    "192.175.48.0/24",
+    "198.18.0.0/15",
+    "198.51.100.0/24",
+    "203.0.113.0/24",
+    "224.0.0.0/3",
+    // Azure keeps machine metadata here, beside 169.254.169.254.
+    "168.63.129.16/32",
+    "2001::/23",
+    "2001:db8::/32",
+    // Both contain an IPv4 address to which a gateway would forward.
+    "2002::/16",
+    "2620:4f:8000::/48",
+    "3fff::/20",
+    "5f00::/16",
+];
+
+static CLOSED_NETS: LazyLock<Vec<IpNet>> =
+    LazyLock::new(|| CLOSED.iter().map(|net| net.parse().expect("the list holds networks")).collect());
+
+/// A network that webhooks may call beside the internet: `10.1.0.0/16` for all sites, `shop=10.1.0.0/16` for one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AllowedNet {
+    site: Option<String>,
+    net: IpNet,
+}
+
+impl std::str::FromStr for AllowedNet {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<AllowedNet, String> {
+        let text = text.trim();
+        let (site, net) = text.split_once('=').map_or((None, text), |(site, net)| (Some(site.to_owned()), net));
+        let net = crate::util::addresses::network(net);
+        let net = net.map_err(|_| "use NETWORK or SITE=NETWORK, e.g. 10.1.0.0/16 or shop=10.1.0.0/16".to_owned())?;
+        Ok(AllowedNet { site, net })
+    }
+}
+
+/// The networks that may be called: those of all sites, and those of single sites.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Allowed(Vec<IpNet>, Vec<AllowedNet>);
+
+impl Allowed {
+    /// Allows the internet and these networks.
+    pub fn new(also: Vec<AllowedNet>) -> Arc<Allowed> {
+        let (of_sites, of_all): (Vec<_>, Vec<_>) = also.into_iter().partition(|one| one.site.is_some());
+        Arc::new(Allowed(of_all.into_iter().map(|one| one.net).collect(), of_sites))
+    }
+
+    /// What the webhooks of one site may call; `None` when the site has no networks of its own.
+    pub fn of_site(&self, site: &str) -> Option<Arc<Allowed>> {
+        let own = self.1.iter().filter(|one| one.site.as_deref() == Some(site)).map(|one| one.net);
+        let all: Vec<IpNet> = self.0.iter().copied().chain(own).collect();
+        (all.len() > self.0.len()).then(|| Arc::new(Allowed(all, Vec::new())))
+    }
+
+    fn has(&self, address: IpAddr) -> bool {
+        let address = plain(address);
+        self.0.iter().any(|net| net.contains(&address)) || is_public(address)
+    }
+
+    /// Checks a URL, without resolving its name.
+    /// # Errors
+    /// What is wrong with it, as the end of a sentence.
+    pub fn check(&self, url: &Url) -> Result<(), &'static str> {
+        if !matches!(url.scheme(), "http" | "https") {
+            return Err("only http and https are spoken");
+        }
+        if !url.username().is_empty() || url.password().is_some() {
+            return Err("a URL with a user in it is not asked");
+        }
+        let address = match url.host() {
+            None => return Err("the URL names no host"),
+            Some(Host::Domain(_)) => return Ok(()),
+            Some(Host::Ipv4(address)) => IpAddr::V4(address),
+            Some(Host::Ipv6(address)) => IpAddr::V6(address),
+        };
+        if self.has(address) { Ok(()) } else { Err(NOT_ALLOWED) }
+    }
+
+    /// Like `check`, for a receiver that must be asked by https. Only an address in a network that the operator named may do without.
+    /// # Errors
+    /// Those of `check`.
+    pub fn check_secure(&self, url: &Url) -> Result<(), &'static str> {
+        self.check(url)?;
+        let address = match url.host() {
+            Some(Host::Ipv4(address)) => Some(IpAddr::V4(address)),
+            Some(Host::Ipv6(address)) => Some(IpAddr::V6(address)),
+            _ => None,
+        };
+        let is_named = address.is_some_and(|address| self.0.iter().any(|net| net.contains(&plain(address))));
+        if url.scheme() == "https" || is_named { Ok(()) } else { Err("only https is spoken") }
+    }
+}
+
+/// The IPv4 address inside an IPv6 one, if there is one. On machines with IPv6 alone, DNS64 writes every IPv4 receiver this way.
+/// Source: RFC 6052, section 2.1, the well-known prefix `64:ff9b::/96`.
+fn plain(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(six) if six.segments()[..6] == [0x64, 0xff9b, 0, 0, 0, 0] => {
+            IpAddr::V4(Ipv4Addr::from_bits(six.to_bits() as u32))
+        }
+        plain => plain,
+    }
+}
+
+const NOT_ALLOWED: &str = "the address is not on the internet, and --webhook-allow does not name it";
+
+fn is_public(address: IpAddr) -> bool {
+    let is_routed = match address {
+        IpAddr::V4(address) => address != Ipv4Addr::BROADCAST,
+        IpAddr::V6(address) => Ipv6Addr::segments(&address)[0] & 0xe000 == 0x2000,
+    };
+    is_routed && !CLOSED_NETS.iter().any(|net| net.contains(&address))
+}
+
+/// Resolves names, and returns only addresses that may be called.
+struct Guarded(Arc<Allowed>);
+
+impl Resolve for Guarded {
+    fn resolve(&self, name: Name) -> Resolving {
+        let allowed = self.0.clone();
+        Box::pin(async move {
+            let found: Vec<SocketAddr> = tokio::net::lookup_host((name.as_str(), 0)).await?.collect();
+            let may: Vec<SocketAddr> = found.into_iter().filter(|address| allowed.has(address.ip())).collect();
+            if may.is_empty() {
+                return Err(NOT_ALLOWED.into());
+            }
+            Ok(Box::new(may.into_iter()) as Addrs)
+        })
+    }
+}
+
+/// Sends requests to receivers outside of the cluster.
+pub struct Egress {
+    client: Client,
+    allowed: Arc<Allowed>,
+}
+
+/// Why a request failed, and what the receiver asks for.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Failed {
+    /// The reason, for people. It is constant except for numbers and names of the receiver.
+    pub why: String,
+    /// How long the receiver asks for a pause.
+    pub wait: Duration,
+    /// The receiver is gone for good (410), and nothing should be sent again.
+    pub is_gone: bool,
+    /// The status of the answer, if there was one.
+    pub status: Option<u16>,
+}
+
+/// The HTTP clients for what users chose. A site with its own list of allowed addresses has its own client.
+#[derive(Default)]
+pub struct Senders {
+    usual: Option<Arc<Egress>>,
+    of_sites: BTreeMap<String, Arc<Egress>>,
+}
+
+impl Senders {
+    /// `None`: the client could not be created.
+    pub fn of_site(&mut self, site: &str, allowed: &Arc<Allowed>) -> Option<Arc<Egress>> {
+        let own = allowed.of_site(site);
+        let known = if own.is_some() { self.of_sites.get(site) } else { self.usual.as_ref() };
+        if let Some(known) = known {
+            return Some(known.clone());
+        }
+        let is_own = own.is_some();
+        match Egress::new(own.unwrap_or_else(|| allowed.clone())).map(Arc::new) {
+            Ok(made) if is_own => Some(self.of_sites.entry(site.to_owned()).or_insert(made).clone()),
+            Ok(made) => Some(self.usual.insert(made).clone()),
+            Err(error) => {
+                tracing::error!(error, "webhooks and push services cannot be called from this node");
+                None
+            }
+        }
+    }
+}
+
+impl Egress {
+    /// Creates the HTTP client.
+    /// # Errors
+    /// The machine's root certificates cannot be read.
+    pub fn new(allowed: Arc<Allowed>) -> Result<Egress, String> {
+        // Another part of the program may have installed it already.
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let for_redirects = allowed.clone();
+        let client = Client::builder()
+            .user_agent(concat!("Everdesk/", env!("CARGO_PKG_VERSION")))
+            .no_proxy()
+            // A webhook's address may hold a secret, which must not reach the target of a redirect.
+            .referer(false)
+            .connect_timeout(CONNECT_WITHIN)
+            .timeout(ANSWER_WITHIN)
+            .pool_max_idle_per_host(IDLE_MAX)
+            .dns_resolver(Arc::new(Guarded(allowed.clone())))
+            .redirect(Policy::custom(move |attempt| redirected(&for_redirects, attempt)))
+            .build();
+        Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
+    }
+
+    /// Whether this receiver may be asked, by https.
+    /// # Errors
+    /// Those of `Allowed::check_secure`.
+    pub fn check_secure(&self, url: &Url) -> Result<(), &'static str> {
+        self.allowed.check_secure(url)
+    }
+
+    /// Posts a body. Only a success status counts as delivered.
+    /// # Errors
+    /// `Failed`.
+    pub async fn post(&self, url: Url, headers: HeaderMap, body: impl Into<Body>) -> Result<(), Failed> {
+        let failed = |why: String| Failed { why, ..Failed::default() };
+        self.allowed.check(&url).map_err(|why| failed(why.to_owned()))?;
+        let sent = self.client.post(url).headers(headers).body(body).send().await;
+        let mut answer = sent.map_err(|error| failed(reason(&error)))?;
+        let status = answer.status();
+        let wait = wait_of(status, answer.headers(), SystemTime::now());
+        let mut read = 0;
+        while let Ok(Some(part)) = answer.chunk().await {
+            read += part.len();
+            if read > ANSWER_BYTES_MAX {
+                break;
+            }
+        }
+        if status.is_success() {
+            return Ok(());
+        }
+        let (why, is_gone) = (format!("status {}", status.as_u16()), status == StatusCode::GONE);
+        Err(Failed { why, wait, is_gone, status: Some(status.as_u16()) })
+    }
+}
+
+/// Follows a redirect only if it keeps the POST and leads to an address that is allowed itself.
+fn redirected(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Action {
+    let keeps = matches!(attempt.status(), StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
+    if !keeps {
+        return attempt.stop();
+    }
+    if attempt.previous().len() > REDIRECTS_MAX {
+        return attempt.error("too many redirects");
+    }
+    let was_safe = attempt.previous().last().is_some_and(|url| url.scheme() == "https");
+    if was_safe && attempt.url().scheme() != "https" {
+        return attempt.error("a redirect from https to http is not followed");
+    }
+    match allowed.check(attempt.url()) {
+        Ok(()) => attempt.follow(),
+        Err(why) => attempt.error(why),
+    }
+}
+
+/// How long a busy receiver asks for a pause (`Retry-After`), in seconds or until a date. Source: RFC 9110, section 10.2.3.
+fn wait_of(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> Duration {
+    let asks = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE);
+    let text =
+        headers.get(RETRY_AFTER).filter(|_| asks).and_then(|value| value.to_str().ok()).unwrap_or_default().trim();
+    let wait = match (text.parse(), text.parse::<HttpDate>()) {
+        (Ok(seconds), _) => Duration::from_secs(seconds),
+        // A date in the past asks for no pause.
+        (_, Ok(date)) => SystemTime::from(date).duration_since(now).unwrap_or_default(),
+        _ => Duration::ZERO,
+    };
+    wait.min(WAIT_MAX)
+}
+
+/// The innermost reason. It leaves out the URL, which may hold a secret.
+fn reason(error: &reqwest::Error) -> String {
+    if error.is_timeout() {
+        return "it did not answer in time".to_owned();
+    }
+    let mut inner = std::error::Error::source(error);
+    while let Some(deeper) = inner.and_then(std::error::Error::source) {
+        inner = Some(deeper);
+    }
+    inner.map_or_else(|| "the request failed".to_owned(), ToString::to_string)
+}
+
+#[cfg(test)]
+#[path = "egress_tests.rs"]
+mod tests;
