@@ -1,6 +1,7 @@
 //! The routes for agents' accounts, as a part of `table`.
 
 use super::accounts;
+use crate::api::agents::{Agents, MadeAgent, RoleBody};
 use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::Role::{Admin, Viewer};
@@ -9,14 +10,14 @@ pub fn of_agents() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/agents", Viewer, "agents list", "List the agents", || web::get().to(accounts::agents))
             .query::<accounts::AgentsQuery>()
-            .answers::<accounts::Agents>(200)
+            .answers::<Agents>(200)
             .also(&[404]),
         Route::post("/admin/v1/agents", Admin, "agents add", "Add an agent, or set a new password", || {
             web::post().to(accounts::add_agent)
         })
         .audited()
         .takes::<accounts::NewAgent>()
-        .answers::<accounts::MadeAgent>(200),
+        .answers::<MadeAgent>(200),
         Route::put(
             "/admin/v1/agents/{agent}/suspended",
             Admin,
@@ -53,7 +54,7 @@ pub fn of_agents() -> Vec<Route> {
             web::put().to(accounts::set_role)
         })
         .audited()
-        .takes::<accounts::RoleBody>()
-        .answers::<accounts::RoleBody>(200),
+        .takes::<RoleBody>()
+        .answers::<RoleBody>(200),
     ]
 }

@@ -1,9 +1,9 @@
 //! The routes for backups: start one, and see how far it is. Invariant: a node makes one backup at a time.
 
-use super::Answer;
+use crate::app::App;
 use crate::backup::{self, BackupError, JobState, Order, Place};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
 use cluster::shard::now_ms;

@@ -1,11 +1,12 @@
 //! Replaces the two credentials that were made when the cluster was founded: the admin password and the founder's token.
 //! Invariant: after the answer, the old credential is valid at no node. The new one is shown once.
 
-use super::{Answer, propose};
+use crate::app::App;
+use crate::calls::meta::propose;
 use crate::gateway::Queue;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::passwords;
-use crate::startup::App;
 use crate::util::secrets::{self, Secret};
 use actix_web::web::{Data, Json, Path};
 use proto::log::command::MetaCommand;
@@ -56,7 +57,7 @@ async fn renew_founder_token(app: &Data<App>, given: Option<String>) -> Result<S
         None => secrets::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?,
     };
     let token = secret.hash();
-    if super::read_meta(app, |state| state.is_void(&token))? {
+    if crate::calls::meta::read_meta(app, |state| state.is_void(&token))? {
         return Err(Problem::refused("this token was replaced before: whoever has it would be let in again"));
     }
     propose(app, MetaCommand::SetFounderToken { token }).await?;

@@ -1,13 +1,13 @@
 //! Causes faults on purpose, and reports how the cluster handled them.
 //! Invariant: this needs `--allow-drills`. A node runs one drill at a time, and every fault ends by itself after a limited time.
 
-use super::Answer;
 use super::nodes::known;
-use super::sessions::call_shard;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::shard_calls::Local;
-use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;

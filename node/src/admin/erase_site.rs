@@ -2,14 +2,16 @@
 //! another one.
 //! Invariant: every step may be repeated, so that whoever was cut off goes on.
 
-use super::accounts::id_of;
-use super::sessions::{SessionsAsk, found_in, of};
-use super::{Answer, propose, read_meta};
 use crate::api::desk::{desk_of, set};
 use crate::api::{change_account, forget_visitor, remove_profile, remove_resources};
+use crate::app::App;
+use crate::calls::meta::{propose, read_meta};
+use crate::calls::session_list::{SessionsAsk, found_in};
+use crate::calls::sessions::of;
+use crate::http::extractors::Answer;
+use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use proto::ids::{AgentId, SessionId, SiteId};

@@ -1,10 +1,10 @@
 //! Tells the figures of a node over the last ten minutes.
 
-use super::Answer;
 use super::nodes::known;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask};
 use crate::health::recent_figures::NodeFigure;
-use crate::startup::App;
+use crate::http::extractors::Answer;
 use actix_web::web::{Data, Json, Path};
 use proto::ids::NodeId;
 use serde::Serialize;

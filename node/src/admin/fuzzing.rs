@@ -1,18 +1,21 @@
 //! Lets the fuzz targets reach the parsers of the admin API. Invariant: the bytes are read as the types that the routes use.
 
-use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery, id_of};
+use super::accounts::{AgentsQuery, NewAgent, NewSite, SitesQuery};
 use super::backups::NewBackup;
 use super::drills::DrillBody;
 use super::log::LogBody;
 use super::move_session::{MoveSession, Seat};
 use super::nodes::{MoveBody, NodeStateBody};
 use super::profile::{CpuQuery, HeapQuery};
-use super::sessions::{SessionView, SessionsFound, SessionsQuery, known};
+use super::sessions::SessionsQuery;
 use super::settings::{SettingBody, check};
 use super::shards::{Held, LeaderBody};
 use super::sockets::{Sockets, SocketsQuery};
 use super::tokens::NewToken;
 use crate::calls::ask::Ask;
+use crate::calls::session_list::SessionsFound;
+use crate::calls::sessions::{SessionView, known};
+use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use actix_web::web::Query;
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, VisitorId};

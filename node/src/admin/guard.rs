@@ -1,6 +1,7 @@
 //! Checks the credential and role of every request to the admin API before its route runs.
 //! Invariant: without a valid token nobody learns which paths exist.
 
+use crate::app::App;
 use crate::audit::{self, Actor};
 use crate::auth::credentials::{Credential, Permit};
 use crate::gateway::Account;
@@ -8,7 +9,6 @@ use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
 use crate::http::route::{Route, role_name};
-use crate::startup::App;
 use crate::util::secrets;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};

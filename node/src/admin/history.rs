@@ -1,10 +1,11 @@
 //! Tells who led each shard when, put together from what each node saw itself.
 //! Invariant: what the leader itself says counts more than what others saw of it.
 
-use super::{Answer, read_meta};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_heard};
+use crate::calls::meta::read_meta;
 use crate::health::leader_history::{Remembered, SEEN_MAX, SeenLeader};
-use crate::startup::App;
+use crate::http::extractors::Answer;
 use actix_web::web::{Data, Json};
 use proto::ids::{NodeId, ShardId};
 use serde::Serialize;

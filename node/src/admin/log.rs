@@ -1,10 +1,10 @@
 //! The routes for what a node logs. Invariant: a filter is used until it is set again, until the setting `log_filter` changes, or until the node
 //! stops.
 
-use super::Answer;
 use super::nodes::known;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask};
-use crate::startup::App;
+use crate::http::extractors::Answer;
 use actix_web::web::{Data, Json, Path};
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};

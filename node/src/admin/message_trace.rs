@@ -1,12 +1,13 @@
 //! Shows how one message passed through the cluster, from what all nodes remember of it.
 //! Invariant: the event and the cursors are read from the leader's durable state. The steps are there only while a node remembers them.
 
-use super::Answer;
-use super::sessions::{CursorView, call_shard, known, of};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
+use crate::calls::sessions::{CursorView, known, of};
+use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::shard_calls::Local;
-use crate::startup::App;
 use crate::telemetry::message_trace::{Step, party_text};
 use actix_web::web::{Data, Json, Path};
 use proto::ids::{NodeId, SessionId, ShardId};

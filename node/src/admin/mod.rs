@@ -31,24 +31,16 @@ mod verdict;
 pub use routes::table;
 pub use verdict::no_majority;
 
+use crate::http::extractors::limits;
 use crate::http::problem::Problem;
 use crate::http::registry::{authenticated, register, register_authenticated, register_public};
 use crate::http::route::Route;
-use crate::startup::App;
 use crate::util::egress::Allowed;
-use actix_web::http::{StatusCode, header};
-use actix_web::web::{self, Json, JsonConfig, PathConfig, PayloadConfig, QueryConfig, ServiceConfig};
+use actix_web::http::header;
+use actix_web::web::{self, ServiceConfig};
 use actix_web::{HttpResponse, ResponseError};
-use proto::ids::META_SHARD;
-use proto::log::command::{MetaCommand, Role};
-use proto::peer::MetaReply;
+use proto::log::command::Role;
 use std::sync::LazyLock;
-use std::time::Duration;
-
-/// Longest wait for the meta group.
-const META_WITHIN: Duration = Duration::from_secs(10);
-/// Largest body, in bytes: the rules of a site with all its routes.
-pub const BODY_BYTES_MAX: usize = 256 << 10;
 
 /// What the routes of one node share.
 pub struct Shared {
@@ -80,9 +72,6 @@ impl Shared {
     }
 }
 
-/// The result of a handler.
-pub(crate) type Answer<T> = Result<Json<T>, Problem>;
-
 /// Registers the routes of the table, the OpenAPI document and the page that shows it.
 pub fn configure(config: &mut ServiceConfig) {
     let (json, payload, query, path) = limits();
@@ -103,51 +92,6 @@ pub fn configure(config: &mut ServiceConfig) {
     config.default_service(authenticated::<Role>(not_found));
 }
 
-/// How bodies, queries and paths are read, and which refusal malformed ones get.
-pub(crate) fn limits() -> (JsonConfig, PayloadConfig, QueryConfig, PathConfig) {
-    (
-        JsonConfig::default()
-            .limit(BODY_BYTES_MAX)
-            .error_handler(|error, _| crate::http::problem::of_body(&error).into()),
-        PayloadConfig::new(BODY_BYTES_MAX),
-        QueryConfig::default().error_handler(|error, request| crate::http::query::refusal(&error, request).into()),
-        PathConfig::default().error_handler(|_, _| Problem::not_found("no such path").into()),
-    )
-}
-
 fn to_docs() -> HttpResponse {
     HttpResponse::TemporaryRedirect().insert_header((header::LOCATION, "/docs/")).finish()
-}
-
-/// Lets the meta group carry out a command.
-pub(crate) async fn propose(app: &App, command: MetaCommand) -> Result<MetaReply, Problem> {
-    if let Some(why) = no_majority(&app.cluster, META_SHARD).await {
-        return Err(Problem::unavailable(why));
-    }
-    let node = app.cluster.clone();
-    match app.on_raft(async move { node.meta_propose(command, META_WITHIN).await }).await {
-        Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),
-        Some(MetaReply::Unknown | MetaReply::NotLeader { .. }) | None => {
-            Err(Problem::unavailable("the meta group has no leader just now: try again in a moment"))
-        }
-        Some(reply) => Ok(reply),
-    }
-}
-
-/// Waits until this node's replica of the meta group has what was acknowledged elsewhere. Call it before decisions that depend on that.
-pub(crate) async fn catch_up(app: &App) {
-    let node = app.cluster.clone();
-    // If this fails, the meta group has no leader, and the decision will fail, too.
-    let _ = app.on_raft(async move { node.meta_catch_up(META_WITHIN).await }).await;
-}
-
-/// Reads this node's replica of the meta group.
-pub(crate) fn read_meta<T>(app: &App, read: impl FnOnce(&cluster::meta::MetaState) -> T) -> Result<T, Problem> {
-    app.cluster
-        .with_meta(read)
-        .ok_or_else(|| Problem::unavailable("this node is still joining the cluster: try again in a moment"))
-}
-
-pub(crate) fn unexpected() -> Problem {
-    Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "the meta group gave an unexpected answer")
 }

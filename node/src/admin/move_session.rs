@@ -1,12 +1,14 @@
 //! Gives a conversation to another agent. Invariant: only an agent who is online gets it.
 
-use super::sessions::{SessionState, SessionView, closed, known, led, of, read_led};
-use super::{Answer, read_meta};
 use crate::api::{Holder, done, settled};
+use crate::app::App;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
+use crate::calls::meta::read_meta;
+use crate::calls::sessions::{SessionState, SessionView, closed, known, of};
+use crate::calls::shards::{led, read_led};
+use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use cluster::node::ClusterNode;
 use proto::ids::AgentId;
@@ -59,7 +61,7 @@ pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<Move
         app.on_raft(async move { conversation_actions::transfer((&node, &hub), actor, session, to, view.head).await });
     if let Err(reply) = moved.await.unwrap_or(Err(ShardReply::Unknown)) {
         done(reply)?;
-        return Err(super::unexpected());
+        return Err(crate::calls::meta::unexpected());
     }
     Ok(Json(settled(&app, session, Holder::Is(agent)).await?))
 }

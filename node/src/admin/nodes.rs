@@ -2,10 +2,11 @@
 
 use super::shards::{ShardView, gather};
 use super::verdict::{Verdict, WarningView, judge};
-use super::{Answer, propose, unexpected};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_heard};
+use crate::calls::meta::{propose, unexpected};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::telemetry::warnings::Warning;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};

@@ -1,8 +1,8 @@
 //! Takes CPU and heap profiles of the node that is asked.
 //! Invariant: there is one profile at a time, for a limited time. Otherwise no profiler runs.
 
+use crate::app::App;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{self, Data, Query};

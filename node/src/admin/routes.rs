@@ -7,6 +7,8 @@ use super::{
 };
 use crate::admin::{agent_routes, cluster_routes};
 use crate::api::{audit, desk, events, rules, webhooks};
+use crate::calls::session_list::Sessions;
+use crate::calls::sessions::SessionView;
 use crate::http::route::Route;
 use crate::site::storage_quota::{self, QuotaBody, StorageView};
 use crate::webhooks::delivery_log;
@@ -133,12 +135,12 @@ fn of_sessions() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/sessions", Viewer, "sessions find", "Find sessions", || web::get().to(sessions::list))
             .query::<sessions::SessionsQuery>()
-            .answers::<sessions::Sessions>(200)
+            .answers::<Sessions>(200)
             .also(&[404]),
         Route::get("/admin/v1/sessions/{session}", Viewer, "sessions show", "Show one session", || {
             web::get().to(sessions::one)
         })
-        .answers::<sessions::SessionView>(200),
+        .answers::<SessionView>(200),
         Route::post(
             "/admin/v1/sessions/{session}/close",
             Operator,
@@ -147,7 +149,7 @@ fn of_sessions() -> Vec<Route> {
             || web::post().to(sessions::close),
         )
         .audited()
-        .answers::<sessions::SessionView>(200),
+        .answers::<SessionView>(200),
         Route::post(
             "/admin/v1/sessions/{session}/move",
             Operator,
@@ -157,7 +159,7 @@ fn of_sessions() -> Vec<Route> {
         )
         .audited()
         .takes::<move_session::MoveSession>()
-        .answers::<sessions::SessionView>(200),
+        .answers::<SessionView>(200),
         Route::get(
             "/admin/v1/sessions/{session}/messages/{seq}/trace",
             Viewer,

@@ -1,10 +1,11 @@
 //! The cluster's settings: their names, types and limits, and the stream that reports changes. The meta group stores the values.
 //! Invariant: values are checked before they are stored. A value that this version does not understand counts as not set.
 
-use super::{Answer, propose, read_meta};
+use crate::app::App;
 use crate::auth::credentials::Permit;
+use crate::calls::meta::{propose, read_meta};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::web::{Bytes, Data, Json, Path};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use cluster::node::{ClusterNode, DEAD_AFTER, FINALIZE_AFTER};
@@ -228,7 +229,7 @@ pub async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, P
 
 /// Sends all settings at once, and again after each change, as server-sent events.
 pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse, Problem> {
-    let permit = request.extensions().get::<Permit>().copied().ok_or_else(super::unexpected)?;
+    let permit = request.extensions().get::<Permit>().copied().ok_or_else(crate::calls::meta::unexpected)?;
     let place = app.admin.watchers.clone().try_acquire_owned();
     let place = place
         .map_err(|_| Problem::unavailable("too many clients watch the settings: close one, or try again later"))?;

@@ -1,8 +1,9 @@
 //! Creates a new link for the first owner, when the link of the first start has expired.
 
-use super::{Answer, catch_up, propose, read_meta};
+use crate::app::App;
+use crate::calls::meta::{catch_up, propose, read_meta};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::startup::setup_link::{SetupLink, has_owner};
 use actix_web::web::{Data, Json};
 use serde::Serialize;

@@ -1,9 +1,10 @@
 //! The routes for shards and their leaders. Invariant: a figure of one replica comes with the name of its node.
 
-use super::{Answer, read_meta};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask, ask_heard, leader_of};
+use crate::calls::meta::read_meta;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use cluster::node::{NodeStatus, ShardStatus};
 use proto::ids::{NodeId, ReplicaId, ShardId};

@@ -1,13 +1,13 @@
 //! Lists the client sockets of a node. Invariant: a page has a limited size.
 
-use super::Answer;
-use super::accounts::{LIMIT_MAX, limit};
 use super::nodes::known;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask};
 use crate::connection::{Socket, Who};
+use crate::http::extractors::Answer;
+use crate::http::paging::{LIMIT_MAX, limit};
 use crate::http::problem::Problem;
 use crate::shard_calls::Local;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path, Query};
 use serde::{Deserialize, Serialize};
 use std::time::UNIX_EPOCH;

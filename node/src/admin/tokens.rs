@@ -1,9 +1,12 @@
 //! Creates, lists and revokes tokens for joining and for the admin API. Invariant: a token is shown once. Only its hash is stored, by the meta
 //! group.
 
-use super::{Answer, propose, read_meta, settings};
+use super::settings;
+use crate::app::App;
+use crate::auth::credentials::expires_ms;
+use crate::calls::meta::{propose, read_meta};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::util::secrets;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -12,9 +15,6 @@ use proto::ids::NodeId;
 use proto::log::command::{MetaCommand, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-/// Longest life of a token that expires, in seconds: ten years.
-const LIFE_S_MAX: u64 = 10 * 365 * 24 * 60 * 60;
 
 /// A token with which one machine can join the cluster.
 #[derive(Debug, Serialize, ToSchema)]
@@ -101,16 +101,6 @@ pub struct MadeToken {
     pub role: RoleName,
     /// The token. It is shown only here, so store it now.
     pub token: String,
-}
-
-/// When a token that is created now expires, in milliseconds since 1970.
-/// # Errors
-/// The time is out of range.
-pub fn expires_ms(expires_in_s: Option<u64>) -> Result<Option<u64>, Problem> {
-    if expires_in_s.is_some_and(|life| !(1..=LIFE_S_MAX).contains(&life)) {
-        return Err(Problem::refused("expires_in_s must be 1 to 315360000, which is ten years"));
-    }
-    Ok(expires_in_s.map(|life| now_ms() + life * 1_000))
 }
 
 pub async fn create(app: Data<App>, body: Json<NewToken>) -> Result<HttpResponse, Problem> {

@@ -1,8 +1,9 @@
 //! The routes for upgrades and certificates. Invariant: a version is put in force only when every node speaks it.
 
-use super::{Answer, META_WITHIN};
+use crate::app::App;
+use crate::calls::meta::META_WITHIN;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json};
 use proto::ids::{NodeId, ShardId};

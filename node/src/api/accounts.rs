@@ -2,20 +2,21 @@
 //! Invariant: nobody learns or chooses the password of an agent whose role is not below their own.
 
 use super::access::{Caller, Who};
+use super::agents::MadeAgent;
 use super::password_links;
 use super::people::{OfAgent, above};
 use super::resources;
 use super::seat::call_agent;
-use crate::admin::accounts::MadeAgent;
-use crate::admin::sessions::{led, read_led};
-use crate::admin::{Answer, propose, read_meta, unexpected};
+use crate::app::App;
 use crate::audit;
 use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::meta::{propose, read_meta, unexpected};
+use crate::calls::shards::{led, read_led};
 use crate::gateway::{Account, NewLogin, Queue, device_of, new_token, tell_of};
+use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::passwords::{self, busy};
-use crate::startup::App;
 use crate::util::secrets::{self, same_hash};
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};

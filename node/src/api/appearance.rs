@@ -3,11 +3,11 @@
 //! Invariant: what is stored was checked, so pages and headers can use it as it is.
 
 use crate::api::resources;
+use crate::app::App;
 use crate::backup::chunk::hex;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::web::Data;

@@ -3,13 +3,13 @@
 
 use super::access::Caller;
 use super::conversations::OfSession;
-use crate::admin::Answer;
-use crate::admin::sessions::Conversation;
 use crate::api::conversation_writes::{Deeds, What};
 use crate::api::resources;
+use crate::app::App;
+use crate::calls::sessions::Conversation;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::text;

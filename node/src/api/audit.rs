@@ -2,12 +2,14 @@
 //! that answers could be the one that lies.
 //! Invariant: a page holds every text from which its hashes are computed.
 
-use crate::admin::sessions::call_shard;
-use crate::admin::{Answer, accounts, unexpected};
+use crate::app::App;
 use crate::audit::verify::{EntryView, PointView};
+use crate::calls::meta::unexpected;
+use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
+use crate::http::paging;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use proto::ids::SiteId;
 use proto::log::command::Target;
@@ -67,7 +69,7 @@ impl From<AuditLine> for EntryView {
 }
 
 async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) -> Answer<AuditView> {
-    let limit = accounts::limit(limit)? as u32;
+    let limit = paging::limit(limit)? as u32;
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     match call_shard(app, shard, ShardCall::Audit { site, after: after.unwrap_or(0), limit }).await {
         ShardReply::Audit(AuditPage { lines, head, cut }) => Ok(Json(AuditView {

@@ -1,11 +1,11 @@
 //! The routes for the networks and words that a site blocks. Every node enforces them, see `crate::site::blocklist`.
 
-use crate::admin::Answer;
 use crate::api::resources;
+use crate::app::App;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::site::blocklist::Blocked;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use proto::model::resources::ItemKind;

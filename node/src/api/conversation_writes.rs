@@ -4,14 +4,15 @@
 use super::access::{Caller, Who};
 use super::conversations::{OfSession, call_session, done, own};
 use super::labels;
-use crate::admin::sessions::{Conversation, SessionView, closed, of};
-use crate::admin::{Answer, read_meta};
+use crate::app::App;
 use crate::backup::chunk::hex;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
+use crate::calls::meta::read_meta;
+use crate::calls::sessions::{Conversation, SessionView, closed, of};
+use crate::http::extractors::Answer;
 use crate::http::idempotency;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::util::secrets::{self, mint_plain_token};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -265,7 +266,7 @@ impl<'a> Deeds<'a> {
                 self.app.hub.heard(session, seq);
                 Ok(SentView { seq, ts: ts_ms, dup })
             }
-            _ => Err(crate::admin::unexpected()),
+            _ => Err(crate::calls::meta::unexpected()),
         }
     }
 
@@ -329,7 +330,7 @@ impl<'a> Deeds<'a> {
         });
         if let Err(reply) = given.await.unwrap_or(Err(ShardReply::Unknown)) {
             done(reply)?;
-            return Err(crate::admin::unexpected());
+            return Err(crate::calls::meta::unexpected());
         }
         self.becomes = Some(match to {
             Some(to) => Holder::Is(to),

@@ -1,14 +1,16 @@
 //! The routes to list and read a site's conversations. Invariant: a session of another site looks like one that does not exist.
 
-use crate::admin::Answer;
-use crate::admin::accounts::{id_of, limit};
-pub use crate::admin::sessions::Conversation;
-use crate::admin::sessions::{SessionState, SessionView, SessionsAsk, call_shard, found_in, known, of};
+use crate::app::App;
+use crate::calls::session_list::{SessionsAsk, found_in};
+pub use crate::calls::sessions::Conversation;
+use crate::calls::sessions::{SessionState, SessionView, known, of};
+use crate::calls::shards::call_shard;
 use crate::connection::{client_event, with_names};
+use crate::http::extractors::Answer;
 use crate::http::names::agent_filter;
+use crate::http::paging::{id_of, limit};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query};
 use proto::client;
@@ -71,7 +73,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
         limit: limit(query.limit)?,
     };
     let found = found_in(&app, asked).await;
-    let line = |line: crate::admin::sessions::SessionLine| ConversationLine {
+    let line = |line: crate::calls::session_list::SessionLine| ConversationLine {
         session: line.session,
         visitor: line.visitor,
         state: line.state,
@@ -148,7 +150,7 @@ pub async fn events(
             let event = |event| with_names(&app.hub, client_event(session, visitor, event, true)).into_owned();
             Ok(Json(HistoryView { events: events.iter().map(event).collect(), head }))
         }
-        _ => Err(crate::admin::unexpected()),
+        _ => Err(crate::calls::meta::unexpected()),
     }
 }
 

@@ -2,13 +2,14 @@
 //! Invariant: a refusal says which part of the request is wrong.
 
 use super::rules::Rules;
-use crate::admin::sessions::{call_shard, led, read_led};
-use crate::admin::{Answer, read_meta};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::meta::read_meta;
+use crate::calls::shards::{call_shard, led, read_led};
+use crate::http::extractors::Answer;
 use crate::http::names::{Named, agent_of, team_of};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
 use chat::{fault_of_seat, fault_of_team};

@@ -4,11 +4,11 @@
 use super::desk::{
     ChannelLimit, OfAgent, OfTeam, Seat, Team, TeamView, agent_to_set, desk_of, put_seat, put_team, team_to_set,
 };
-use crate::admin::Answer;
+use crate::app::App;
+use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use chat::limits::OPEN_MAX_PER_AGENT;
 use proto::ids::TeamId;

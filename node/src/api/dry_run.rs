@@ -1,13 +1,13 @@
 //! The route that tells who would get a conversation. Invariant: nothing changes.
 
 use super::desk::ChannelName;
-use crate::admin::Answer;
-use crate::admin::sessions::{led, read_led};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::shards::{led, read_led};
+use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use crate::triggers::address::with_usual_host;
 use actix_web::web::{Data, Json};
 use chat::limits::{FACT_BYTES_MAX, FACTS_MAX};

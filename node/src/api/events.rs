@@ -2,14 +2,14 @@
 //! Invariant: a reader that continues from a cursor gets every later event once, and those of a session in order, even when leaders change.
 
 use super::stream_places::StreamPlace;
-use crate::admin::Answer;
-use crate::admin::sessions::call_shard;
 use crate::api::Caller;
+use crate::app::App;
 use crate::auth::credentials::Permit;
+use crate::calls::shards::call_shard;
 use crate::connection::client_event;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Bytes, Data, Json, Query};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
@@ -177,7 +177,7 @@ pub async fn list(
     // A browser that reconnects sends its last cursor in this header.
     let after = header("last-event-id").or(query.after.as_deref());
     let cursor = begin(&app, site, after).await?;
-    let permit = request.extensions().get::<Permit>().copied().ok_or_else(crate::admin::unexpected)?;
+    let permit = request.extensions().get::<Permit>().copied().ok_or_else(crate::calls::meta::unexpected)?;
     if header("accept").is_some_and(|types| types.to_ascii_lowercase().contains("text/event-stream")) {
         return stream(app, site, cursor, limit, (permit, is_of_site));
     }

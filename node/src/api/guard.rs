@@ -3,15 +3,15 @@
 use super::Access;
 use super::access::{Caller, Who, role_name};
 use super::mail_replies;
-use crate::admin::sessions::call_shard;
+use crate::app::App;
 use crate::audit::{self, Actor};
 use crate::auth::credentials::{Credential, Permit};
+use crate::calls::shards::call_shard;
 use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
 use crate::http::route::Route;
 use crate::rate_limits::{Key, Limit};
-use crate::startup::App;
 use crate::util::secrets::{self, Bearer};
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};

@@ -3,17 +3,17 @@
 //! Invariant: only conversations of the credential's site are listed, and there are no gaps between pages.
 
 use super::desk::ChannelName;
-use crate::admin::Answer;
-use crate::admin::accounts::id_of;
-use crate::admin::sessions::SessionState;
 use crate::api::search::ratings;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
+use crate::calls::sessions::SessionState;
+use crate::http::extractors::Answer;
 use crate::http::names::{agent_filter, team_filter};
+use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
 use crate::shard_calls::inbox::{Counts, InboxAsk, InboxFound, LINES_MAX, Lines, Place, Sort, earlier};
-use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use jiff::tz::TimeZone;
 use proto::client::InboxLine;

@@ -4,11 +4,11 @@
 use super::access::{Caller, Who};
 use super::conversations::OfSession;
 use super::online::{OnlineAsk, OnlineFound};
-use crate::admin::Answer;
 use crate::api::conversation_writes::{Deeds, SentView, What};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};

@@ -2,12 +2,13 @@
 
 use super::access::{SCOPES, Scope};
 use super::guard::KEY_PREFIX;
-use crate::admin::tokens::expires_ms;
-use crate::admin::{Answer, propose, read_meta};
+use crate::app::App;
+use crate::auth::credentials::expires_ms;
+use crate::calls::meta::{propose, read_meta};
+use crate::http::extractors::Answer;
 use crate::http::openapi::words;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use crate::util::secrets;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};

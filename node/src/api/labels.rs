@@ -1,10 +1,10 @@
 //! The routes for the labels that a site recommends, with their colours. Agents may still put other labels on conversations.
 
-use crate::admin::Answer;
 use crate::api::resources;
+use crate::app::App;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
 use chat::limits::LABEL_BYTES_MAX;

@@ -3,14 +3,14 @@
 
 use super::access::Caller;
 use super::canned;
-use crate::admin::Answer;
-use crate::admin::accounts::id_of;
 use crate::api::conversation_writes::{Deeds, What};
 use crate::api::resources;
+use crate::app::App;
+use crate::http::extractors::Answer;
 use crate::http::names::Named;
+use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::text;
@@ -210,7 +210,7 @@ async fn act(
         Action::Label(text) => deeds.say(part, label(text, true)).await.map(drop),
         Action::Unlabel(text) => deeds.say(part, label(text, false)).await.map(drop),
         Action::Snooze(seconds) => {
-            let Some(conversation) = deeds.view.conversation else { return Err(crate::admin::sessions::closed()) };
+            let Some(conversation) = deeds.view.conversation else { return Err(crate::calls::sessions::closed()) };
             let until_ms = now_ms() + u64::from(*seconds) * 1_000;
             deeds.say(part, What::Act(Act::Snooze { conversation, until_ms })).await.map(drop)
         }

@@ -4,14 +4,15 @@
 use super::Caller;
 use super::conversations::{call_session, own};
 use super::transcript::clock_of;
-use crate::admin::sessions::SessionView;
-use crate::admin::{Answer, unexpected};
+use crate::app::App;
 use crate::attachments::{check_visitor, is_form, of_email};
 use crate::backup::chunk::hex;
+use crate::calls::meta::unexpected;
+use crate::calls::sessions::SessionView;
 use crate::email::{self, Content, File, Places, Received, Reply, SentText, Site, Wrapping};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::site::storage_quota;
-use crate::startup::App;
 use crate::util::secrets::hash_token;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Data, Json, Payload, ReqData};

@@ -45,6 +45,7 @@ mod views;
 mod visitors;
 
 /// Handlers that the admin API mounts too, for the site that its path names.
+pub(crate) mod agents;
 pub mod audit;
 pub(crate) mod desk;
 pub(crate) mod events;
@@ -76,8 +77,8 @@ pub use seat::{SeatOfMine, seat_here};
 pub(crate) use setup::{SETUP_PATH, SetupBody, set_up};
 pub(crate) use visitors::forget_all as forget_visitor;
 
-use crate::admin::limits;
 use crate::gateway::open_routes;
+use crate::http::extractors::limits;
 use crate::http::openapi::of_table;
 use crate::http::registry::{register, register_public};
 use crate::http::route::{Open, Route};

@@ -3,12 +3,13 @@
 
 use super::access::Caller;
 use super::conversations::done;
-use crate::admin::{Answer, read_meta};
+use crate::app::App;
 use crate::auth::credentials::Credential;
 use crate::calls::ask::{Ask, ask_heard};
+use crate::calls::meta::read_meta;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::notices::{self, Browser, BrowserKeys};
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};

@@ -1,13 +1,13 @@
 //! Lists the visitors who are on a site now, with their pages, browsers and places. All nodes are asked each time; nothing is stored.
 //! Invariant: a visitor with several tabs is one entry, and only the site's own people and keys see it.
 
-use crate::admin::Answer;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
 use crate::connection::{Socket, Visited, Who};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::shard_calls::Local;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use cluster::node::ClusterNode;
 use proto::ids::{NodeId, SessionId, SiteId, VisitorId};
@@ -101,7 +101,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
     if !(1..=LIMIT_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit is 1 to 1000"));
     }
-    let after = crate::admin::accounts::id_of("after", query.after.as_deref())?;
+    let after = crate::http::paging::id_of("after", query.after.as_deref())?;
     let asked = OnlineAsk { site, after, limit: limit + 1 };
     let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
     let found: Vec<(NodeId, OnlineFound)> = ask_all(&app, || Ask::Online(asked.clone())).await;

@@ -7,14 +7,15 @@
 use super::access::Caller;
 use super::accounts::{LoggedIn, log_in_after_password, of_site};
 use super::people::OfAgent;
-use crate::admin::{Answer, catch_up, propose, read_meta, unexpected};
+use crate::app::App;
 use crate::audit;
 use crate::auth::credentials::Credential;
 use crate::backup::chunk::hex;
+use crate::calls::meta::{catch_up, propose, read_meta, unexpected};
 use crate::gateway::Queue;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::passwords;
-use crate::startup::App;
 use crate::util::secrets;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;

@@ -1,14 +1,15 @@
 //! The routes for a site's agents and for the caller themselves. Invariant: nobody gives anybody a higher role than their own.
 
 use super::access::{Caller, Who};
+use super::agents::{AgentView, Agents, MadeAgent, Role, RoleBody, agents_of, make_agent};
 use super::{accounts, keys};
-use crate::admin::accounts::{AgentView, Agents, MadeAgent, Role, RoleBody, agents_of, make_agent};
-use crate::admin::{Answer, catch_up, propose, read_meta};
+use crate::app::App;
+use crate::calls::meta::{catch_up, propose, read_meta};
 use crate::gateway::{Queue, cluster_page};
+use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
 use cluster::node::UPGRADE_FIRST;

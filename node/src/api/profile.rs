@@ -2,12 +2,13 @@
 //! Invariant: a picture is stored before its address is published, and each picture has an address of its own.
 
 use super::access::{Caller, Who};
-use crate::admin::sessions::call_shard;
-use crate::admin::{Answer, catch_up, propose, read_meta};
+use crate::app::App;
 use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, file_in, portrait};
+use crate::calls::meta::{catch_up, propose, read_meta};
+use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};

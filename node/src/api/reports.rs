@@ -5,15 +5,15 @@ use super::desk;
 use super::labels;
 use super::report_rows::{self, ReportView, RowView};
 use super::report_time::{Unit, date_of, starts};
-use crate::admin::accounts::id_of;
-use crate::admin::read_meta;
-use crate::admin::sessions::call_shard;
+use crate::app::App;
+use crate::calls::meta::read_meta;
+use crate::calls::shards::call_shard;
 use crate::http::names::{agent_filter, team_filter};
+use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
 use crate::shard_calls::reports::STRETCHES_MAX;
-use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{Data, Query};
 use actix_web::{HttpRequest, HttpResponse};
@@ -201,7 +201,7 @@ pub async fn summary(
     if !is_csv {
         return Ok(HttpResponse::Ok().json(view));
     }
-    let body = report_rows::csv_of(&view, is_browser(&request)).map_err(|_| crate::admin::unexpected())?;
+    let body = report_rows::csv_of(&view, is_browser(&request)).map_err(|_| crate::calls::meta::unexpected())?;
     Ok(HttpResponse::Ok()
         .content_type("text/csv; charset=utf-8; header=present")
         .insert_header((header::CONTENT_DISPOSITION, "attachment; filename=\"report.csv\""))

@@ -2,10 +2,10 @@
 //! Invariant: entries that this build cannot read are left out, and not changed.
 
 use super::conversations::done;
-use crate::admin::read_meta;
-use crate::admin::sessions::call_shard;
+use crate::app::App;
+use crate::calls::meta::read_meta;
+use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use chat::text::known;
 use cluster::node::UPGRADE_FIRST;
 use proto::ids::{AgentId, SiteId};
@@ -30,7 +30,7 @@ async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Pro
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     match done(call_shard(app, shard, ShardCall::Resources { site, kind }).await)? {
         ShardReply::Resources(items) => Ok(items),
-        _ => Err(crate::admin::unexpected()),
+        _ => Err(crate::calls::meta::unexpected()),
     }
 }
 

@@ -3,12 +3,12 @@
 
 use super::desk::{desk_of, set, sorted};
 use super::hours::HoursView;
-use crate::admin::sessions::call_shard;
 use crate::api::Caller;
+use crate::app::App;
+use crate::calls::shards::call_shard;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use crate::triggers::address::with_usual_host;
 use crate::util::secrets::hash_token;
 use actix_web::http::StatusCode;

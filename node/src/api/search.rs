@@ -3,16 +3,17 @@
 //! not change.
 
 use super::desk::ChannelName;
-use crate::admin::Answer;
-use crate::admin::sessions::{SessionState, call_shard};
 use crate::api::conversations::refusal;
 use crate::api::inbox::states;
+use crate::app::App;
+use crate::calls::sessions::SessionState;
+use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
 use crate::http::names::{agent_filter, team_filter};
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
 use crate::search::Wanted;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
 use jiff::tz::TimeZone;

@@ -4,13 +4,15 @@
 use super::access::{Caller, Who};
 use super::conversations::{OfSession, call_session, done, own};
 use super::desk::State;
-use crate::admin::sessions::{Conversation, call_shard, led, of, read_led};
-use crate::admin::{Answer, unexpected};
 use crate::api::conversation_writes::{Holder, settled};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::conversation_actions;
+use crate::calls::meta::unexpected;
+use crate::calls::sessions::{Conversation, of};
+use crate::calls::shards::{call_shard, led, read_led};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};

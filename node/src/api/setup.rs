@@ -2,12 +2,14 @@
 //! Invariant: one link creates one owner, however many nodes are asked at the same time. Nobody can keep the right link out with wrong ones.
 
 use super::accounts::{LoggedIn, log_in_after_password, too_many};
-use crate::admin::{Answer, propose, read_meta, unexpected};
+use crate::app::App;
 use crate::audit;
+use crate::calls::meta::{propose, read_meta, unexpected};
 use crate::gateway::{Account, Queue};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::passwords;
-use crate::startup::{App, setup_link};
+use crate::startup::setup_link;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
 use cluster::meta::good_name;

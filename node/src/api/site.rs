@@ -2,11 +2,12 @@
 //! Invariant: a secret is shown once.
 
 use super::access::{Caller, Scope, Who};
-use crate::admin::{Answer, catch_up, propose, read_meta};
+use crate::app::App;
 use crate::auth::visitor_identity;
+use crate::calls::meta::{catch_up, propose, read_meta};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};

@@ -2,12 +2,12 @@
 //! Invariant: what people wrote appears as plain text, and notes between agents only on request.
 
 use super::conversations::{OfSession, call_session, own};
-use crate::admin::read_meta;
-use crate::admin::sessions::SessionView;
+use crate::app::App;
+use crate::calls::meta::read_meta;
+use crate::calls::sessions::SessionView;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::site::site_clock::SiteClock;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::{Data, Path, Query};
@@ -191,7 +191,7 @@ pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool),
     while before > lowest + 1 && bytes < BYTES_MAX {
         let call = ShardCall::History { session, page: Page::Before(before), limit: HISTORY_LIMIT_MAX as u32, site };
         let ShardReply::History { events, .. } = call_session(app, session, call).await? else {
-            return Err(crate::admin::unexpected());
+            return Err(crate::calls::meta::unexpected());
         };
         let Some(first) = events.first() else { break };
         before = first.seq;

@@ -1,12 +1,12 @@
 //! The routes for triggers, with counts of how often each has written and was answered. Nodes check the conditions, see `crate::triggers`.
 //! Invariant: a trigger that nodes could not read is not stored.
 
-use crate::admin::Answer;
 use crate::api::resources;
+use crate::app::App;
+use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use crate::triggers::Rule;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};

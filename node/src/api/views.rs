@@ -2,11 +2,11 @@
 
 use super::access::{Caller, Who};
 use super::search::Filters;
-use crate::admin::Answer;
 use crate::api::resources;
+use crate::app::App;
+use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};

@@ -2,13 +2,15 @@
 
 use super::access::Caller;
 use super::conversations::{Conversation, OfSession, call_session, done, own};
-use crate::admin::sessions::{SessionView, call_shard, of};
-use crate::admin::{Answer, propose};
+use crate::app::App;
+use crate::calls::meta::propose;
+use crate::calls::sessions::{SessionView, of};
+use crate::calls::shards::call_shard;
 use crate::connection::client_event;
 use crate::gateway::session_of;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_FIRST;
@@ -136,7 +138,7 @@ pub async fn export(
         let call =
             ShardCall::History { session, page: Page::After(after), limit: HISTORY_LIMIT_MAX as u32, site: Some(site) };
         let ShardReply::History { events: found, .. } = call_session(&app, session, call).await? else {
-            return Err(crate::admin::unexpected());
+            return Err(crate::calls::meta::unexpected());
         };
         match found.last() {
             Some(last) if last.seq < *head => after = last.seq,
@@ -145,7 +147,7 @@ pub async fn export(
         events.extend(found.iter().map(|event| client_event(session, visitor, event, true).into_owned()));
     }
     let next = (number < views.len()).then(|| format!("{number}-{after}"));
-    let session = views.pop().ok_or_else(crate::admin::unexpected)?.shown;
+    let session = views.pop().ok_or_else(crate::calls::meta::unexpected)?.shown;
     let earlier = views.into_iter().map(|view| view.shown).collect();
     Ok(Json(Export { session, earlier, events, next }))
 }

@@ -1,11 +1,12 @@
 //! The routes for webhooks. Invariant: a secret is shown once, when it is created.
 
-use crate::admin::sessions::call_shard;
-use crate::admin::{Answer, catch_up, propose, read_meta, unexpected};
+use crate::app::App;
+use crate::calls::meta::{catch_up, propose, read_meta, unexpected};
+use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
 use crate::http::openapi::words;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use crate::webhooks::{SECRET_BYTES, is_wanted, secret_text};
 use actix_web::dev::Payload;
 use actix_web::web::{Data, Json, Path};

@@ -22,12 +22,12 @@ pub use form::{file_in, is_form};
 pub use portrait::{UPLOAD_BYTES_MAX as PORTRAIT_UPLOAD_BYTES_MAX, portrait};
 pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_email};
 
-use crate::admin::sessions::call_shard;
 use crate::api::conversations::done;
+use crate::app::App;
+use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
-use crate::startup::App;
 use actix_web::ResponseError;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::web::{self, ServiceConfig};
@@ -80,7 +80,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
 /// Adds the routes for visitors and browsers to the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
     let refuse = |method: &'static str| move || async move { only(method) };
-    let (_, _, query, path) = crate::admin::limits();
+    let (_, _, query, path) = crate::http::extractors::limits();
     for route in open_routes() {
         let resource = web::resource(route.path).app_data(query.clone()).app_data(path.clone());
         let resource = resource.wrap(actix_web::middleware::from_fn(crate::gateway::allow_origins));
@@ -125,6 +125,6 @@ pub(crate) async fn look(
         ShardReply::Refused(Refused::AttachmentInvalid) => Ok(None),
         ShardReply::Refused(Refused::BadToken | Refused::UnknownSession) if token.is_some() => Err(unauthorized()),
         ShardReply::Refused(Refused::UnknownSession) => Ok(None),
-        other => done(other).and(Err(crate::admin::unexpected())),
+        other => done(other).and(Err(crate::calls::meta::unexpected())),
     }
 }

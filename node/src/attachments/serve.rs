@@ -3,12 +3,12 @@
 //! only downloaded.
 
 use super::{address, bearer, look, name, picture, unauthorized, unknown};
-use crate::admin::sessions::call_shard;
 use crate::api::{Access, Scope, caller_of};
+use crate::app::App;
 use crate::archive::ArchiveError;
 use crate::auth::visitor_login;
+use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{Bytes, Data, Path, Query};
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};

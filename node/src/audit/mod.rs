@@ -8,11 +8,11 @@ pub mod verify;
 pub use refusals::Refusals;
 
 use crate::admin;
+use crate::app::App;
 use crate::http::body::{clean_json, put_back};
 use crate::http::idempotency;
 use crate::http::problem::{Problem, too_large};
 use crate::http::route::Route;
-use crate::startup::App;
 use crate::util::client_address;
 use actix_web::ResponseError;
 use actix_web::body::{BoxBody, MessageBody};

@@ -2,7 +2,8 @@
 //! Invariant: a new password, another role, a revocation or an expiry also ends streams and long waits, at every node.
 
 use crate::api::Access;
-use crate::startup::App;
+use crate::app::App;
+use crate::http::problem::Problem;
 use crate::util::secrets::same_hash;
 use cluster::meta::MetaState;
 use cluster::shard::now_ms;
@@ -67,7 +68,7 @@ impl Permit {
         }
         self.looked = Instant::now();
         let shard = app.cluster.router.shard_of(Target::Agent(agent));
-        let asked = crate::admin::sessions::call_shard(app, shard, ShardCall::AgentToken { agent, token }).await;
+        let asked = crate::calls::shards::call_shard(app, shard, ShardCall::AgentToken { agent, token }).await;
         // Without an answer from a leader the caller stays. The next check will tell.
         !matches!(asked, ShardReply::Refused(Refused::BadToken | Refused::UnknownAgent))
     }
@@ -97,4 +98,17 @@ impl Permit {
             _ => false,
         }
     }
+}
+
+/// Longest life of a token that expires, in seconds: ten years.
+const LIFE_S_MAX: u64 = 10 * 365 * 24 * 60 * 60;
+
+/// When a token that is created now expires, in milliseconds since 1970.
+/// # Errors
+/// The time is out of range.
+pub fn expires_ms(expires_in_s: Option<u64>) -> Result<Option<u64>, Problem> {
+    if expires_in_s.is_some_and(|life| !(1..=LIFE_S_MAX).contains(&life)) {
+        return Err(Problem::refused("expires_in_s must be 1 to 315360000, which is ten years"));
+    }
+    Ok(expires_in_s.map(|life| now_ms() + life * 1_000))
 }

@@ -2,8 +2,8 @@
 //! the session's leader checks.
 //! Invariant: removing an identity key ends the logins that it proved, at every node, unless the site says that they stay.
 
+use crate::app::App;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::util::secrets::{self, Bearer, IdentityKey};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;

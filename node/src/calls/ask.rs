@@ -1,26 +1,16 @@
 //! Lets a node ask another one what only that node knows, and answers such questions. They go over the link between the nodes, as JSON.
 //! Invariant: an answer has a limited size, and a node that does not know a question says so.
 
+use super::session_list::SessionsAsk;
 use crate::admin::drills::Fault;
-use crate::admin::move_session::Seat;
-use crate::admin::sessions::{SessionView, SessionsAsk, SessionsFound};
-use crate::admin::shards::Held;
-use crate::admin::sockets::Sockets;
-use crate::api::desk::DeskView;
-use crate::api::{DryRunBody, Logins, OnlineAsk, OnlineFound, SeatOfMine, dry_run_here};
-use crate::connection::{Taken, poll_passed_on};
+use crate::api::{DryRunBody, OnlineAsk};
+use crate::app::App;
 use crate::http::problem::Problem;
-use crate::notices;
-use crate::shard_calls::Local;
-use crate::shard_calls::inbox::{
-    Changes, ChangesAsk, Counts, InboxAsk, InboxFound, Lines, changes_here, counts_here, found_here, lines_here,
-};
-use crate::startup::App;
-use cluster::node::{ClusterNode, TransferError};
+use crate::shard_calls::inbox::{ChangesAsk, InboxAsk};
+use cluster::node::ClusterNode;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, WebhookId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use std::sync::Arc;
 use std::time::Duration;
 
 /// Longest wait for another node's answer.
@@ -147,93 +137,7 @@ pub enum Ask {
     Fault(Fault),
 }
 
-type Told = Result<serde_json::Value, Problem>;
-
-/// Answers a question that another node has sent.
-pub async fn answer(local: &Local, question: &[u8]) -> Vec<u8> {
-    let told = match serde_json::from_slice::<Ask>(question) {
-        Ok(ask) => match local.node.upgrade() {
-            Some(node) => look(local, &node, ask).await,
-            None => Err(Problem::unavailable("that node is stopping: try again in a moment")),
-        },
-        Err(_) => Err(Problem::unavailable("that node runs an older version that cannot do this: upgrade it")),
-    };
-    serde_json::to_vec(&told).expect("answers are plain data")
-}
-
-async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> Told {
-    match ask {
-        Ask::Held => told(&node.own_shards().into_iter().map(Held::of).collect::<Vec<_>>()),
-        Ask::Clock => told(&cluster::shard::now_ms()),
-        Ask::Warnings => told(&crate::telemetry::warnings::all().iter().map(ToString::to_string).collect::<Vec<_>>()),
-        Ask::WarningCauses => told(&crate::telemetry::warnings::all()),
-        Ask::Unheard => told(&node.unheard()),
-        Ask::Figures => told(&local.hub.figures.all()),
-        Ask::Leaders => told(&local.hub.leaders.remembered()),
-        Ask::Lead { shard, to } => match node.transfer(shard, to).await {
-            Ok(()) => told(&()),
-            Err(error @ TransferError::NotTaken) => Err(Problem::unavailable(error.to_string())),
-            Err(error @ TransferError::NotLeader) => Err(Problem::unavailable(error.to_string())),
-            Err(error) => Err(Problem::refused(error.to_string())),
-        },
-        Ask::Sessions(ask) => told::<SessionsFound>(&crate::admin::sessions::find(node, &ask)?),
-        Ask::Session { session } => told::<SessionView>(&crate::admin::sessions::inspect(local, node, session).await?),
-        Ask::Seat { agent } => told::<Seat>(&crate::admin::move_session::seat(node, agent).await?),
-        Ask::Mine { agent } => told::<SeatOfMine>(&crate::api::seat_here(node, agent).await?),
-        Ask::Logins { agent } => told::<Logins>(&crate::api::logins_here(node, agent).await?),
-        Ask::Desk { site } => told::<DeskView>(&crate::api::desk::inspect(node, site).await?),
-        Ask::DryRun { site, body } => told(&dry_run_here(node, site, body).await?),
-        Ask::Picture { site, agent } => told(&crate::gateway::kept_picture(node, site, agent).await?),
-        Ask::Frames { connection, n, frames } => {
-            told::<Taken>(&local.hub.http_connections.take(&connection, n, frames.as_bytes()))
-        }
-        Ask::Poll { connection, after } => told(&poll_passed_on(&local.hub, &connection, after).await),
-        Ask::Trace { session, seq } => told(&crate::admin::message_trace::steps(local, node.me, session, seq)),
-        Ask::Sockets { after, limit } => told::<Sockets>(&crate::admin::sockets::page(local, after, limit)),
-        Ask::Inbox(ask) => told::<InboxFound>(&read(node, move |node| found_here(node, &ask)).await?),
-        Ask::InboxCounts { site } => told::<Counts>(&read(node, move |node| counts_here(node, site)).await?),
-        Ask::InboxLines { site, sessions } => {
-            told::<Lines>(&read(node, move |node| lines_here(node, site, &sessions)).await?)
-        }
-        Ask::InboxChanges(ask) => told::<Changes>(&read(node, move |node| changes_here(node, &ask)).await?),
-        Ask::Online(ask) => told::<OnlineFound>(&crate::api::on_this_node(local, &ask)),
-        Ask::Blocked { sessions } => told(&read(node, move |node| Ok(crate::api::blocked_here(node, sessions))).await?),
-        Ask::StorageUsage => told(&local.hub.storage_quotas.measured()),
-        Ask::EmbeddingPages { site } => told(&local.hub.embedding_pages.of_site(site)),
-        Ask::Deliveries { webhook } => told(&local.hub.deliveries.of(webhook)),
-        Ask::Present { session } => told(&crate::email::on_this_node(&local.hub, session)),
-        Ask::NoticesWanted => told(&read(node, |node| Ok(notices::agents_here(node))).await?),
-        Ask::WantNotices { agent } => {
-            local.hub.notices.want([agent]);
-            told(&())
-        }
-        Ask::AtWork { agent } => told(&notices::at_work_here(&local.hub, agent)),
-        Ask::LogFilter => told(&crate::telemetry::filter().unwrap_or_default()),
-        Ask::SetLogFilter { filter } => {
-            crate::telemetry::set_filter(filter.as_deref()).map_err(Problem::refused)?;
-            told(&crate::telemetry::filter().unwrap_or_default())
-        }
-        Ask::Fault(fault) => {
-            crate::admin::drills::cause(local, node, &fault)?;
-            told(&())
-        }
-    }
-}
-
-/// Reads rows on a thread that may wait for the disk.
-async fn read<T: Send + 'static>(
-    node: &Arc<ClusterNode>,
-    look: impl FnOnce(&ClusterNode) -> Result<T, Problem> + Send + 'static,
-) -> Result<T, Problem> {
-    let node = node.clone();
-    cluster::blocking(move || look(&node))
-        .await
-        .map_err(|_| Problem::unavailable("that node is stopping: try again in a moment"))?
-}
-
-fn told<T: Serialize>(value: &T) -> Told {
-    serde_json::to_value(value).map_err(|_| Problem::fault("the answer cannot be encoded"))
-}
+pub type Told = Result<serde_json::Value, Problem>;
 
 /// Asks one node.
 /// # Errors

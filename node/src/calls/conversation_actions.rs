@@ -2,8 +2,8 @@
 //! Invariant: all of them follow the same rules.
 
 use super::ask::{Ask, ask_leader};
+use super::sessions::{self, SessionView};
 use crate::admin::move_session::Seat;
-use crate::admin::sessions::{self, SessionView};
 use crate::push::Hub;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};

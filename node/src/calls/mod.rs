@@ -2,3 +2,7 @@
 
 pub mod ask;
 pub(crate) mod conversation_actions;
+pub(crate) mod meta;
+pub(crate) mod session_list;
+pub(crate) mod sessions;
+pub(crate) mod shards;

@@ -2,10 +2,10 @@
 //! Invariant: no frame is handed to the HTTP layer while `CREDIT_BYTES` or more wait there.
 
 use super::socket::Socket;
+use crate::app::App;
 use crate::connection::frame_limit::Checked;
 use crate::connection::requests;
 use crate::health::tcp_watch;
-use crate::startup::App;
 use crate::util::tcp_connection::Ends;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
 use actix_http::ws::Codec;

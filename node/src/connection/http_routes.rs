@@ -4,10 +4,10 @@
 
 use super::actor::admit;
 use super::http_connection::{HttpConnection, Taken, Way, new_name, node_of};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask};
 use crate::gateway::{allow_origins, refuse, refuse_with};
 use crate::http::registry::register_public;
-use crate::startup::App;
 use actix_web::http::header;
 use actix_web::middleware::from_fn;
 use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};
@@ -36,7 +36,7 @@ const PADDING_BYTES: usize = 2 << 10;
 pub fn configure(config: &mut ServiceConfig) {
     let only = |methods: &'static str| web::to(move || async move { crate::attachments::only(methods) });
     let limit = || web::PayloadConfig::new(BODY_BYTES_MAX);
-    let (_, _, query, _) = crate::admin::limits();
+    let (_, _, query, _) = crate::http::extractors::limits();
     let sse = web::resource("/v1/sse").route(web::get().to(open_stream)).default_service(only("GET"));
     let sse_send = web::resource("/v1/sse/{connection}").app_data(limit()).app_data(query.clone());
     let sse_send = sse_send.route(web::post().to(send));

@@ -3,16 +3,17 @@
 
 use super::compose::{self, Site, address, page};
 use super::{day_of, texts};
-use crate::admin::read_meta;
-use crate::admin::sessions::{SessionView, call_shard, of};
 use crate::api::conversations::{call_session, done};
 use crate::api::transcript::{Format, answer, clock_of, conversation, escaped, newest};
+use crate::app::App;
 use crate::attachments::{bearer, look, only};
 use crate::auth::visitor_login;
+use crate::calls::meta::read_meta;
+use crate::calls::sessions::{SessionView, of};
+use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
-use crate::startup::App;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
@@ -92,7 +93,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
 /// Adds the routes to the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
     let refuse = |method: &'static str| move || async move { only(method) };
-    let (json, payload, query, path) = crate::admin::limits();
+    let (json, payload, query, path) = crate::http::extractors::limits();
     for route in open_routes() {
         let resource = web::resource(route.path).app_data(json.clone()).app_data(payload.clone());
         let resource = resource.app_data(query.clone());

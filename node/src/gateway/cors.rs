@@ -3,10 +3,10 @@
 //! Source: the Fetch standard, "CORS protocol".
 
 use super::visitors::find_site;
-use crate::admin::sessions::of;
+use crate::app::App;
 use crate::attachments::bearer;
+use crate::calls::sessions::of;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::util::secrets::{self, Bearer};
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};

@@ -1,10 +1,10 @@
 //! Remembers the pages that loaded a site's widget, so that whoever puts it into a page sees that it is there.
 //! Invariant: memory is bounded, whatever browsers say, and nothing is kept of a page's address that may be secret.
 
-use crate::admin::Answer;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
+use crate::http::extractors::Answer;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::web::{Data, Json};
 use parking_lot::Mutex;

@@ -1,9 +1,9 @@
 //! Logs agents in with site, name and password. Invariant: an unknown name takes as much time as a wrong password.
 
 use super::{Account, refuse, refuse_with};
+use crate::app::App;
 use crate::audit;
 use crate::connection::error_of;
-use crate::startup::App;
 use crate::telemetry::excerpt;
 use crate::util::secrets::{self, Bearer};
 use actix_web::web::{Data, Json};

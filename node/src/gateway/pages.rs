@@ -5,8 +5,8 @@
 use super::cors::operators_origins;
 use super::refuse;
 use crate::api::has_tag;
+use crate::app::App;
 use crate::http::registry::register_public;
-use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{self, Data, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};

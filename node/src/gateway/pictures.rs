@@ -1,11 +1,11 @@
 //! Serves the pictures of agents to everybody. Invariant: an address always shows the same picture, so browsers may keep it.
 
-use crate::admin::read_meta;
-use crate::admin::sessions::{led, read_led};
 use crate::api::picture_number;
+use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::meta::read_meta;
+use crate::calls::shards::{led, read_led};
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::HttpResponse;
 use actix_web::http::header;
 use actix_web::web::{Bytes, Data, Path};

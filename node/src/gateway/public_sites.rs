@@ -2,9 +2,9 @@
 //! Invariant: a change is known here within seconds. While the shard has no leader, the last answer stays in use.
 
 use crate::api::{Appearance, appearance_of};
+use crate::app::App;
 use crate::gateway::widget::WidgetView;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use actix_web::web::Bytes;
 use parking_lot::Mutex;
 use proto::ids::{AgentId, SiteId};

@@ -1,13 +1,14 @@
 //! Creates visitors and logs them out, and says whether a site is open. Invariant: a token is sent only once its session is durable.
 
 use super::{read_body, refuse, refuse_with, refuse_with_challenge};
-use crate::admin::sessions::{call_shard, of};
+use crate::app::App;
 use crate::auth::visitor_identity::{self, Given, Proven};
 use crate::backup::chunk::hex;
+use crate::calls::sessions::of;
+use crate::calls::shards::call_shard;
 use crate::connection::error_of;
 use crate::rate_limits;
 use crate::site::storage_quota;
-use crate::startup::App;
 use crate::util::client_address;
 use crate::util::secrets::{self, Bearer, IdentityKey, Secret};
 use actix_web::web::{Bytes, Data, Path};

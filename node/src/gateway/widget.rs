@@ -3,12 +3,12 @@
 
 use super::visitors::find_site;
 use super::{refuse, refuse_with};
-use crate::admin::read_meta;
 use crate::api::desk::{self, State};
 use crate::api::{Appearance, ProfileView, appearance_of, has_tag, median_response_ms, tag_of};
+use crate::app::App;
+use crate::calls::meta::read_meta;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::http::header;
 use actix_web::web::{Data, Path};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};

@@ -1,7 +1,7 @@
 //! Sets the gauges of the cluster, of replication lag and of desks when somebody reads the metrics.
 //! Invariant: this waits for no other node. Only the leader of a shard reports its figures, so sums over all nodes are right.
 
-use crate::startup::App;
+use crate::app::App;
 use cluster::node::{ClusterNode, ClusterStatus};
 use proto::ids::SiteId;
 use proto::log::command::Target;

@@ -8,8 +8,8 @@ pub(crate) mod peer_watch;
 pub(crate) mod recent_figures;
 pub(crate) mod tcp_watch;
 
+use crate::app::App;
 use crate::gateway::{refuse, retry_after};
-use crate::startup::App;
 use crate::util::client_address;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};

@@ -1,7 +1,7 @@
 //! Keeps the figures of this node over the last ten minutes: sockets, messages, CPU, memory and disk.
 //! Invariant: there is one entry for every `EVERY`, and never more than `FIGURES_MAX`.
 
-use crate::startup::App;
+use crate::app::App;
 use actix_web::web::{self, Data};
 use cluster::shard::now_ms;
 use parking_lot::Mutex;

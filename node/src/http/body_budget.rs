@@ -1,8 +1,8 @@
 //! Limits how long request bodies may take, and how many of their bytes a node holds: in all and for each address.
 //! Invariant: every body on both listeners is read through this, and anonymous callers cannot use up the budget of the others.
 
+use crate::app::App;
 use crate::gateway::refuse_with;
-use crate::startup::App;
 use crate::util::client_address;
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{Payload, ServiceRequest, ServiceResponse};

@@ -3,7 +3,7 @@
 use super::body_budget::limit_body;
 use super::listener::{KEEP_ALIVE, protect};
 use super::upgraded;
-use crate::startup::App;
+use crate::app::App;
 use actix_http::{HttpService, Request, Response};
 use actix_service::{ServiceFactoryExt, map_config};
 use actix_web::body::BoxBody;

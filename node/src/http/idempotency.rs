@@ -5,9 +5,9 @@
 use super::body::put_back;
 use super::problem::{Problem, too_large};
 use super::route::{Content, Route};
-use crate::admin::{propose, unexpected};
 use crate::api::Caller;
-use crate::startup::App;
+use crate::app::App;
+use crate::calls::meta::{propose, unexpected};
 use actix_web::body::{BoxBody, MessageBody, to_bytes_limited};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
 use actix_web::http::header::HeaderMap;
@@ -130,7 +130,7 @@ struct OfView {
 async fn seen_anew(app: &Data<App>, view: View, kept: Option<String>) -> Option<String> {
     let kept = kept?;
     let Ok(OfView { session }) = serde_json::from_str(&kept) else { return Some(kept) };
-    let Ok(now) = crate::admin::sessions::of(app, session).await else { return Some(kept) };
+    let Ok(now) = crate::calls::sessions::of(app, session).await else { return Some(kept) };
     let text = match view {
         View::OfSite => serde_json::to_string(&now.shown),
         View::OfOperators => serde_json::to_string(&now),

@@ -3,10 +3,12 @@
 pub(crate) mod body;
 pub(crate) mod body_budget;
 pub(crate) mod clients_server;
+pub(crate) mod extractors;
 pub(crate) mod idempotency;
 pub(crate) mod listener;
 pub(crate) mod names;
 pub mod openapi;
+pub(crate) mod paging;
 pub(crate) mod problem;
 pub(crate) mod query;
 pub(crate) mod registry;

@@ -3,9 +3,9 @@
 
 use super::problem::{Problem, of_body};
 use super::tenant::Tenant;
-use crate::admin::read_meta;
 use crate::api::desk::{TeamView, desk_of};
-use crate::startup::App;
+use crate::app::App;
+use crate::calls::meta::read_meta;
 use actix_web::dev::Payload;
 use actix_web::error::JsonPayloadError;
 use actix_web::web::{Data, Json};

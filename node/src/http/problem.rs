@@ -112,6 +112,6 @@ pub fn of_body(error: &JsonPayloadError) -> Problem {
 }
 
 pub fn too_large() -> Problem {
-    let detail = format!("the body is larger than {} bytes", crate::admin::BODY_BYTES_MAX);
+    let detail = format!("the body is larger than {} bytes", crate::http::extractors::BODY_BYTES_MAX);
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
 }

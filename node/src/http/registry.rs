@@ -3,7 +3,7 @@
 
 use super::problem::Problem;
 use super::route::Route;
-use crate::startup::App;
+use crate::app::App;
 use actix_web::body::BoxBody;
 use actix_web::dev::{HttpServiceFactory, ServiceRequest, ServiceResponse};
 use actix_web::http::StatusCode;

@@ -4,7 +4,7 @@
 use super::problem::Problem;
 use crate::api::Caller;
 use crate::api::desk::site_of;
-use crate::startup::App;
+use crate::app::App;
 use actix_web::dev::Payload;
 use actix_web::web::Data;
 use actix_web::{FromRequest, HttpMessage, HttpRequest};

@@ -1,9 +1,9 @@
 //! Checks and hashes new passwords. Stored passwords are not checked again, so they stay valid.
 //! Invariant: hashing takes a turn, like a login, so the memory that it needs is bounded.
 
+use crate::app::App;
 use crate::gateway::Queue;
 use crate::http::problem::Problem;
-use crate::startup::App;
 use crate::util::secrets;
 
 /// Shortest new password, in characters.

@@ -3,8 +3,8 @@
 
 use super::buckets::Rate;
 use super::{Key, Limit, Limited};
+use crate::app::App;
 use crate::backup::chunk::hex;
-use crate::startup::App;
 use actix_web::web;
 use altcha::{Challenge, CreateChallengeOptions, Payload, VerifySolutionOptions};
 use proto::ids::SiteId;

@@ -1,8 +1,8 @@
 //! Reads a site's conversation lists from the shards that this node leads. The caller merges the answers of all nodes.
 //! Invariant: an answer has a size limit and comes from replicas that lead.
 
-use crate::admin::sessions::SessionState;
 use crate::api::desk::ChannelName;
+use crate::calls::sessions::SessionState;
 use crate::http::problem::Problem;
 use chat::{ApplyError, InboxFilter, InboxOrder, InboxPlace, Rows};
 use cluster::node::ClusterNode;

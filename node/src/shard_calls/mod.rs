@@ -4,6 +4,7 @@
 pub(crate) mod attachments;
 pub mod desk;
 pub mod inbox;
+pub(crate) mod questions;
 mod reads;
 pub(crate) mod reports;
 
@@ -193,7 +194,7 @@ impl Hooks for NodeHooks {
 
     fn asked(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>> {
         let local = self.local();
-        Box::pin(async move { crate::calls::ask::answer(&local, &question).await })
+        Box::pin(async move { crate::shard_calls::questions::answer(&local, &question).await })
     }
 
     fn archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {

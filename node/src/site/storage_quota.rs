@@ -2,12 +2,13 @@
 //! Each leader measures its shards in the background, and each node adds up the results.
 //! Invariant: messages in open conversations are never refused here, and nothing is measured while no site has a quota.
 
-use crate::admin::{Answer, catch_up, propose};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_every_node};
+use crate::calls::meta::{catch_up, propose};
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::push::Hub;
-use crate::startup::App;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json};
 use cluster::node::ClusterNode;

@@ -4,7 +4,8 @@
 
 use super::config::Config;
 use super::setup_link::{self, SetupLink};
-use super::{App, CREDENTIAL, save_credential};
+use super::{CREDENTIAL, save_credential};
+use crate::app::App;
 use crate::util::secrets::{self, Secret};
 use actix_web::web::Data;
 use anyhow::{Context, bail};

@@ -7,7 +7,7 @@ pub(crate) mod founding;
 pub(crate) mod setup_link;
 
 use crate::admin::settings;
-use crate::archive::Archive;
+use crate::app::App;
 use crate::archive::retention::Aging;
 use crate::email::Mailer;
 use crate::gateway::LoginLimit;
@@ -18,8 +18,6 @@ use crate::push::{Hub, SocketLimits};
 use crate::rate_limits;
 use crate::search::Indexes;
 use crate::shard_calls::{NodeHooks, Outside};
-use crate::startup::config::{Config, half_the_cores};
-use crate::startup::data_dir::DataDir;
 use crate::util::egress::Allowed;
 use crate::util::geo::{self, Geo};
 use crate::util::secrets::{self, Secret};
@@ -28,8 +26,10 @@ use actix_web::web::Data;
 use actix_web::{App as HttpApp, HttpServer};
 use anyhow::Context;
 use cluster::node::{ClusterNode, HandedOver, Join, NodeConfig};
+use config::{Config, half_the_cores};
+use data_dir::DataDir;
 use parking_lot::Mutex;
-use proto::log::command::{NodeAddress, NodeState, TokenHash};
+use proto::log::command::{NodeAddress, NodeState};
 use std::net::TcpListener;
 use std::path::Path;
 use std::sync::Arc;
@@ -48,45 +48,6 @@ const HAND_OVER_WITHIN: Duration = Duration::from_secs(2);
 /// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the periodic work would keep
 /// hundreds alive after a peak, each with a stack and the allocators' caches.
 const IDLE_THREAD_ENDS_AFTER: Duration = Duration::from_secs(1);
-
-/// What every request handler can use.
-pub struct App {
-    pub cluster: Arc<ClusterNode>,
-    pub hub: Arc<Hub>,
-    pub runtime: Handle,
-    pub draining: AtomicBool,
-    /// Networks of proxies whose `X-Forwarded-For` is believed.
-    pub trusted_proxies: Vec<ipnet::IpNet>,
-    pub logins: LoginLimit,
-    /// Hash of the last correct `Authorization: Basic` header, because checking a password is slow on purpose.
-    pub password_seen: Mutex<Option<TokenHash>>,
-    pub metrics: Arc<crate::telemetry::metric_recorder::Recorder>,
-    /// Networks that may read the metrics at the clients' listener. Empty: everybody may.
-    pub metrics_allow: Vec<ipnet::IpNet>,
-    pub figures: crate::health::gauges::Figures,
-    /// Hash of this node's own admin token, which is in its data directory.
-    pub local_token: Mutex<TokenHash>,
-    /// Backups that this node is making.
-    pub backups: crate::backup::Jobs,
-    pub admin: crate::admin::Shared,
-    pub audit: crate::audit::Audit,
-    pub(crate) bodies: BodyBudget,
-    pub uploads: crate::attachments::Uploads,
-    pub geo: Arc<Geo>,
-    /// `None` when this node sends no e-mails.
-    pub mailer: Option<Arc<Mailer>>,
-    pub downloads: crate::email::Downloads,
-    pub archive: Arc<Archive>,
-}
-
-impl App {
-    /// Runs cluster work on the cluster's runtime, and waits for it without blocking the HTTP thread.
-    /// # Errors
-    /// `None`: the work panicked, or the node is stopping.
-    pub async fn on_raft<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> Option<T> {
-        self.runtime.spawn(work).await.ok()
-    }
-}
 
 /// Runs a node until it is told to stop.
 /// # Errors

@@ -1,7 +1,7 @@
 //! The link with which the first owner of a cluster is created in a browser. The meta group stores its hash, so it is valid at every node.
 //! Invariant: it ends with its first use, after a day, and for good as soon as the cluster has an owner.
 
-use super::App;
+use crate::app::App;
 use crate::backup::chunk::hex;
 use crate::util::secrets::{self, AuthError, Secret};
 use actix_web::web::{self, Data};

@@ -2,9 +2,9 @@
 //! Invariant: each socket has one check at a time, however often its page changes.
 
 use super::{Known, OfSite, Page, Rule};
-use crate::admin::sessions::{SessionState, SessionView};
 use crate::api::variables;
 use crate::calls::ask::{Ask, ask_leader};
+use crate::calls::sessions::{SessionState, SessionView};
 use crate::connection::{Socket, Visited, Who};
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;

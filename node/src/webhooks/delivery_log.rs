@@ -1,11 +1,11 @@
 //! Remembers the last deliveries of each webhook, so that people see what was sent and how the receiver answered.
 //! Invariant: memory is bounded, and nothing is kept of what people wrote.
 
-use crate::admin::Answer;
 use crate::api::webhooks::{OfWebhook, find};
+use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
+use crate::http::extractors::Answer;
 use crate::http::tenant::Tenant;
-use crate::startup::App;
 use actix_web::web::{Data, Json, Path};
 use parking_lot::Mutex;
 use proto::ids::{SessionId, WebhookId};

@@ -326,7 +326,7 @@ fn of_people() -> Vec<Route<Access>> {
             || web::get().to(people::agents),
         )
         .query::<people::PeopleQuery>()
-        .answers::<crate::admin::accounts::Agents>(200),
+        .answers::<crate::api::agents::Agents>(200),
         Route::post(
             "/v1/agents",
             Access::new(Admin, Scope::WritePeople),
@@ -336,7 +336,7 @@ fn of_people() -> Vec<Route<Access>> {
         )
         .audited()
         .takes::<people::NewPerson>()
-        .answers::<crate::admin::accounts::MadeAgent>(200),
+        .answers::<crate::api::agents::MadeAgent>(200),
         Route::put(
             "/v1/agents/{agent}/role",
             Access::new(Admin, Scope::Nothing),
@@ -345,8 +345,8 @@ fn of_people() -> Vec<Route<Access>> {
             || web::put().to(people::set_role),
         )
         .audited()
-        .takes::<crate::admin::accounts::RoleBody>()
-        .answers::<crate::admin::accounts::RoleBody>(200),
+        .takes::<crate::api::agents::RoleBody>()
+        .answers::<crate::api::agents::RoleBody>(200),
         Route::get(
             "/v1/keys",
             Access::new(Admin, Scope::Nothing),

@@ -1,0 +1,280 @@
+//! Reads a session at the leader of its shard.
+//! Invariant: the result includes everything that was acknowledged before the call.
+
+use crate::api::desk::ChannelName;
+use crate::app::App;
+use crate::calls::ask::{Ask, ask, leader_of};
+use crate::calls::shards::{led, read_led};
+use crate::http::problem::Problem;
+use crate::shard_calls::Local;
+use cluster::node::ClusterNode;
+use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, TeamId, VisitorId};
+use proto::log::command::Target;
+use proto::model::action::Whose;
+use proto::peer::search::Standing;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+use utoipa::ToSchema;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum SessionState {
+    /// A conversation is open, and an agent has it.
+    Open,
+    /// A conversation is open, and waits for an agent.
+    Waiting,
+    /// A conversation is open but snoozed: no agent has it, and it is not in the queue.
+    Snoozed,
+    /// No conversation is open.
+    Closed,
+}
+
+impl From<Standing> for SessionState {
+    fn from(standing: Standing) -> SessionState {
+        match standing {
+            Standing::Open => SessionState::Open,
+            Standing::Waiting => SessionState::Waiting,
+            Standing::Snoozed => SessionState::Snoozed,
+            Standing::Closed => SessionState::Closed,
+        }
+    }
+}
+
+impl From<SessionState> for Standing {
+    fn from(state: SessionState) -> Standing {
+        match state {
+            SessionState::Open => Standing::Open,
+            SessionState::Waiting => Standing::Waiting,
+            SessionState::Snoozed => Standing::Snoozed,
+            SessionState::Closed => Standing::Closed,
+        }
+    }
+}
+
+/// How far the visitor or the agent has received and read the session: numbers of events.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+pub struct CursorView {
+    pub received: u64,
+    pub read: u64,
+}
+
+/// Something that a page said about its visitor.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct FactView {
+    pub name: String,
+    pub value: String,
+}
+
+/// Attributes by name. Their values are text.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct AttributesView {
+    pub visitor: BTreeMap<String, String>,
+    /// Attributes of the open conversation, or of the last one.
+    pub conversation: BTreeMap<String, String>,
+}
+
+impl AttributesView {
+    fn of(attributes: Vec<(Whose, String, String)>) -> AttributesView {
+        let mut view = AttributesView::default();
+        for (whose, name, value) in attributes {
+            match whose {
+                Whose::Visitor => view.visitor.insert(name, value),
+                Whose::Conversation => view.conversation.insert(name, value),
+            };
+        }
+        view
+    }
+}
+
+/// How a visitor rated a conversation.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+pub struct RatingView {
+    /// Number of the conversation within its session.
+    pub conversation: u64,
+    /// 1 to 5; 5 is the best.
+    pub score: u8,
+}
+
+/// A trigger that has written to the visitor.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PromptView {
+    pub trigger: String,
+    /// When it last wrote, in milliseconds since 1970.
+    pub at_ms: u64,
+    /// The number of the browser's visit in which it wrote; 0 when the browser does not count visits.
+    pub visit: u64,
+}
+
+/// An invitation by which an agent wrote first.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct InvitationView {
+    #[schema(value_type = String, example = "a17")]
+    pub agent: AgentId,
+    /// Number of the invitation's event.
+    pub seq: u64,
+    /// Until when the visitor can accept, in milliseconds since 1970.
+    pub until_ms: u64,
+}
+
+/// A visitor's session, with its open or last conversation.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Conversation {
+    #[schema(value_type = String)]
+    pub session: SessionId,
+    #[schema(value_type = String)]
+    pub visitor: VisitorId,
+    pub state: SessionState,
+    /// Number of the open conversation within the session; null when none is open.
+    pub conversation: Option<u64>,
+    /// Number of conversations so far.
+    #[serde(default)]
+    pub conversations: u64,
+    /// The team that the last conversation waited for or was given to; null for any agent.
+    #[serde(default)]
+    #[schema(value_type = Option<String>, example = "t2")]
+    pub team: Option<TeamId>,
+    /// The agent who has the open conversation.
+    #[schema(value_type = Option<String>)]
+    pub agent: Option<AgentId>,
+    #[schema(value_type = Option<String>)]
+    pub last_agent: Option<AgentId>,
+    /// Number of the newest event.
+    pub head: u64,
+    pub labels: Vec<String>,
+    /// Attributes that people and systems have set for the visitor and the conversation.
+    pub attributes: AttributesView,
+    /// The visitor's last rating.
+    pub rating: Option<RatingView>,
+    /// Until when the visitor is blocked, in milliseconds since 1970.
+    pub blocked_until_ms: Option<u64>,
+    /// True when the visitor has proved who they are.
+    pub identified: bool,
+    /// Sessions that the visitor had before they proved who they are, oldest first.
+    #[schema(value_type = Vec<String>)]
+    pub merged: Vec<SessionId>,
+    /// The session into which this one was merged when the visitor proved who they are.
+    #[schema(value_type = Option<String>)]
+    pub merged_into: Option<SessionId>,
+    /// All events up to this number were erased.
+    pub erased: u64,
+    /// What the page said about the visitor.
+    pub facts: Vec<FactView>,
+    /// The channel by which the visitor writes.
+    pub channel: ChannelName,
+    /// Triggers that have written to the visitor.
+    pub prompts: Vec<PromptView>,
+    /// The last invitation that the visitor has neither accepted nor declined. It may have expired.
+    pub invitation: Option<InvitationView>,
+    /// Until when the conversation is snoozed, in milliseconds since 1970.
+    pub snoozed_until_ms: Option<u64>,
+    pub visitor_cursor: CursorView,
+    pub agent_cursor: CursorView,
+}
+
+/// A session as its leader sees it.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct SessionView {
+    #[schema(value_type = String, example = "g1")]
+    pub shard: ShardId,
+    #[schema(value_type = String, example = "n1")]
+    pub leader: NodeId,
+    pub epoch: u64,
+    #[schema(value_type = String, example = "site1")]
+    pub site: SiteId,
+    /// The first event of the open conversation that its agent follows.
+    pub open_from: Option<u64>,
+    /// How often the open conversation has moved to another agent, or back to the queue.
+    pub part: u64,
+    /// Nodes with clients that follow the session.
+    #[schema(value_type = Vec<String>)]
+    pub followed_by: Vec<NodeId>,
+    /// True when the session's actor is running. Otherwise the next call starts it.
+    pub active: bool,
+    /// What the people of the site see, too.
+    #[serde(flatten)]
+    pub shown: Conversation,
+}
+
+impl Deref for SessionView {
+    type Target = Conversation;
+    fn deref(&self) -> &Conversation {
+        &self.shown
+    }
+}
+
+/// Reads a session at its leader.
+/// # Errors
+/// This node does not lead its shard, or there is no such session.
+pub async fn inspect(local: &Local, node: &Arc<ClusterNode>, session: SessionId) -> Result<SessionView, Problem> {
+    let shard = led(node, Target::Session(session), "session")?;
+    let view = read_led(&shard, "session", |state, rows| state.session(rows, session)).await?.ok_or_else(no_session)?;
+    Ok(SessionView {
+        shard: shard.id,
+        leader: node.me,
+        epoch: shard.serving().map_or(0, |epoch| epoch.0),
+        site: view.site,
+        open_from: view.open.map(|open| open.first_seq),
+        part: view.open.map_or(0, |open| open.part),
+        followed_by: local.subscribers.of_session(session),
+        active: local.sessions.is_active(session),
+        shown: Conversation::of(session, view),
+    })
+}
+
+impl Conversation {
+    fn of(session: SessionId, view: chat::SessionView) -> Conversation {
+        let cursor = |view: chat::CursorView| CursorView { received: view.received, read: view.read };
+        let prompt = |(trigger, at_ms, visit)| PromptView { trigger, at_ms, visit };
+        Conversation {
+            session,
+            visitor: view.visitor,
+            state: SessionState::from(view.standing),
+            conversation: view.open.map(|open| open.number),
+            conversations: view.conversations,
+            team: view.team.filter(|team| team.0 > 0),
+            agent: view.open.and_then(|open| open.agent),
+            last_agent: view.last_agent,
+            head: view.head,
+            snoozed_until_ms: view.open.and_then(|open| open.snoozed).map(|(_, until_ms)| until_ms),
+            labels: view.labels,
+            attributes: AttributesView::of(view.attributes),
+            rating: view.rating.map(|(conversation, score)| RatingView { conversation, score }),
+            blocked_until_ms: view.blocked_ms,
+            identified: view.is_identified,
+            merged: view.merged,
+            merged_into: view.merged_into,
+            erased: view.erased,
+            facts: view.facts.into_iter().map(|(name, value)| FactView { name, value }).collect(),
+            channel: ChannelName::of(view.channel),
+            prompts: view.prompts.into_iter().map(prompt).collect(),
+            invitation: view.invite.map(|(agent, seq, until_ms)| InvitationView { agent, seq, until_ms }),
+            visitor_cursor: cursor(view.visitor_cursor),
+            agent_cursor: cursor(view.agent_cursor),
+        }
+    }
+}
+
+fn no_session() -> Problem {
+    Problem::not_found("no such session")
+}
+
+pub fn closed() -> Problem {
+    Problem::refused("no conversation is open")
+}
+
+/// The session that a path names.
+/// # Errors
+/// 404: this is not the id of a session.
+pub fn known(session: &str) -> Result<SessionId, Problem> {
+    session.parse().map_err(|_| no_session())
+}
+
+/// Reads a session at the leader of its shard, wherever that is.
+/// # Errors
+/// There is no such session, or the shard has no leader.
+pub async fn of(app: &App, session: SessionId) -> Result<SessionView, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Session(session)))?;
+    ask(app, leader, &Ask::Session { session }).await
+}
