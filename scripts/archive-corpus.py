@@ -1,12 +1,30 @@
 #!/usr/bin/env python3
-"""Makes the recorded corpus of docs/MEASUREMENTS.md: conversations of people, one a line as JSON: [[is_visitor, text], ...].
+"""Builds the corpus for training the archive's zstd dictionary and for the compression figures in docs/MEASUREMENTS.md.
 
-    archive-corpus.py DIR OUT      DIR holds git checkouts (bare ones will do) named CrossWOZ, Taskmaster and dstc8
+    archive-corpus.py DIR OUT
 
-CrossWOZ (thu-coai/CrossWOZ, Apache-2.0): Chinese, written by two people each; `val` trains the dictionary, `test` is measured.
-Taskmaster-4 (google-research-datasets/Taskmaster, CC BY 4.0): English, written by one person for both; data_00 and data_01 train,
-data_05 is measured. dstc8 (google-research-datasets/dstc8-schema-guided-dialogue): English, measured only: of other trades, so that a
-dictionary that knows only its own corpus is found out.
+DIR contains git checkouts (bare ones work) named CrossWOZ, Taskmaster and dstc8.
+Each file in OUT has one conversation per line, as JSON: [[is_visitor, text], ...].
+
+Sources:
+- CrossWOZ (thu-coai/CrossWOZ, Apache-2.0): Chinese, each conversation written by two people.
+  `val` is used for training, and `test` for measuring.
+- Taskmaster-4 (google-research-datasets/Taskmaster, CC BY 4.0, B. Byrne and S. Ganesh, Google): English, both sides written by one person.
+  data_00 and data_01 are used for training, and data_05 for measuring.
+- dstc8 (google-research-datasets/dstc8-schema-guided-dialogue): English, used only for measuring.
+  It covers other topics, so it reveals a dictionary that overfits its training data.
+
+The dictionary is node/src/archive/chats.zdict, with ID 27. It was trained on 1,500 conversations, encoded as sessions store their events.
+To rebuild it, with the three repositories checked out in `repos`:
+
+    scripts/archive-corpus.py repos corpus
+    cargo run -p storage --example compression -- corpus         # writes corpus/samples
+    zstd --train corpus/samples/* --maxdict=65536 -19 --dictID=27 -o corpus/dictionary
+    cargo run -p storage --example compression -- corpus         # prints the compression ratios
+
+Never change a released dictionary: each archived object refers to its dictionary by ID.
+Give a new dictionary a new ID, and add it in node/src/archive/pack.rs.
+During a rolling upgrade, compress with it only after every node can read it.
 """
 import io
 import json
