@@ -1,12 +1,12 @@
-# The image of one Everdesk node. Build it from the top of the checkout:
+# The image of one Everdesk node. Build it from the repository root:
 #     docker build -f docker/Dockerfile -t everdesk .
-# Plain Dockerfile syntax, so that every builder understands it. `docker/test.sh` runs its last two stages with a binary of
-# the host, and all of them with --compile.
+# It uses plain Dockerfile syntax, so it works with any builder. `docker/test.sh` runs the last two stages with a binary from
+# the host, or all stages with --compile.
 ARG RUST_IMAGE=rust:1.95.0-bookworm
 ARG DEBIAN_IMAGE=debian:bookworm-slim
 
-# What compiles: RocksDB wants clang's headers. The toolchain is the image's, not the one of rust-toolchain.toml, which asks
-# for more parts; scripts/tidy.py checks that the version is the same.
+# Build environment. RocksDB needs clang's headers. The image's toolchain is used because rust-toolchain.toml requests
+# extra components; scripts/tidy.py checks that the versions match.
 FROM ${RUST_IMAGE} AS chef
 RUN dpkg -s clang libclang-dev >/dev/null 2>&1 \
  || { apt-get update && apt-get install -y --no-install-recommends clang libclang-dev && rm -rf /var/lib/apt/lists/*; }
@@ -19,21 +19,23 @@ COPY . .
 RUN cargo chef prepare --recipe-path /recipe.json
 
 FROM chef AS build
-# The dependencies, RocksDB among them, are a layer of their own: it is made again only when a manifest changes.
+# Dependencies, including RocksDB, have their own layer, which is rebuilt only when a manifest changes.
 COPY --from=plan /recipe.json /recipe.json
-# How the allocator is built is in there: without it the layer of dependencies would be made for nothing.
+# .cargo configures the allocator's build. Without it, the final build could not reuse the dependency layer.
 COPY .cargo .cargo
 RUN cargo chef cook --release --locked --workspace --recipe-path /recipe.json
 COPY . .
 RUN cargo build --release --locked --workspace --bin everdesk \
  && strip --strip-debug -o /everdesk target/release/everdesk
 
-# What runs: the binary, the five libraries that it is linked to, root certificates, and busybox for the start script. No package manager.
+# Runtime files: the binary, its five shared libraries, root certificates, and busybox for the start script. No package manager.
 FROM ${DEBIAN_IMAGE} AS assemble
 RUN dpkg -s busybox-static libstdc++6 ca-certificates >/dev/null 2>&1 \
  || { apt-get update && apt-get install -y --no-install-recommends busybox-static libstdc++6 ca-certificates; }
 COPY --from=build /everdesk /rootfs/usr/local/bin/everdesk
 COPY docker/start.sh docker/rootfs.sh /rootfs/usr/local/lib/everdesk/
+# The binary embeds a list of common passwords, whose license must ship with it.
+COPY LICENSE node/src/passwords/common.LICENSE /rootfs/usr/share/doc/everdesk/
 RUN sh /rootfs/usr/local/lib/everdesk/rootfs.sh /rootfs /owned
 
 FROM scratch
@@ -44,9 +46,9 @@ USER 10001:10001
 WORKDIR /data
 ENV PATH=/usr/local/bin:/bin HOME=/data \
     EVERDESK_DATA_DIR=/data EVERDESK_LISTEN=0.0.0.0:8080
-# Nothing else is written: the root may be read-only.
+# The node writes nowhere else, so the root file system can be read-only.
 VOLUME /data
-# Clients; peers; administration, which only a cluster opens (start.sh).
+# Client, peer and admin ports. start.sh opens the last two only when EVERDESK_NODES is set.
 EXPOSE 8080 7080 9080
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s CMD ["everdesk", "health"]
 STOPSIGNAL SIGTERM

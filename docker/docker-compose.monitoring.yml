@@ -1,7 +1,7 @@
-# Prometheus and Grafana beside the three nodes:
+# Adds Prometheus and Grafana to the three-node cluster:
 #     docker-compose -f docker/docker-compose.yml -f docker/docker-compose.monitoring.yml up -d
-# Prometheus: http://127.0.0.1:9090. Grafana: http://127.0.0.1:3000, user admin, password $GRAFANA_PASSWORD; the dashboard
-# "Everdesk" is there.
+# Prometheus: http://127.0.0.1:9090. Grafana: http://127.0.0.1:3000, user admin, password $GRAFANA_PASSWORD (default: admin).
+# Grafana includes the "Everdesk" dashboard.
 version: "2.4"
 
 services:

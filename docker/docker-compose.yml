@@ -1,12 +1,12 @@
-# Three nodes on one machine, to see a cluster:
+# A three-node cluster on one machine, for evaluation:
 #     docker-compose -f docker/docker-compose.yml up --build -d
-# Then http://127.0.0.1:8081/demo, and `docker kill` a node in mid-conversation. Works with docker-compose 1.29 and with
-# Compose 2. In production each node has a machine of its own.
+# Open http://127.0.0.1:8081/demo, then `docker kill` a node during a conversation to test failover.
+# Works with docker-compose 1.29 and Compose 2. In production, run each node on a separate machine.
 version: "2.4"
 
 x-environment: &environment
   EVERDESK_NODES: everdesk-1 everdesk-2 everdesk-3
-  # Drawn by whoever comes first, on a volume that the three share.
+  # Generated on the shared volume by the first node to start.
   EVERDESK_ADMIN_TOKEN_FILE: /run/everdesk/admin-token
 
 x-node: &node
@@ -15,9 +15,9 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # At SIGTERM a node hands its leaders over, sends its clients elsewhere and ends within 10 seconds.
+  # On SIGTERM, a node transfers its leaders and clients, and exits within 10 seconds.
   stop_grace_period: 30s
-  # No ulimit: a node raises its open files to what the engine allows, and says the number in its first lines.
+  # No ulimit is needed: a node raises its open file limit to the engine's maximum, and logs it at startup.
   networks: [cluster]
 
 services:

@@ -1,15 +1,15 @@
 #!/bin/sh
-# Starts this container's node. With arguments it is `everdesk ARGUMENTS`. Without EVERDESK_NODES it is a cluster of one.
+# Starts this container's node. With arguments, runs `everdesk ARGUMENTS`. Without EVERDESK_NODES, starts a single-node cluster.
 #
-#   EVERDESK_NODES             host names of all nodes, with blanks between; the first one founds the cluster
-#   EVERDESK_ADVERTISE_HOST    this node's own among them
-#   EVERDESK_ADMIN_TOKEN_FILE  the admin token, the same for all nodes; made here when it is not there and can be made
-#   EVERDESK_FOUND             `never`: found no cluster, join or wait (default: first)
-#   EVERDESK_FOUND_AFTER_S     how long the first one looks for a cluster before it founds one (default: 10)
+#   EVERDESK_NODES             host names of all nodes, separated by spaces; the first one creates the cluster
+#   EVERDESK_ADVERTISE_HOST    this node's host name in that list
+#   EVERDESK_ADMIN_TOKEN_FILE  file with the admin token that all nodes share; generated if it is missing and the path is writable
+#   EVERDESK_FOUND             `never`: only join a cluster, never create one (default: first)
+#   EVERDESK_FOUND_AFTER_S     seconds that the first node looks for a cluster before it creates one (default: 10)
 #
-# A node whose data directory belongs to a cluster starts without further ado. A new one asks the others for a join token,
-# with the admin token, and joins whom it got it from. So does the first one when it lost its disk: it must not found a second
-# cluster beside the first, hence it looks for some time, and `never` is the setting for a cluster that exists.
+# A node whose data directory belongs to a cluster starts immediately. A new node uses the admin token to request a join token
+# from the others, and joins the one that responds. The first node also tries this before it creates a cluster, so that it rejoins
+# after losing its disk. Set EVERDESK_FOUND=never once the cluster exists, to rule out a second cluster.
 set -eu
 
 if [ $# -gt 0 ]; then exec everdesk "$@"; fi
@@ -31,17 +31,17 @@ if [ -e "$data/identity" ]; then exec everdesk start; fi
 if [ ! -s "$token_file" ]; then
   umask 077
   tr -dc 'A-Za-z0-9' </dev/urandom | head -c 43 >"$token_file.$me"
-  ln "$token_file.$me" "$token_file" 2>/dev/null || true # the first one wins, and the others take what it drew
+  ln "$token_file.$me" "$token_file" 2>/dev/null || true # the first node wins, and the others use its token
   rm -f "$token_file.$me"
 fi
-[ -s "$token_file" ] || { say "no admin token in $token_file"; exit 1; }
+[ -s "$token_file" ] || { say "$token_file is missing or empty: put the admin token in it"; exit 1; }
 
-# The command line takes its credential from such a directory.
+# The command line reads its credential from a data directory.
 ask_dir=$data/.ask
 mkdir -p "$ask_dir"
 (umask 077 && printf '{"url":"","token":"%s"}' "$(cat "$token_file")" >"$ask_dir/admin.json")
 
-# Sets `token` and `mate` when another node gives a token.
+# Sets `token` and `mate` when another node returns a join token.
 ask_others() {
   for mate in $EVERDESK_NODES; do
     [ "$mate" != "$me" ] || continue
@@ -57,15 +57,15 @@ first=${EVERDESK_NODES%% *}
 waited_s=0
 until ask_others; do
   if [ "$me" = "$first" ] && [ "${EVERDESK_FOUND:-first}" != never ] && [ "$waited_s" -ge "${EVERDESK_FOUND_AFTER_S:-10}" ]; then
-    say "nobody of $EVERDESK_NODES has a cluster: founds one"
+    say "no cluster found on $EVERDESK_NODES: creating a new one"
     rm -rf "$ask_dir"
     exec everdesk start
   fi
-  [ $((waited_s % 30)) -ne 0 ] || say "waits for a node that lets this one join; the last one said: $(cat "$ask_dir/said")"
+  [ $((waited_s % 30)) -ne 0 ] || say "waiting for a join token from another node; last error: $(cat "$ask_dir/said")"
   sleep 1
   waited_s=$((waited_s + 1))
 done
-say "joins the cluster of $mate"
-# By the environment: an argument can be read by every process of the machine.
+say "joining the cluster through $mate"
+# Passed in the environment, because any process on the machine can read arguments.
 export EVERDESK_JOIN="$mate:$peer_port" EVERDESK_TOKEN="$token"
 exec everdesk start

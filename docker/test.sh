@@ -149,6 +149,8 @@ check_image() {
   ok "the image has $((bytes / 1000 / 1000)) MB"
   [ "$(docker image inspect --format '{{.Config.User}}' "$image")" = 10001:10001 ] || fail "the image runs as another user"
   docker run --rm --read-only "$image" --version | grep -q '^everdesk ' || fail "the binary does not run"
+  docker run --rm --entrypoint cat "$image" /usr/share/doc/everdesk/common.LICENSE | cmp -s - node/src/passwords/common.LICENSE \
+    || fail "the image lacks the license of the password list"
   ok "the binary runs as a user without rights, with a read-only root"
 }
 
@@ -242,7 +244,7 @@ lose_the_founder() {
   wait_healthy 1
   # Three are up, and the one that is gone is known by name.
   until_true 60 "the founder came back as a fourth node" in_node 1 admin remove n1
-  docker logs "$(container 1)" 2>&1 | grep -q 'joins the cluster of' || fail "the founder did not join"
+  docker logs "$(container 1)" 2>&1 | grep -q 'joining the cluster through' || fail "the founder did not join"
   ok "the founder lost its volume, joined its own cluster, and its old self was removed"
 }
 

@@ -18,8 +18,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket, job: everdesk, instance: b}
             exp_annotations:
-              summary: b does not answer
-              description: Its conversations went on elsewhere. Bring it back before a second node fails.
+              summary: "b is down"
+              description: Prometheus cannot reach the node. Its clients fail over to other nodes. Bring it back before a second node fails.
       - {eval_time: 4m, alertname: EverdeskTooManyLeaders, exp_alerts: []}
       - {eval_time: 4m, alertname: EverdeskShardWithoutLeader, exp_alerts: []}
       - {eval_time: 4m, alertname: EverdeskNodeNotReady, exp_alerts: []}
@@ -37,16 +37,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: Nodes lead more shards than the cluster has
-              description: Two clusters run side by side, e.g. because a node with an empty disk founded one. Stop that node and let it join.
+              summary: The nodes report more leaders than there are shards
+              description: Two clusters are running, probably because a node with an empty disk created a new one. Stop that node and join it to the original cluster.
       - eval_time: 2m
         alertname: EverdeskShardWithoutLeader
         exp_alerts:
           - exp_labels: {severity: page}
             exp_annotations:
-              summary: 1 shards have no leader that any node knows
-              description: Sends to them wait. A quorum of their replicas is gone; bring nodes back.
-  # A node that has never sent an e-mail has no series of those that were sent, and neither has an older build.
+              summary: "Shards without a leader: 1"
+              description: These shards have lost their quorum and cannot accept messages. Run `everdesk status`, and restart the nodes that are down.
+  # A node that has never sent an email may have no series for result="sent", as in older releases.
   - interval: 15s
     input_series:
       - {series: 'chat_email_sent_total{instance="a", result="refused"}', values: "0+1x200"}
@@ -57,15 +57,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations:
-              summary: No e-mail has left for a quarter of an hour
-              description: The SMTP server refuses or does not answer. They wait and are tried again for a day; see docs/MAIL.md.
+              summary: All attempts to send email have failed for 15 minutes
+              description: The SMTP server is rejecting emails or is not responding. Queued emails are retried for one day. See docs/MAIL.md.
       - eval_time: 40m
         alertname: EverdeskArchiveAway
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations:
-              summary: The archive does not give what is read of it
-              description: Old conversations cannot be read until it does; new ones go on. See docs/ARCHIVE.md.
+              summary: Reads from the archive are failing
+              description: Archived conversations and files are unavailable. Live chat is not affected. See docs/ARCHIVE.md.
   - interval: 15s
     input_series:
       - {series: 'chat_email_sent_total{instance="a", result="failed"}', values: "0+1x200"}

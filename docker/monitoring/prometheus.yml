@@ -1,4 +1,4 @@
-# Scrapes the three nodes of docker-compose.yml. Elsewhere: the same job with your nodes' client addresses.
+# Scrapes the three nodes of docker-compose.yml. For your own cluster, keep the job name and list your nodes' client addresses.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s

@@ -1,31 +1,31 @@
-# One node is safe on one disk only; two are no safer than one. Three survive the loss of one.
+# Number of nodes. Three nodes tolerate the loss of one; one or two nodes tolerate none.
 replicas: 3
 
 image:
   repository: everdesk
-  tag: "" # the chart's appVersion
+  tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Data shards of the cluster, fixed for ever at the first installation.
+# Number of data shards. It cannot be changed after the first installation.
 shards: 6
 
 founding:
-  # first: pod 0 founds the cluster when its volume is empty and no other pod has one. never: for a cluster that exists;
-  # set it after the first installation, so that a pod 0 that lost its volume can only join.
+  # first: pod 0 creates the cluster if its volume is empty and no other pod belongs to a cluster.
+  # never: pods only join. Set this after the first installation, so that pod 0 cannot create a second cluster if it loses its volume.
   mode: first
-  # How long pod 0 looks for a cluster before it founds one, in seconds.
+  # Seconds that pod 0 looks for an existing cluster before it creates one.
   afterSeconds: 20
 
 adminToken:
-  # Name of a Secret with the key `token`, 32 to 256 characters. Without it the chart draws one and keeps it; a tool that
-  # renders without a cluster (`helm template`, Argo CD) would draw another each time: give it a Secret.
+  # Name of a Secret whose key `token` has 32 to 256 characters. If empty, the chart generates a token and keeps it.
+  # Set this if you render without cluster access (`helm template`, Argo CD), or every render generates a different token.
   existingSecret: ""
 
 persistence:
   size: 20Gi
-  storageClass: "" # the cluster's default; local disks have the fastest fsync
-  # What becomes of the volumes when the release is deleted or scaled down: Retain or Delete.
+  storageClass: "" # defaults to the cluster's storage class; local disks have the fastest fsync
+  # What happens to the volumes when the release is deleted or scaled down: Retain or Delete.
   whenDeleted: Retain
 
 resources:
@@ -45,49 +45,49 @@ ingress:
   className: ""
   host: chat.example.com
   tlsSecret: ""
-  # For ingress-nginx; others have names of their own: docs/PROXIES.md. A proxy must let WebSockets live, and inbound e-mails of 36 MiB through.
+  # These ingress-nginx annotations allow long-lived WebSockets and inbound emails of 36 MiB. For other proxies, see docs/PROXIES.md.
   annotations:
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-body-size: 37m
 
-# The same by the Gateway API, whose Gateway you have.
+# An HTTPRoute for an existing Gateway, as an alternative to the Ingress.
 httpRoute:
   enabled: false
   # e.g. [{name: public, namespace: gateways}]
   parentRefs: []
   host: chat.example.com
 
-# Networks of the proxies before the pods, e.g. [10.42.0.0/16]. They are believed where a visitor is; without them all visitors have the
-# proxy's address. Empty: every private network when `ingress` or `httpRoute` is enabled, else none.
+# Networks of the proxies whose X-Forwarded-For header is trusted, e.g. [10.42.0.0/16]. Behind an untrusted proxy, all visitors have its address.
+# If empty, all private networks are trusted when `ingress` or `httpRoute` is enabled, and none otherwise.
 trustedProxies: []
 
-# required: two pods never share a machine. preferred: they may when there is no other.
+# required: two pods never share a machine. preferred: they may share one if no other is available.
 antiAffinity: required
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
 priorityClassName: ""
 
-# A pod is out of the load balancer before it is told to stop; then it hands over within 10 seconds.
+# Delay before SIGTERM, so that load balancers remove the pod first. The node then shuts down within 10 seconds.
 preStopSeconds: 5
 terminationGracePeriodSeconds: 45
-# A pod has to be ready for so long before the next is replaced: followers catch up meanwhile.
+# How long a pod must be ready before the next one is replaced, so that its replicas can catch up.
 minReadySeconds: 20
 
-# Only pods of this release reach the ports for peers and for administration.
+# Allows only this release's pods to reach the peer and admin ports.
 networkPolicy:
   enabled: true
 
 monitoring:
-  # prometheus.io/* annotations on the pods.
+  # Adds prometheus.io/* annotations to the pods.
   annotations: true
-  # Networks that may read /metrics, e.g. [10.42.0.0/16]; without any, everybody who reaches the pods, also through the ingress.
+  # Networks that may read /metrics, e.g. [10.42.0.0/16]. If empty, anyone who can reach the pods may, including through the ingress.
   allowedNetworks: []
-  # For the Prometheus operator: a ServiceMonitor and the alert rules.
+  # Creates a ServiceMonitor and the alert rules for the Prometheus Operator.
   operator: false
   operatorLabels: {}
-  # The dashboard as a ConfigMap that Grafana's sidecar finds.
+  # Creates a ConfigMap with the dashboard for Grafana's sidecar.
   dashboard: false
 
 log:

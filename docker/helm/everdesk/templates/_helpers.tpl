@@ -22,7 +22,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{ default (printf "%s-admin-token" (include "everdesk.name" .)) .Values.adminToken.existingSecret }}
 {{- end }}
 
-{{/* A new pod asks these for a way in; three are enough, and scaling does not restart every pod. */}}
+{{/* The hosts that a new pod asks for a join token. Limited to three, so that scaling does not restart every pod. */}}
 {{- define "everdesk.nodes" -}}
 {{- $hosts := list -}}
 {{- range $i := until (min 3 (int .Values.replicas) | int) -}}
@@ -31,7 +31,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{ join " " $hosts }}
 {{- end }}
 
-{{/* Who is believed where a client is. From outside of the cluster the pods are reached through the proxy alone, so any private address will be its own. */}}
+{{/* The networks whose X-Forwarded-For is trusted. External traffic arrives only through the proxy, so any private address is assumed to be the proxy. */}}
 {{- define "everdesk.trustedProxies" -}}
 {{- $private := list "10.0.0.0/8" "172.16.0.0/12" "192.168.0.0/16" "100.64.0.0/10" "fc00::/7" -}}
 {{- $isBehind := or .Values.ingress.enabled .Values.httpRoute.enabled -}}

@@ -5,7 +5,7 @@ metadata:
   name: {{ include "everdesk.name" . }}
   labels: {{- include "everdesk.labels" . | nindent 4 }}
 spec:
-  parentRefs: {{- required "httpRoute.parentRefs names the Gateway" .Values.httpRoute.parentRefs | toYaml | nindent 4 }}
+  parentRefs: {{- required "set httpRoute.parentRefs to the Gateway that the route attaches to" .Values.httpRoute.parentRefs | toYaml | nindent 4 }}
   hostnames: [{{ .Values.httpRoute.host | quote }}]
   rules:
     - matches:

@@ -1,4 +1,4 @@
-# A second pod that is gone would be the quorum of every shard that has a replica on both.
+# Evicting two pods would break the quorum of every shard that has a replica on both.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -6,7 +6,7 @@ metadata:
   name: {{ include "everdesk.tokenSecret" . }}
   labels: {{- include "everdesk.labels" . | nindent 4 }}
   annotations:
-    # The volumes outlive the release, and this token is what they were founded with.
+    # The volumes outlive the release, and the cluster on them was created with this token.
     helm.sh/resource-policy: keep
 type: Opaque
 data:

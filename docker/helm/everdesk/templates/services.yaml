@@ -13,7 +13,7 @@ spec:
   ports:
     - {name: clients, port: {{ .Values.service.port }}, targetPort: clients}
 ---
-# Gives every pod a name of its own, also before it is ready: a joining node needs the others, and they need each other.
+# Gives each pod a DNS name even before it is ready, because nodes must reach each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:

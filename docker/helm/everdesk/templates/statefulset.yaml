@@ -6,14 +6,14 @@ metadata:
 spec:
   serviceName: {{ include "everdesk.peers" . }}
   replicas: {{ .Values.replicas }}
-  # All at once: after a power cut no pod is ready before a quorum is up.
+  # Pods start in parallel, because after a full outage none is ready until a quorum is up.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
   minReadySeconds: {{ .Values.minReadySeconds }}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: {{ .Values.persistence.whenDeleted }}
-    # A pod that is scaled away was removed with `everdesk admin remove`: its volume must not come back as that node.
+    # Before scaling down, a pod's node is removed with `everdesk admin remove`, so its volume cannot be reused.
     whenScaled: {{ .Values.persistence.whenDeleted }}
   selector:
     matchLabels: {{- include "everdesk.selector" . | nindent 6 }}
@@ -98,7 +98,7 @@ spec:
               value: {{ .Values.founding.afterSeconds | quote }}
             - name: EVERDESK_SHARDS
               value: {{ .Values.shards | quote }}
-            # Kubernetes 1.35 and later copy the machine's zone to the pod; before, it is empty.
+            # Kubernetes 1.35 and later copy the machine's zone to the pod. In earlier versions, it is empty.
             - name: EVERDESK_ZONE
               valueFrom:
                 fieldRef:
@@ -120,8 +120,8 @@ spec:
             - {name: clients, containerPort: 8080}
             - {name: peers, containerPort: 7080}
             - {name: admin, containerPort: 9080}
-          # Whether the process lives is asked where no client connects: a full pod must not be killed for being full.
-          # A new pod waits here for the others.
+          # Liveness is checked on the admin port, so that a pod at its connection limit is not restarted.
+          # The startup probe gives a new pod time to find the others.
           startupProbe:
             httpGet: {path: /health/live, port: admin}
             periodSeconds: 2
@@ -138,7 +138,7 @@ spec:
             failureThreshold: 2
           lifecycle:
             preStop:
-              # Balancers forget the pod meanwhile. SIGTERM comes next: leaders are handed over, clients sent elsewhere.
+              # Gives load balancers time to remove the pod. On SIGTERM, the node transfers its leaders and clients.
               exec:
                 command: [sleep, {{ .Values.preStopSeconds | quote }}]
           resources: {{- toYaml .Values.resources | nindent 12 }}
