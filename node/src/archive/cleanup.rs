@@ -27,7 +27,7 @@ impl Turn<'_> {
     pub(super) async fn clear(&self, shard: &Arc<Shard>) {
         let loose = match shard.peek(|state, rows| state.loose_objects(rows, LOOK_MAX)) {
             Ok(loose) => loose,
-            Err(error) => return tracing::error!(shard = %shard.id, %error, "the archive cannot read the shard"),
+            Err(error) => return tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
         };
         let orphan_after_ms = u64::try_from(self.orphan_after.as_millis()).unwrap_or(u64::MAX);
         for object in loose {
@@ -40,11 +40,11 @@ impl Turn<'_> {
             // Objects that a restored copy no longer needs still belong to the original cluster.
             if self.folders.iter().any(|folder| object.name.starts_with(folder)) {
                 if let Err(error) = self.gate.pass().await {
-                    tracing::warn!(shard = %shard.id, %error, "the archive does not answer");
+                    tracing::warn!(shard = %shard.id, %error, "the archive is unavailable");
                     return;
                 }
                 if let Err(error) = self.archive.delete(&object.name).await {
-                    tracing::warn!(shard = %shard.id, %error, "the archive deletes nothing");
+                    tracing::warn!(shard = %shard.id, %error, "failed to delete an archive object");
                     return;
                 }
                 metrics::counter!("chat_archive_deleted_total").increment(1);

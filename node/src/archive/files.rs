@@ -72,7 +72,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
             match turn.files(&shard, &rules, courses.entry(shard.id).or_default()).await {
                 Ok(is_all) => is_done &= is_all,
                 Err(error) => {
-                    tracing::warn!(shard = %shard.id, %error, "the archive takes no files");
+                    tracing::warn!(shard = %shard.id, %error, "failed to move files to the archive");
                     is_done = true;
                     break;
                 }
@@ -120,7 +120,7 @@ impl Turn<'_> {
                     MoveResult::NotNow => {}
                     MoveResult::Damaged => {
                         let FileHere { session, file, .. } = here;
-                        tracing::error!(%session, %file, "the pieces of a file are damaged");
+                        tracing::error!(%session, %file, "cannot archive a file because its chunks are damaged");
                         course.leave(&here);
                     }
                 }
@@ -217,14 +217,14 @@ impl Archive {
 }
 
 pub(super) async fn read_part(place: &Place, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
-    let outside = || ArchiveError::Damaged("it has no such part".into());
+    let outside = || ArchiveError::Damaged("the requested part is out of range".into());
     let (sha256, from) = (object.parts.get(part).copied().ok_or_else(outside)?, part * FILE_PART_BYTES);
     let upto = (object.bytes as usize).min(from + FILE_PART_BYTES);
     let bytes = place.get_part(&object.name, from as u64..upto as u64).await?.ok_or(ArchiveError::Missing)?;
     let is_right =
         move |bytes: Vec<u8>| (<[u8; 32]>::from(Sha256::digest(&bytes)) == sha256).then_some(Bytes::from(bytes));
     let checked = cluster::blocking(move || is_right(bytes)).await.ok().flatten();
-    checked.ok_or_else(|| ArchiveError::Damaged("its SHA-256 is another".into()))
+    checked.ok_or_else(|| ArchiveError::Damaged("SHA-256 checksum mismatch".into()))
 }
 
 #[cfg(test)]

@@ -59,26 +59,26 @@ pub struct Archive {
 #[derive(Debug, thiserror::Error)]
 pub enum ArchiveError {
     /// Start the node with `--archive`.
-    #[error("this node has no archive")]
+    #[error("no archive is configured on this node")]
     None,
     /// Check the directory or the store.
     #[error("{0}")]
     Place(#[from] BackupError),
-    #[error("it did not answer in time")]
+    #[error("the archive request timed out")]
     Late,
-    #[error("it failed again and again, and is left alone for a moment")]
+    #[error("archive requests are paused after repeated failures")]
     LeftAlone,
     /// The object differs from what was stored: restore it from a copy of the archive.
     #[error("an object is damaged: {0}")]
     Damaged(String),
     /// The archive works, but does not have this object.
-    #[error("there is no such object")]
+    #[error("the object was not found")]
     Missing,
     /// Check the directory or the store: objects were written before, but the marker is missing.
-    #[error("the place is not the archive: it has no {MARKER}")]
+    #[error("the marker {MARKER} is missing: check that --archive points to the right location")]
     Elsewhere,
     /// Create the marker file; see docs/ARCHIVE.md.
-    #[error("the directory has no file {MARKER}: create it there, once, if this is the archive")]
+    #[error("the directory has no {MARKER} file: if it is the right archive directory, create that file in it")]
     Unmarked,
 }
 
@@ -158,7 +158,7 @@ impl Archive {
             Ok(_) => metrics::histogram!("chat_archive_fetch_seconds").record(started.elapsed().as_secs_f64()),
             // The object may just have been erased: the caller looks at the shard again.
             Err(ArchiveError::LeftAlone | ArchiveError::Missing) => {}
-            Err(error) => tracing::warn!(object = name, %error, "the archive does not give an object"),
+            Err(error) => tracing::warn!(object = name, %error, "failed to read an archive object"),
         }
         fetched
     }
@@ -168,7 +168,7 @@ impl Archive {
         let mut lost = self.lost.lock();
         if lost.len() < LOST_MAX && lost.insert(name.to_owned()) {
             metrics::counter!("chat_archive_lost_total").increment(1);
-            tracing::error!(object = name, "the archive has lost an object");
+            tracing::error!(object = name, "an object is missing from the archive");
         }
     }
 

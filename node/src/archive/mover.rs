@@ -86,14 +86,14 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
                     let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
                     *round = Round { after: next, rests_until: rests };
                 }
-                Err(error) => tracing::error!(shard = %shard.id, %error, "the archive cannot read the shard"),
+                Err(error) => tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
             }
         }
         // This logs early that the archive is not available, before something must be moved.
         if !rules.is_empty() && !led.is_empty() && asked_at.elapsed() >= ASK_EVERY {
             asked_at = Instant::now();
             if let Err(error) = turn.gate.pass().await {
-                tracing::warn!(%error, "the archive does not answer");
+                tracing::warn!(%error, "the archive is unavailable");
             }
         }
     }
@@ -165,7 +165,7 @@ impl Turn<'_> {
                 Err(MoveError::Rows(error)) => return Err(error),
                 Err(MoveError::Archive(error)) => {
                     // The same slice is tried again.
-                    tracing::warn!(shard = %shard.id, %error, "the archive takes nothing");
+                    tracing::warn!(shard = %shard.id, %error, "failed to move events to the archive");
                     return Ok(after);
                 }
             }
@@ -250,7 +250,7 @@ impl Turn<'_> {
             metrics::counter!("chat_archive_object_bytes_total").increment(bytes[1]);
         } else {
             // The session changed in the meantime. If the change was logged after all, dropping the objects is refused.
-            tracing::debug!(session = %id, "a session changed while it was moved");
+            tracing::debug!(session = %id, "a session changed while it was being archived");
             drop_all(shard, id, names).await;
         }
         Ok(())

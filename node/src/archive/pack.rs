@@ -72,17 +72,20 @@ fn pack_one(folder: &str, session: SessionId, attempt: u64, events: &[Arc<Event>
 /// Says how the bytes differ from what was stored.
 pub fn unpack(object: &ArchivedObject, bytes: &[u8]) -> Result<Vec<Arc<Event>>, String> {
     if <[u8; 32]>::from(Sha256::digest(bytes)) != object.sha256 {
-        return Err("its SHA-256 is another".into());
+        return Err("SHA-256 checksum mismatch".into());
     }
     let number = zstd_safe::get_dict_id_from_frame(bytes).map_or(0, |id| id.get());
     let known = DICTIONARIES.iter().find(|(known, _)| *known == number);
     let (_, dictionary) = known.ok_or_else(|| format!("this build does not have dictionary {number}"))?;
-    let len = zstd_safe::get_frame_content_size(bytes).ok().flatten().ok_or("it is not compressed data")?;
-    let len = usize::try_from(len).ok().filter(|len| *len <= PLAIN_BYTES_MAX).ok_or("it would be too long")?;
+    let len = zstd_safe::get_frame_content_size(bytes).ok().flatten().ok_or("the data is not in zstd format")?;
+    let len = usize::try_from(len)
+        .ok()
+        .filter(|len| *len <= PLAIN_BYTES_MAX)
+        .ok_or("the decompressed data exceeds the size limit")?;
     let mut plain = vec![0; len];
     let mut context = zstd_safe::DCtx::create();
     let got = context.decompress_using_dict(&mut plain[..], bytes, dictionary);
-    plain.truncate(got.map_err(|_| "it cannot be decompressed")?);
+    plain.truncate(got.map_err(|_| "decompression failed")?);
     let held: ArchivedEvents = codec::decode(&plain).map_err(|error| error.to_string())?;
     Ok(held.events.into_iter().map(Arc::new).collect())
 }

@@ -40,7 +40,7 @@ impl Aging {
     /// With real days, and without an archive.
     #[cfg(any(test, feature = "sim"))]
     pub fn nowhere() -> Aging {
-        Aging::new(DAY, None).expect("no place cannot be wrong")
+        Aging::new(DAY, None).expect("there is no archive location to validate")
     }
 }
 
@@ -73,7 +73,9 @@ pub async fn watch(hub: Weak<Hub>, day: Duration) {
                     let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY as u32);
                     *round = Round { after: next, rests_until: rests };
                 }
-                Err(error) => tracing::error!(shard = %shard.id, %error, "retention cannot read the shard"),
+                Err(error) => {
+                    tracing::error!(shard = %shard.id, %error, "failed to read the shard for the retention check")
+                }
             }
         }
     }

@@ -10,7 +10,7 @@ use std::borrow::Cow;
 
 /// Addresses change only at full hours, so that browsers can cache what they have read.
 const HOUR_S: u64 = 3_600;
-/// Days for which a link in an e-mail is valid after the day on which it was sent.
+/// Days for which a link in an email is valid after the day on which it was sent.
 const EMAIL_DAYS: u64 = 14;
 /// Bytes of a signature: half of an HMAC-SHA256.
 const SIGN_BYTES: usize = 16;
@@ -35,7 +35,7 @@ fn signed(secret: UrlSecret, path: &str, now_ms: u64) -> String {
     signed_until(secret, path, (now_ms / 1_000 / HOUR_S + 2) * HOUR_S)
 }
 
-/// The signed download address for an e-mail. It is the same for a whole day, so that an e-mail that is sent again has the same text.
+/// The signed download address for an email. It is the same for a whole day, so that an email that is sent again has the same text.
 pub fn for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> String {
     let day_s = 24 * HOUR_S;
     let until_s = (now_ms / 1_000 / day_s + 1 + EMAIL_DAYS) * day_s;

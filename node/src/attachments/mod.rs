@@ -51,7 +51,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
             "/v1/attachments",
             Open::Visitors,
             "attachments upload",
-            "Upload a visitor's file, to be sent with a message; the body is the file",
+            "Upload an attachment as a visitor",
             || web::post().to(upload::of_visitor),
         )
         .query::<UploadQuery>()
@@ -59,18 +59,18 @@ pub fn open_routes() -> Vec<Route<Open>> {
         .answers::<Uploaded>(200)
         .once()
         .refuses(&[400, 401, 403, 404, 409, 413, 422, 429, 503, 507]),
-        read(image, "attachments image", "An image, to be shown", || web::get().to(serve::image), IMAGES),
+        read(image, "attachments image", "Get an image", || web::get().to(serve::image), IMAGES),
         read(
             "/v1/images/{session}/{attachment}/thumbnail",
             "attachments thumbnail",
-            "A small version of an image",
+            "Get an image thumbnail",
             || web::get().to(serve::thumbnail),
             IMAGES,
         ),
         read(
             "/v1/files/{session}/{attachment}",
             "attachments file",
-            "A file, to be downloaded",
+            "Download a file",
             || web::get().to(serve::file),
             &["application/octet-stream"],
         ),
@@ -102,7 +102,7 @@ pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
 }
 
 pub(crate) fn unauthorized() -> Problem {
-    let detail = "a valid bearer token, or an address that is signed and not too old, is needed";
+    let detail = "a valid bearer token or an unexpired signed URL is required";
     Problem::new(actix_web::http::StatusCode::UNAUTHORIZED, detail)
 }
 

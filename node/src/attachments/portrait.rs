@@ -25,7 +25,7 @@ pub async fn portrait(room: &mut Room<'_>, site: SiteId, bytes: Bytes) -> Result
     room.take_bytes(bytes.len() as u32)?;
     // If a decoder panics, the image is treated as one that cannot be decoded.
     let made = room.encode(Some(site), move || std::panic::catch_unwind(|| made(&bytes)).ok().flatten()).await?;
-    made.ok_or_else(|| Problem::refused("the picture is no PNG, JPEG, WebP or GIF of up to 52 megapixels"))
+    made.ok_or_else(|| Problem::refused("the picture must be a PNG, JPEG, WebP or GIF image of at most 52 megapixels"))
 }
 
 fn made(bytes: &[u8]) -> Option<Vec<u8>> {

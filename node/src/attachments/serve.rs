@@ -31,11 +31,11 @@ pub struct OfAttachment {
     attachment: String,
 }
 
-/// The signature of an address, which replaces a token.
+/// The signature of a signed URL, which can be used instead of a token.
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct Signed {
-    /// Until when the address is valid, in seconds since 1970.
+    /// When the URL expires, as a Unix timestamp in seconds.
     #[param(nullable = false)]
     until: Option<u64>,
     #[param(nullable = false)]
@@ -135,7 +135,7 @@ async fn allowed(
     }
     let caller = caller_of(app, token).await?;
     if !Access::new(AgentRole::Viewer, Scope::ReadConversations).allows(&caller.who) {
-        let detail = "this needs the scope conversations:read, which the key has not";
+        let detail = "this API key is missing the required scope conversations:read";
         return Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, detail));
     }
     look(app, *session, *id, None).await?.filter(|state| state.site == caller.site).ok_or_else(unknown)
@@ -251,6 +251,6 @@ impl Reader {
                 _ => tokio::time::sleep(super::upload::PAUSE).await,
             }
         }
-        Err(Problem::unavailable("the session's shard has no leader just now, try again"))
+        Err(Problem::unavailable("the session's shard currently has no leader: try again"))
     }
 }

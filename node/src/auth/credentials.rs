@@ -108,7 +108,7 @@ const LIFE_S_MAX: u64 = 10 * 365 * 24 * 60 * 60;
 /// The time is out of range.
 pub fn expires_ms(expires_in_s: Option<u64>) -> Result<Option<u64>, Problem> {
     if expires_in_s.is_some_and(|life| !(1..=LIFE_S_MAX).contains(&life)) {
-        return Err(Problem::refused("expires_in_s must be 1 to 315360000, which is ten years"));
+        return Err(Problem::refused("expires_in_s must be 1 to 315360000 (ten years)"));
     }
     Ok(expires_in_s.map(|life| now_ms() + life * 1_000))
 }

@@ -19,14 +19,14 @@ const LEEWAY_S: f64 = 60.0;
 /// Length of an HMAC, in hexadecimal digits.
 const HASH_CHARS: usize = 64;
 
-/// What a page sends to prove who its visitor is.
+/// Proof of a visitor's identity, sent by the page that embeds the widget.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 #[schema(as = IdentityProof)]
 pub enum Given {
-    /// A JSON web token signed with HS256, with `sub`, `aud`, `exp` and `jti`.
+    /// A JSON Web Token signed with HS256, with the claims `sub`, `aud`, `exp` and `jti`.
     Token(String),
-    /// A user's name and its HMAC-SHA256 in hexadecimal digits.
+    /// A user identifier and its hex-encoded HMAC-SHA256.
     Hmac { user: String, hash: String },
 }
 
@@ -97,17 +97,20 @@ fn is_value(text: &str) -> bool {
 
 fn of_hmac(keys: &[(String, SecretBytes)], user: &str, hash: &str, now_ms: u64) -> Result<Proven, IdentityError> {
     if !is_value(user) {
-        return Err(IdentityError::Unsigned("user is empty, longer than 256 bytes or has control characters"));
+        return Err(IdentityError::Unsigned("user must be 1 to 256 bytes long, with no control characters"));
     }
     let digit = |at: usize| hash.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
     let is_hash = hash.len() == HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
     let signature: Option<Vec<u8>> = (0..HASH_CHARS).step_by(2).map(digit).collect();
     let signature = signature.filter(|_| is_hash);
-    let signature = signature.ok_or(IdentityError::Unsigned("hash is not an HMAC-SHA256 in 64 hexadecimal digits"))?;
+    let signature =
+        signature.ok_or(IdentityError::Unsigned("hash must be an HMAC-SHA256 written as 64 hexadecimal digits"))?;
     let signed_by = keys.iter().find(|(_, secret)| is_signed(secret, user.as_bytes(), &signature));
-    let signed_by = signed_by.ok_or(IdentityError::Unsigned("hash is not the HMAC of user by a key of this site"))?;
+    let signed_by = signed_by
+        .ok_or(IdentityError::Unsigned("hash does not match the HMAC of user for any of this site's identity keys"))?;
     let mut drawn = [0; 16];
-    getrandom::fill(&mut drawn).map_err(|_| IdentityError::Unsigned("the node has no randomness just now"))?;
+    getrandom::fill(&mut drawn)
+        .map_err(|_| IdentityError::Unsigned("the node failed to generate random bytes: try again"))?;
     let proof = hash_token(&format!("hmac {drawn:?}"));
     Ok(Proven {
         user: user.to_owned(),
@@ -120,7 +123,7 @@ fn of_hmac(keys: &[(String, SecretBytes)], user: &str, hash: &str, now_ms: u64) 
 }
 
 fn of_token(keys: &[(String, SecretBytes)], site: &str, token: &str, now_ms: u64) -> Result<Proven, IdentityError> {
-    let no_token = || IdentityError::Unsigned("the token is not a JSON web token, or is longer than 4096 bytes");
+    let no_token = || IdentityError::Unsigned("the token must be a JSON Web Token of at most 4096 bytes");
     if token.len() > TOKEN_BYTES_MAX {
         return Err(no_token());
     }
@@ -130,18 +133,18 @@ fn of_token(keys: &[(String, SecretBytes)], site: &str, token: &str, now_ms: u64
     let signature = decoded(signature)?;
     let header: Header = serde_json::from_slice(&decoded(header)?).map_err(|_| no_token())?;
     if header.alg != "HS256" {
-        return Err(IdentityError::Unsigned("alg of the token is not HS256"));
+        return Err(IdentityError::Unsigned("alg in the token header must be HS256"));
     }
     if header.crit.is_some() {
-        return Err(IdentityError::Unsigned("crit of the token names extensions, and none are supported"));
+        return Err(IdentityError::Unsigned("crit in the token header is not supported"));
     }
     let mut of_key = keys.iter().filter(|(name, _)| header.kid.as_ref().is_none_or(|kid| kid == name)).peekable();
     if of_key.peek().is_none() {
-        return Err(IdentityError::Unsigned("kid of the token names no identity key of this site"));
+        return Err(IdentityError::Unsigned("kid in the token header does not match any of this site's identity keys"));
     }
     // The claims are read only after the signature was checked.
     let signed_by = of_key.find(|(_, secret)| is_signed(secret, message.as_bytes(), &signature));
-    let no_signature = "the token is not signed with the secret of an identity key of this site";
+    let no_signature = "the token is not signed with any of this site's identity keys";
     let signed_by = signed_by.ok_or(IdentityError::Unsigned(no_signature))?.1.clone();
     let claims: Map<String, Value> = serde_json::from_slice(&decoded(claims)?).map_err(|_| no_token())?;
     let until_s = valid_until_s(&claims, site, now_ms as f64 / 1_000.0)?;
@@ -168,18 +171,19 @@ fn valid_until_s(claims: &Map<String, Value>, site: &str, now_s: f64) -> Result<
         _ => false,
     };
     if !is_for_us {
-        return Err(wrong("aud", format!("is not the name of this site, {site:?}")));
+        return Err(wrong("aud", format!("must be the name of this site, {site:?}")));
     }
-    let exp = seconds(claims, "exp")?.ok_or_else(|| wrong("exp", "is missing: it says when the token ends"))?;
+    let exp =
+        seconds(claims, "exp")?.ok_or_else(|| wrong("exp", "is missing: set it to the token's expiration time"))?;
     let until_s = exp + LEEWAY_S;
     if exp > now_s + LIFE_S_MAX + LEEWAY_S {
-        return Err(wrong("exp", "is more than a day ahead: it counts seconds since 1970"));
+        return Err(wrong("exp", "is more than a day in the future: use a Unix timestamp in seconds"));
     }
     if until_s <= now_s {
-        return Err(wrong("exp", "is over: sign a new token"));
+        return Err(wrong("exp", "is in the past: sign a new token"));
     }
     if seconds(claims, "nbf")?.is_some_and(|nbf| nbf > now_s + LEEWAY_S) {
-        return Err(wrong("nbf", "is still to come: compare the clocks of your server and of this node"));
+        return Err(wrong("nbf", "is in the future: check that the clocks of your server and this node are in sync"));
     }
     Ok(until_s)
 }
@@ -188,7 +192,7 @@ fn valid_until_s(claims: &Map<String, Value>, site: &str, now_s: f64) -> Result<
 fn seconds(claims: &Map<String, Value>, claim: &'static str) -> Result<Option<f64>, IdentityError> {
     match claims.get(claim) {
         None | Some(Value::Null) => Ok(None),
-        Some(value) => value.as_f64().map(Some).ok_or_else(|| wrong(claim, "is not a number of seconds since 1970")),
+        Some(value) => value.as_f64().map(Some).ok_or_else(|| wrong(claim, "must be a Unix timestamp in seconds")),
     }
 }
 
@@ -197,7 +201,7 @@ fn text<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<Optio
     match claims.get(claim) {
         None | Some(Value::Null) => Ok(None),
         Some(Value::String(text)) => Ok(Some(text.as_str()).filter(|text| !text.trim().is_empty())),
-        Some(_) => Err(wrong(claim, "is not a text")),
+        Some(_) => Err(wrong(claim, "must be a string")),
     }
 }
 
@@ -209,7 +213,7 @@ fn value(text: &str, claim: &'static str) -> Result<String, IdentityError> {
     if is_value(text) {
         return Ok(text.to_owned());
     }
-    Err(wrong(claim, format!("is longer than {ATTRIBUTE_BYTES_MAX} bytes or has control characters")))
+    Err(wrong(claim, format!("must be at most {ATTRIBUTE_BYTES_MAX} bytes long, with no control characters")))
 }
 
 /// The name as an attribute. One that is too long is cut, as a visitor with half a name is better than none.
@@ -358,7 +362,7 @@ mod tests {
             assert!(refused.starts_with(&format!("{named} ")), "{claims}: {refused}");
         }
         let over = check(token(&[1; 32], &json!({"alg": "HS256"}), &claims(|claims| claims["exp"] = json!(1))));
-        assert_eq!(over.unwrap_err().to_string(), "exp is over: sign a new token");
+        assert_eq!(over.unwrap_err().to_string(), "exp is in the past: sign a new token");
     }
 
     #[test]

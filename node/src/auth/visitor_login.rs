@@ -55,7 +55,7 @@ pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, Token
             Some(Standing::Good) => {}
             Some(Standing::Ended) => return Err(crate::attachments::unauthorized()),
             Some(Standing::Unknown) | None => {
-                return Err(Problem::unavailable("this node cannot tell just now who you are, try again"));
+                return Err(Problem::unavailable("this node cannot verify your token right now: try again"));
             }
         }
     }

@@ -36,12 +36,15 @@ const USER_AGENT_CHARS_MAX: usize = 256;
 pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> Result<HttpResponse, actix_web::Error> {
     let offered = request.headers().get_all("sec-websocket-protocol").filter_map(|value| value.to_str().ok());
     if !offered.flat_map(|list| list.split(',')).any(|name| name.trim() == SUBPROTOCOL) {
-        return Ok(crate::gateway::refuse(ErrorCode::BadRequest, "offer the subprotocol everdesk.v1.json"));
+        return Ok(crate::gateway::refuse(
+            ErrorCode::BadRequest,
+            "the client must request the WebSocket subprotocol everdesk.v1.json",
+        ));
     }
     let mut response = match ws::handshake_with_protocols(&request, &[SUBPROTOCOL]) {
         Ok(response) => response,
         Err(error) => {
-            let message = format!("this is no WebSocket handshake: {error}");
+            let message = format!("invalid WebSocket handshake: {error}");
             return Ok(crate::gateway::refuse_with(ErrorInfo::new(ErrorCode::BadRequest, message)));
         }
     };
@@ -64,7 +67,7 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
 /// 503 when the node is full or is shutting down.
 pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket>, ErrorInfo<'static>> {
     if app.draining.load(Ordering::Acquire) {
-        return Err(ErrorInfo::new(ErrorCode::Unavailable, "this node is going away"));
+        return Err(ErrorInfo::new(ErrorCode::Unavailable, "this node is draining: connect to another node"));
     }
     let header = request.headers().get(actix_web::http::header::USER_AGENT).and_then(|value| value.to_str().ok());
     let user_agent = header.map(|text| text.chars().take(USER_AGENT_CHARS_MAX).collect());
@@ -73,7 +76,7 @@ pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket
     let page = crate::gateway::ForeignPage::of(app, request);
     socket.with(|state| state.page = page);
     if !app.hub.opened(&socket) {
-        return Err(ErrorInfo::new(ErrorCode::Overloaded, "this node has as many sockets as it can have"));
+        return Err(ErrorInfo::new(ErrorCode::Overloaded, "this node has reached its connection limit"));
     }
     Ok(socket)
 }
@@ -93,7 +96,10 @@ impl Actor for Connection {
     fn started(&mut self, ctx: &mut Self::Context) {
         ctx.run_later(HELLO_WITHIN, |actor, _| {
             if !actor.socket.with(|state| state.hello_said) {
-                actor.socket.error(None, ErrorInfo::new(ErrorCode::HelloTimeout, "no hello within 5 s"));
+                actor.socket.error(
+                    None,
+                    ErrorInfo::new(ErrorCode::HelloTimeout, "no hello frame was received within 5 seconds"),
+                );
             }
         });
         ctx.run_interval(PING_EVERY, |actor, ctx| {

@@ -105,7 +105,7 @@ async fn visitor(
         let (list, hold) = hub.blocklists.hold(&router, found.site).await;
         socket.with(|state| state.site_list = hold);
         if socket.address.is_some_and(|address| list.has_address(address)) {
-            return Err(ErrorInfo::new(ErrorCode::Forbidden, "this address is blocked"));
+            return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
         }
     }
     if hub.node().and_then(|node| node.with_meta(|state| state.is_closed(found.site))) == Some(true) {
@@ -134,7 +134,10 @@ async fn agent(
     match look() {
         None => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
         Some(AgentRole::Viewer) => {
-            return Err(ErrorInfo::new(ErrorCode::Unauthorized, "a viewer has no seat, and reads over HTTP"));
+            return Err(ErrorInfo::new(
+                ErrorCode::Unauthorized,
+                "viewers cannot open a real-time connection: use the REST API",
+            ));
         }
         Some(_) => {}
     }

@@ -209,7 +209,9 @@ async fn supervise(name: String, connection: Weak<HttpConnection>) {
     if let Some(connection) = connection.upgrade()
         && !connection.socket.with(|state| state.hello_said)
     {
-        connection.socket.error(None, ErrorInfo::new(ErrorCode::HelloTimeout, "no hello within 5 s"));
+        connection
+            .socket
+            .error(None, ErrorInfo::new(ErrorCode::HelloTimeout, "no hello frame was received within 5 seconds"));
         tokio::time::sleep(LAST_POLL_WITHIN).await;
         return connection.socket.hub.http_connections.close(&name);
     }

@@ -51,14 +51,14 @@ pub fn configure(config: &mut ServiceConfig) {
 type Body = Result<Bytes, actix_web::Error>;
 
 fn too_large() -> HttpResponse {
-    refuse(ErrorCode::TooLarge, "a request has at most 262144 bytes of frames: send the rest with the next one")
+    refuse(
+        ErrorCode::TooLarge,
+        "a request can contain at most 262144 bytes of frames: send the rest in the next request",
+    )
 }
 
 fn unknown() -> HttpResponse {
-    refuse(
-        ErrorCode::NotFound,
-        "there is no such connection any more: open a new one, and say hello with what you have",
-    )
+    refuse(ErrorCode::NotFound, "this connection no longer exists: open a new one and send hello to resume")
 }
 
 fn opened(
@@ -66,7 +66,7 @@ fn opened(
     request: &HttpRequest,
     way: Way,
 ) -> Result<(String, Arc<HttpConnection>), ErrorInfo<'static>> {
-    let name = new_name(&app.cluster).map_err(|_| ErrorInfo::new(ErrorCode::Internal, "a fault of the node"))?;
+    let name = new_name(&app.cluster).map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let socket = admit(request, app)?;
     let connection = app.hub.http_connections.open(name.clone(), socket, way);
     Ok((name, connection))
@@ -189,7 +189,7 @@ async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body:
     match taken {
         Taken::Done => HttpResponse::NoContent().finish(),
         Taken::Gap { expected } => {
-            let message = format!("n: expected {expected}; send what is missing first");
+            let message = format!("n: expected {expected}; send the missing requests first");
             refuse_with(ErrorInfo { message: message.into(), ..ErrorInfo::cid_gap(expected) })
         }
         Taken::Unknown => unknown(),

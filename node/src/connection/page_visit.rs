@@ -5,23 +5,23 @@ use proto::client::Visit;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The pages of one visit.
+/// The pages viewed during one visit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Visited {
-    /// The pages of this visit, oldest first; the last is where the visitor is now.
+    /// The pages viewed, oldest first. The last one is the visitor's current page.
     pub trail: Vec<SeenPage>,
-    /// The address of the page that linked to the site.
+    /// The URL of the referring page.
     pub referrer: Option<String>,
-    /// How many times this browser has visited, with this visit.
+    /// The number of visits from this browser, including this one.
     pub visits: Option<u64>,
 }
 
-/// A page that a visitor saw.
+/// A page that a visitor viewed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SeenPage {
     pub url: String,
     pub title: String,
-    /// Milliseconds since 1970, by the visitor's clock.
+    /// A Unix timestamp in milliseconds, from the visitor's clock.
     pub at_ms: u64,
 }
 

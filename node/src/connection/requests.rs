@@ -66,7 +66,10 @@ fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
     }
     let Some(who) = who else {
         let wait = Duration::from_millis(50);
-        return socket.error(Some(id), ErrorInfo::retry(ErrorCode::Unavailable, "the welcome is not out yet", wait));
+        return socket.error(
+            Some(id),
+            ErrorInfo::retry(ErrorCode::Unavailable, "wait for the welcome frame before sending requests", wait),
+        );
     };
     if let Err(limited) = limits::count(socket, who, &frame.verb) {
         // A typing indicator is not worth sending again.
@@ -136,7 +139,8 @@ fn close(socket: &Arc<Socket>, who: Who, id: u64, ask: Close<'_>) {
 
 fn say_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
     if hello_said {
-        return socket.error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "this socket has said hello"));
+        return socket
+            .error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "hello was already sent on this connection"));
     }
     let Some((bearer, token)) = secrets::parse_token(&ask.token) else {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid"));
@@ -189,8 +193,10 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
     let call = Arc::new(ShardCall::Propose(command));
     let Some(key) = socket.start_send(Sent { id, session, call: call.clone(), is_message, started }) else {
         let wait = Duration::from_millis(200);
-        return socket
-            .error(Some(id), ErrorInfo::retry(ErrorCode::Overloaded, "too many requests on this socket", wait));
+        return socket.error(
+            Some(id),
+            ErrorInfo::retry(ErrorCode::Overloaded, "too many pending requests on this connection", wait),
+        );
     };
     FailPoint::SendTaken.pass();
     let shard = router.shard_of(Target::Session(session));
@@ -248,7 +254,10 @@ fn admit(socket: &Socket, id: u64) -> bool {
     });
     if !admitted {
         let wait = Duration::from_millis(200);
-        socket.error(Some(id), ErrorInfo::retry(ErrorCode::Overloaded, "too many requests on this socket", wait));
+        socket.error(
+            Some(id),
+            ErrorInfo::retry(ErrorCode::Overloaded, "too many pending requests on this connection", wait),
+        );
     }
     admitted
 }

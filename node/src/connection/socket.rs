@@ -146,7 +146,7 @@ impl Socket {
             return;
         }
         metrics::counter!("chat_connections_dropped_total").increment(1);
-        self.error(None, ErrorInfo::new(ErrorCode::TooSlow, "the socket does not read what is pushed"));
+        self.error(None, ErrorInfo::new(ErrorCode::TooSlow, "the client is reading frames too slowly"));
         // The actor notices this only when the client reads again, so the hub must forget the socket now.
         // That runs as a task of its own, because the caller may hold the hub's lock.
         if let Some(me) = self.arc() {
@@ -441,11 +441,11 @@ pub fn error_of(reply: &ShardReply) -> ErrorInfo<'static> {
             }
         }
         ShardReply::Overloaded { retry_after_ms } => {
-            ErrorInfo::retry(C::Overloaded, "the node is full", Duration::from_millis(u64::from(*retry_after_ms)))
+            ErrorInfo::retry(C::Overloaded, "the node is overloaded", Duration::from_millis(u64::from(*retry_after_ms)))
         }
         ShardReply::NotLeader { .. } | ShardReply::Unknown => {
-            ErrorInfo::retry(C::Unavailable, "the shard has no leader just now", Duration::from_millis(100))
+            ErrorInfo::retry(C::Unavailable, "the shard currently has no leader", Duration::from_millis(100))
         }
-        _ => ErrorInfo::new(C::Internal, "a fault of the node"),
+        _ => ErrorInfo::new(C::Internal, "internal server error"),
     }
 }

@@ -29,8 +29,10 @@ pub fn watch(socket: &Arc<Socket>, who: Who, id: u64, Watch { session, on, seq }
         return socket.error(Some(id), forbidden());
     }
     if on && socket.with(|state| state.sessions.iter().filter(|sub| sub.watching).count()) >= RESUME_SESSIONS_MAX {
-        return socket
-            .error(Some(id), ErrorInfo::new(ErrorCode::BadRequest, "watch: this socket watches 500 sessions"));
+        return socket.error(
+            Some(id),
+            ErrorInfo::new(ErrorCode::BadRequest, "watch: a connection can watch at most 500 sessions"),
+        );
     }
     let me = socket.clone();
     ask_target(socket, id, Target::Session(session), move |_, _| async move {

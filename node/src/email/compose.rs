@@ -1,5 +1,5 @@
-//! Writes the headers, the plain text and the HTML of e-mails.
-//! Invariant: whatever people wrote appears as plain text. No name can add a header, and writing the same e-mail again gives the same result.
+//! Writes the headers, the plain text and the HTML of emails.
+//! Invariant: whatever people wrote appears as plain text. No name can add a header, and writing the same email again gives the same result.
 
 use super::reply_address::{self, day_of};
 use super::reply_text::SentText;
@@ -22,13 +22,13 @@ const LINE_CHARS_MAX: usize = 120;
 const SENDER_CHARS_MAX: usize = 60;
 /// Longest address. Source: RFC 5321, section 4.5.3.1.3, less the brackets.
 const ADDRESS_BYTES_MAX: usize = 254;
-/// Messages in one e-mail, and characters of them all. A transcript with more keeps the newest.
+/// Messages in one email, and characters of them all. A transcript with more keeps the newest.
 pub const MESSAGES_MAX: usize = 2_000;
 const CHARS_MAX: usize = 200_000;
 /// Days for which a confirmation link is valid after the day on which it was sent.
 const CONFIRM_DAYS: u16 = 7;
 
-/// Parses an e-mail address. Only ASCII is accepted, because other addresses need a server that supports them.
+/// Parses an email address. Only ASCII is accepted, because other addresses need a server that supports them.
 pub fn address(text: &str) -> Option<Address> {
     let text = text.trim();
     let is_plain = text.len() <= ADDRESS_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_graphic());
@@ -52,7 +52,7 @@ fn turns_text(c: char) -> bool {
     matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// What the shard knows about the conversation of an e-mail.
+/// What the shard knows about the conversation of an email.
 pub struct Facts {
     pub events: Vec<Event>,
     /// There are earlier messages that are not in `events`.
@@ -108,7 +108,7 @@ impl Facts {
     }
 }
 
-/// A site, as its e-mails present it.
+/// A site, as its emails present it.
 pub struct Site<'a> {
     pub id: SiteId,
     pub name: &'a str,
@@ -133,7 +133,7 @@ impl Site<'_> {
     }
 }
 
-/// The parts of an e-mail.
+/// The parts of an email.
 struct Parts {
     to: Mailbox,
     reply_to: Option<Address>,
@@ -143,7 +143,7 @@ struct Parts {
     unsubscribe: Option<String>,
 }
 
-/// Writes an e-mail. `None`: it is no longer needed, or there is no address.
+/// Writes an email. `None`: it is no longer needed, or there is no address.
 pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
     let parts = match email.kind {
         EmailKind::Missed => missed(site, email, facts)?,
@@ -160,9 +160,9 @@ pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> O
     Some(message(from, &site.sender_name(), &id, parts))
 }
 
-/// An e-mail that tests whether e-mails arrive.
+/// An email that tests whether emails arrive.
 /// # Errors
-/// The e-mail cannot be written.
+/// The email cannot be written.
 pub fn test(from: &Address, site: &Site<'_>, to: Address, id: u128) -> Result<Message, String> {
     let (subject, text) = texts::of_test(site.rules.language);
     let (subject, html) = (format!("{subject}: {}", one_line(site.name)), page("en", &paragraph(text)));
@@ -215,7 +215,7 @@ fn file_label(name: &str) -> String {
     format!("[{}]", one_line(name))
 }
 
-/// Everything that an e-mail about these events can contain, in any language, so that it can be recognised in a reply.
+/// Everything that an email about these events can contain, in any language, so that it can be recognised in a reply.
 pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, events: &[Event]) -> SentText {
     let (name, mut paragraphs) = (site.sender(), Vec::new());
     for texts in [EmailLanguage::English, EmailLanguage::Chinese].map(texts::of) {
@@ -280,7 +280,7 @@ fn said(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email, facts: &F
     (text, html)
 }
 
-/// The messages of one side among the events of an e-mail, without recalled ones.
+/// The messages of one side among the events of an email, without recalled ones.
 fn messages(email: &Email, facts: &Facts, of_agents: bool, name: impl Fn(Party) -> String) -> Vec<Line> {
     let is_theirs = |event: &&Event| match event.body.sent_by() {
         Some((Party::Agent(_), _, _)) => of_agents,
@@ -294,7 +294,7 @@ fn messages(email: &Email, facts: &Facts, of_agents: bool, name: impl Fn(Party) 
     lines(&facts.events, false, name).into_iter().filter(wanted).collect()
 }
 
-/// Writes an e-mail that asks the receiver to confirm the address. This is needed when only the visitor's page reported the address,
+/// Writes an email that asks the receiver to confirm the address. This is needed when only the visitor's page reported the address,
 /// because anybody can be a visitor. It contains none of the messages.
 /// `None`: the address is proved already, or there is nothing to send.
 pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {

@@ -1,4 +1,4 @@
-//! Tests of the contents of e-mails, also with names and texts that try to add headers or markup.
+//! Tests of the contents of emails, also with names and texts that try to add headers or markup.
 
 use super::*;
 use mail_parser::MessageParser;
@@ -8,7 +8,7 @@ use proto::model::email::EmailStage;
 
 const SESSION: SessionId = SessionId(0xabc);
 
-/// Names and texts that try to change the e-mail.
+/// Names and texts that try to change the email.
 const CORPUS: [&str; 16] = [
     "Ada\r\nBcc: victim@example.com",
     "Ada\nSubject: other",
@@ -85,7 +85,7 @@ fn written(kind: EmailKind, site_name: &str, rules: &EmailRules, facts: &Facts) 
     write(&from(), &site, &email(kind), facts).expect("somebody needs it").expect("it can be written").formatted()
 }
 
-/// Names of the headers of the whole e-mail, in order.
+/// Names of the headers of the whole email, in order.
 fn headers(bytes: &[u8]) -> Vec<String> {
     let parsed = MessageParser::default().parse(bytes).unwrap();
     parsed.headers().iter().map(|header| header.name().to_owned()).collect()
@@ -167,7 +167,7 @@ fn a_missed_message_says_what_was_missed_in_the_visitors_language_and_how_to_sto
     let bytes = written(EmailKind::Missed, "shop", &plain, &known);
     let raw = String::from_utf8_lossy(&bytes);
     assert!(raw.contains("List-Unsubscribe: <http://") && !raw.contains("List-Unsubscribe-Post"), "{raw}");
-    // The visitor has read everything, so no e-mail is needed.
+    // The visitor has read everything, so no email is needed.
     known.read = 4;
     let (rules, name) = (rules(), "shop");
     let clock = SiteClock::default();

@@ -1,5 +1,5 @@
-//! Handles the e-mails of one shard as long as this node leads it: finds messages in the feed that need an e-mail, and sends what is due.
-//! Invariant: the contents of an e-mail are fixed in the log before it is sent, and the log drops it only after the server has accepted it.
+//! Handles the emails of one shard as long as this node leads it: finds messages in the feed that need an email, and sends what is due.
+//! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the server has accepted it.
 
 use super::compose::{self, Facts, MESSAGES_MAX, Site};
 use super::present;
@@ -34,10 +34,10 @@ const LOOK_BEHIND_MS: u64 = 2_000;
 const SCAN_MAX: usize = 1_000;
 /// Entries of the feed that may be read before the progress is logged.
 const QUIET_MAX: u64 = 10_000;
-/// The longest time without logging the progress while a site sends e-mails. A new leader reads the entries since then again, and business
+/// The longest time without logging the progress while a site sends emails. A new leader reads the entries since then again, and business
 /// hours may have changed.
 const QUIET_WITHIN: Duration = Duration::from_secs(30);
-/// E-mails that are handled at the same time.
+/// Emails that are handled at the same time.
 const DUE_MAX: usize = 4;
 /// If the visitor has a page open, they are checked again after this time. Each check is an entry in the log.
 const PRESENT_AGAIN_MS: u64 = 30_000;
@@ -47,21 +47,21 @@ const ROOM_AGAIN_MS: u64 = 60_000;
 const ASKS_SINCE: u16 = 2;
 /// How long they may take to confirm it. Missed messages are collected until then, and they are not asked again.
 const ASKED_MS: u64 = 7 * 86_400_000;
-/// Pause after the server refused the account instead of the e-mail. Other e-mails are tried first.
+/// Pause after the server refused the account instead of the email. Other emails are tried first.
 const ACCOUNT_AGAIN_MS: u64 = 60_000;
-/// While the account is refused, an e-mail that has been due for this long gets a new due time.
+/// While the account is refused, an email that has been due for this long gets a new due time.
 const POSTPONE_MS: u64 = 3_600_000;
-/// E-mails that get a new due time at once.
+/// Emails that get a new due time at once.
 const POSTPONED_MAX: usize = 200;
 /// Pause before the second attempt. Each further pause is twice as long.
 const PAUSE_MS_MIN: u64 = 4_000;
 /// The longest pause between two attempts.
 const PAUSE_MS_MAX: u64 = 3_600_000;
-/// An e-mail that was due this long ago and never tried is dropped: no node was sending e-mails then.
+/// An email that was due this long ago and never tried is dropped: no node was sending emails then.
 const STALE_MS: u64 = 2 * 86_400_000;
-/// Attempts to send an e-mail stop after this time.
+/// Attempts to send an email stop after this time.
 const GIVE_UP_MS: u64 = 86_400_000;
-/// How long an e-mail that was given up is kept.
+/// How long an email that was given up is kept.
 const DEAD_KEPT_MS: u64 = 7 * 86_400_000;
 /// Longest wait for a change to be logged.
 const LOGGED_WITHIN: Duration = Duration::from_secs(10);
@@ -70,17 +70,17 @@ const META_WITHIN: Duration = Duration::from_secs(3);
 /// Longest wait for an answer of a site's desk.
 const DESK_WITHIN: Duration = Duration::from_secs(3);
 
-/// The sender of one shard's e-mails.
+/// The sender of one shard's emails.
 struct EmailWorker {
     shard: Arc<Shard>,
     hub: Arc<Hub>,
     node: Arc<ClusterNode>,
     mailer: Arc<Mailer>,
-    /// The sites that send e-mails.
+    /// The sites that send emails.
     sites: BTreeMap<SiteId, Writes>,
 }
 
-/// The next step for an e-mail.
+/// The next step for an email.
 enum Next {
     Told(EmailOutcome),
     Send(Box<lettre::Message>),
@@ -88,10 +88,10 @@ enum Next {
     Ask(Box<lettre::Message>),
 }
 
-/// The name and the e-mail settings of a site that sends e-mails.
+/// The name and the email settings of a site that sends emails.
 type Writes = (String, EmailRules);
 
-/// How far the feed was read. The entries after the logged progress needed no e-mail.
+/// How far the feed was read. The entries after the logged progress needed no email.
 struct FeedProgress {
     /// The version of the last logged step.
     version: u64,
@@ -109,7 +109,7 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Ma
         let Some(node) = hub.node() else { return };
         let sites = sites(&node);
         let postman = EmailWorker { shard: shard.clone(), hub, node, mailer: mailer.clone(), sites };
-        // E-mails are sent even if the feed cannot be read now.
+        // Emails are sent even if the feed cannot be read now.
         let (found, sent) = (postman.find(&mut read).await, postman.send_due(&mut under_way).await);
         let mut goes_on = false;
         for done in [found, sent] {
@@ -125,7 +125,7 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Ma
     }
 }
 
-/// The sites that send e-mails.
+/// The sites that send emails.
 fn sites(node: &ClusterNode) -> BTreeMap<SiteId, Writes> {
     let read = |state: &MetaState| {
         let all = state.site_emails.keys();
@@ -134,7 +134,7 @@ fn sites(node: &ClusterNode) -> BTreeMap<SiteId, Writes> {
     node.with_meta(read).unwrap_or_default()
 }
 
-/// A site's name and settings, if it sends e-mails.
+/// A site's name and settings, if it sends emails.
 fn writes(state: &MetaState, site: SiteId) -> Option<Writes> {
     let row = state.site_emails.get(&site).filter(|row| row.rules.on)?;
     Some((state.sites.get(&site)?.name.clone(), row.rules.clone()))
@@ -145,7 +145,7 @@ impl EmailWorker {
     async fn find(&self, read: &mut FeedProgress) -> Result<bool, chat::ApplyError> {
         let EmailProgress { stands, head, .. } = self.shard.peek(|state, rows| state.email_course(rows))?;
         let Some((version, after)) = stands else {
-            // Start a little before the newest entry: a site may have switched e-mails on, and got messages, before this first check. Messages
+            // Start a little before the newest entry: a site may have switched emails on, and got messages, before this first check. Messages
             // from before it did so are left out by their time.
             let after = head.saturating_sub(SCAN_MAX as u64);
             let step = EmailStep { version: 0, after, missed: 0, found: Vec::new() };
@@ -171,7 +171,7 @@ impl EmailWorker {
         Ok(self.log(EmailChange::Step(Box::new(step))).await && is_behind)
     }
 
-    /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages that need an e-mail.
+    /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages that need an email.
     async fn look_through(&self, after: u64) -> Result<(u64, u64, Vec<EmailFound>), chat::ApplyError> {
         let is_on = |site: SiteId| self.sites.contains_key(&site);
         let page = self.shard.peek_in_place(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
@@ -217,7 +217,7 @@ impl EmailWorker {
         }
     }
 
-    /// Handles e-mails that are due. True when the log has stored a result. An e-mail under way is not handled again before that.
+    /// Handles emails that are due. True when the log has stored a result. An email under way is not handled again before that.
     async fn send_due(&self, under_way: &mut UnderWay) -> Result<bool, chat::ApplyError> {
         let told = under_way.ended();
         if !told.is_empty() {
@@ -263,7 +263,7 @@ impl EmailWorker {
         Ok(is_taken)
     }
 
-    /// Sends an e-mail in the background. `taken`: the result to log once the server has accepted it.
+    /// Sends an email in the background. `taken`: the result to log once the server has accepted it.
     fn send(
         &self,
         under_way: &mut UnderWay,
@@ -287,19 +287,19 @@ impl EmailWorker {
         is_taken
     }
 
-    /// Sends e-mails again that were given up although only the account was refused.
+    /// Sends emails again that were given up although only the account was refused.
     async fn revive(&self) {
         let router = &self.node.router;
         for (session, number) in self.mailer.take_revived() {
             let again = Command::Email { change: EmailChange::Again { session, number } };
             let call = router.call(router.shard_of(Target::Session(session)), ShardCall::Propose(again));
             if !matches!(tokio::time::timeout(LOGGED_WITHIN, call).await, Ok(ShardReply::Done)) {
-                tracing::warn!(%session, number, "an e-mail stays dead that only the SMTP account was to blame for: `POST /v1/mail/queue` sends it");
+                tracing::warn!(%session, number, "failed to requeue an email after an SMTP account error: retry it with `POST /v1/mail/queue`");
             }
         }
     }
 
-    /// Gives old e-mails a new due time while the account is refused, so that none expires because of that.
+    /// Gives old emails a new due time while the account is refused, so that none expires because of that.
     async fn postpone(&self) -> Result<bool, chat::ApplyError> {
         let now = now_ms();
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, POSTPONED_MAX))?;
@@ -309,8 +309,8 @@ impl EmailWorker {
         Ok(!told.is_empty() && self.tell(&told).await)
     }
 
-    /// The site's name and settings, if it sends e-mails. The outer `None`: this cannot be found out now.
-    /// This node's state of the meta group may be older than the e-mail, so it is updated before a site counts as unknown.
+    /// The site's name and settings, if it sends emails. The outer `None`: this cannot be found out now.
+    /// This node's state of the meta group may be older than the email, so it is updated before a site counts as unknown.
     async fn site_of(&self, site: SiteId) -> Option<Option<Cow<'_, Writes>>> {
         if let Some(known) = self.sites.get(&site) {
             return Some(Some(Cow::Borrowed(known)));
@@ -319,7 +319,7 @@ impl EmailWorker {
         self.node.meta_catch_up(META_WITHIN).await.then(|| self.node.with_meta(read).flatten())
     }
 
-    /// Decides the next step for an e-mail that is due. `None`: it must wait.
+    /// Decides the next step for an email that is due. `None`: it must wait.
     async fn see_to(&self, email: &Email, is_trial: bool) -> Option<Next> {
         let told = |fate| Some(Next::Told(fate));
         let mailer = &self.mailer;
@@ -386,9 +386,9 @@ impl EmailWorker {
         Some(if is_ask { Next::Ask(Box::new(message)) } else { Next::Send(Box::new(message)) })
     }
 
-    /// Reads what the shard knows about the conversation of an e-mail.
+    /// Reads what the shard knows about the conversation of an email.
     fn facts(&self, email: &Email, view: &SessionView, key: Option<EmailKey>) -> Result<Facts, chat::ApplyError> {
-        // Read beyond the e-mail's last event, because edits come after the message that they change. A transcript gets its newest events.
+        // Read beyond the email's last event, because edits come after the message that they change. A transcript gets its newest events.
         let upto = if email.kind == EmailKind::Transcript { email.upto } else { view.head };
         let first = email.first.max(upto.saturating_sub(MESSAGES_MAX as u64) + 1);
         let mut events = Vec::new();
@@ -421,12 +421,12 @@ fn told_of(email: &Email, fate: EmailOutcome) -> EmailResult {
     EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, fate }
 }
 
-/// The result of an attempt to send an e-mail.
+/// The result of an attempt to send an email.
 fn fate_of(email: &Email, sent: Result<(), NotSent>) -> EmailOutcome {
     match sent {
         Ok(()) => EmailOutcome::Over,
         Err(NotSent { why, fault: Fault::Email }) => dead(why),
-        // This does not count as a failure of the e-mail.
+        // This does not count as a failure of the email.
         Err(NotSent { fault: Fault::Account, .. }) => EmailOutcome::Later { due_ms: now_ms() + ACCOUNT_AGAIN_MS },
         Err(NotSent { why, fault: Fault::Passing }) => failed(email, why),
     }
@@ -453,7 +453,7 @@ fn failed(email: &Email, why: String) -> EmailOutcome {
     EmailOutcome::Failed { why, due_ms: now + pause_ms(email) }
 }
 
-/// Doubles with each attempt. Up to a quarter is added, so that e-mails that failed together are not tried together again.
+/// Doubles with each attempt. Up to a quarter is added, so that emails that failed together are not tried together again.
 fn pause_ms(email: &Email) -> u64 {
     let pause = PAUSE_MS_MIN.saturating_mul(1 << email.tries.min(20)).min(PAUSE_MS_MAX);
     pause + pause / 4 * (email.number % 16) / 16

@@ -1,12 +1,12 @@
-//! Sends e-mails about missed messages, messages left outside business hours, and transcripts, and reads what visitors answer. Waiting e-mails are
+//! Sends emails about missed messages, messages left outside business hours, and transcripts, and reads what visitors answer. Waiting emails are
 //! stored in the shards.
 //! Invariant: for each shard one delivery task runs, at the shard's leader, and all its progress is in the log.
 
-/// From the feed to waiting e-mails, and from there to the server.
+/// From the feed to waiting emails, and from there to the server.
 mod delivery;
 mod under_way;
 
-/// The contents of e-mails.
+/// The contents of emails.
 mod compose;
 mod texts;
 
@@ -52,7 +52,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Time between two checks of which shards this node leads.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
-/// E-mails in one answer.
+/// Emails in one answer.
 const LIST_MAX: usize = 1_000;
 
 /// Keeps a delivery task running for every shard that this node leads, until the node stops. Without a `mailer`, this node sends nothing.
@@ -93,7 +93,7 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     }
 }
 
-/// A site's waiting e-mails in the shard, with everything acknowledged before.
+/// A site's waiting emails in the shard, with everything acknowledged before.
 pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(LIST_MAX);
     match shard.read(|state, rows| state.emails(rows, site, limit)).await {

@@ -1,13 +1,13 @@
-//! Limits how many inbound e-mails a node holds in memory, and gives each site a share.
+//! Limits how many inbound emails a node holds in memory, and gives each site a share.
 //! Invariant: a site gets another place only while it holds fewer than are free, so one site never holds more than half.
 
 use parking_lot::Mutex;
 use proto::ids::SiteId;
 
-/// E-mails that a node receives at the same time.
+/// Emails that a node receives at the same time.
 const PLACES_MAX: usize = 8;
 
-/// The site of each e-mail that is being received.
+/// The site of each email that is being received.
 pub struct Places(Mutex<Vec<SiteId>>);
 
 /// Frees its place when it is dropped.

@@ -1,28 +1,28 @@
-//! Decides whether a refusal of the SMTP server concerns one e-mail, or the account with which all are sent.
-//! Invariant: while the account is refused, no e-mail is given up because of that.
+//! Decides whether a refusal of the SMTP server concerns one email, or the account with which all are sent.
+//! Invariant: while the account is refused, no email is given up because of that.
 //!
-//! Servers report a refused account at different commands: some only after they got the recipient, or the text. So when e-mails to several
+//! Servers report a refused account at different commands: some only after they got the recipient, or the text. So when emails to several
 //! receivers are refused in a row, with none accepted in between, that also counts as a refusal of the account.
 
 use super::smtp::{Failure, Stage};
 use proto::ids::SessionId;
 use std::time::{Duration, Instant};
 
-/// When e-mails to this many different receivers were refused in a row, the account counts as refused.
+/// When emails to this many different receivers were refused in a row, the account counts as refused.
 const RECEIVERS_MAX: usize = 3;
-/// Refused e-mails that are remembered, to send them again later.
+/// Refused emails that are remembered, to send them again later.
 const REMEMBERED_MAX: usize = 100;
 /// After this time, the log knows that they were given up.
 const REVIVE_AFTER: Duration = Duration::from_secs(5);
 /// The first pause while the account is refused. Each further pause is twice as long.
 const PAUSE_MIN: Duration = Duration::from_secs(30);
-/// The longest pause, and so the longest time until e-mails are sent again after somebody has repaired the account.
+/// The longest pause, and so the longest time until emails are sent again after somebody has repaired the account.
 const PAUSE_MAX: Duration = Duration::from_secs(300);
 
 /// The cause of a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fault {
-    /// This e-mail. Another attempt would fail in the same way.
+    /// This email. Another attempt would fail in the same way.
     Email,
     /// The account, its sender address, or the connection settings. Nothing can be sent until somebody corrects them.
     Account,
@@ -30,16 +30,16 @@ pub enum Fault {
     Passing,
 }
 
-/// The session and number of an e-mail that the server refused permanently.
+/// The session and number of an email that the server refused permanently.
 pub type Refused = (SessionId, u64);
 
 /// The server's recent answers.
 #[derive(Debug, Default)]
 pub struct Refusals {
-    /// E-mails refused since the server last accepted one: the receiver, and which e-mail it was.
+    /// Emails refused since the server last accepted one: the receiver, and which email it was.
     refused: Vec<(String, Option<Refused>)>,
     paused: Option<Pause>,
-    /// E-mails that were given up before it was known that the account is refused, and when that became known.
+    /// Emails that were given up before it was known that the account is refused, and when that became known.
     revived: Vec<(Instant, Refused)>,
 }
 
@@ -51,7 +51,7 @@ struct Pause {
 }
 
 impl Refusals {
-    /// Finds the cause of a failure. `email`: the e-mail, if it waits in a shard.
+    /// Finds the cause of a failure. `email`: the email, if it waits in a shard.
     pub fn judge(&mut self, now: Instant, failure: &Failure, to: &str, email: Option<Refused>) -> Fault {
         let is_permanent = failure.is_unfit || failure.code.is_some_and(|code| code >= 500);
         if !is_permanent {
@@ -81,19 +81,19 @@ impl Refusals {
         receivers.len() >= RECEIVERS_MAX || self.paused.is_some()
     }
 
-    /// Call this when the server has accepted an e-mail. True: the account was refused before.
+    /// Call this when the server has accepted an email. True: the account was refused before.
     pub fn took(&mut self) -> bool {
         self.refused.clear();
         self.paused.take().is_some()
     }
 
-    /// The e-mails that were given up before it was known that the account is refused. Each is returned once.
+    /// The emails that were given up before it was known that the account is refused. Each is returned once.
     pub fn take_revived(&mut self, now: Instant) -> Vec<Refused> {
         let is_due = |(since, _): &mut (Instant, Refused)| now.saturating_duration_since(*since) >= REVIVE_AFTER;
         self.revived.extract_if(.., is_due).map(|(_, email)| email).collect()
     }
 
-    /// How long nothing may be sent; `None`: the account works. Zero: one e-mail may be tried.
+    /// How long nothing may be sent; `None`: the account works. Zero: one email may be tried.
     pub fn pause(&self, now: Instant) -> Option<Duration> {
         self.paused.as_ref().map(|pause| pause.until.saturating_duration_since(now))
     }

@@ -1,4 +1,4 @@
-//! Sends e-mails through the operator's SMTP server.
+//! Sends emails through the operator's SMTP server.
 //! Invariant: the password appears nowhere. If the server does not answer or refuses the account, all senders pause.
 
 use super::refusals::{Fault, Refusals, Refused};
@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 const TRY_WITHIN: Duration = Duration::from_secs(60);
 /// Connections to the server at the same time.
 const CONNECTIONS_MAX: usize = 4;
-/// Longest e-mail in its encoded form, in bytes.
+/// Longest email in its encoded form, in bytes.
 const EMAIL_BYTES_MAX: usize = 2 << 20;
 const HOUR_MS: u64 = 3_600_000;
 /// The environment variable with the password. It is used when no password file is given.
@@ -31,26 +31,26 @@ const PASSWORD_VARIABLE: &str = "EVERDESK_SMTP_PASSWORD";
 /// The results of attempts, as labels in `/metrics`.
 const RESULTS: [&str; 4] = ["sent", "failed", "refused", "account"];
 
-/// The settings for sending e-mails.
+/// Settings for sending email.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct SmtpSettings {
-    /// SMTP server for e-mails: smtp://USER@HOST:PORT (STARTTLS), smtps://USER@HOST:PORT (TLS from the first byte), or
-    /// smtp-plain://HOST:PORT (no TLS; for a relay on the same machine). Without it, this node sends no e-mails. The password is read from
-    /// --smtp-password-file, or from the variable EVERDESK_SMTP_PASSWORD.
+    /// SMTP server for outgoing email: smtp://USER@HOST:PORT (STARTTLS), smtps://USER@HOST:PORT (implicit TLS), or
+    /// smtp-plain://HOST:PORT (no TLS, for a relay on the same machine). If unset, this node sends no email. The
+    /// password is read from --smtp-password-file or the EVERDESK_SMTP_PASSWORD environment variable.
     #[arg(long, env = "EVERDESK_SMTP_URL", value_name = "URL", requires = "mail_from")]
     pub smtp_url: Option<String>,
-    /// File with the password for the SMTP server.
+    /// File that contains the SMTP password.
     #[arg(long, env = "EVERDESK_SMTP_PASSWORD_FILE", value_name = "FILE", requires = "smtp_url")]
     pub smtp_password_file: Option<PathBuf>,
-    /// Address that e-mails come from, e.g. chat@example.com.
+    /// Sender address for outgoing email, e.g. chat@example.com.
     #[arg(long, env = "EVERDESK_MAIL_FROM", value_name = "ADDRESS")]
     pub mail_from: Option<String>,
-    /// The most e-mails that this node sends per hour for one site. Further ones wait.
+    /// Maximum number of emails that this node sends per site per hour. Emails over the limit stay queued.
     #[arg(long, env = "EVERDESK_MAILS_PER_HOUR", default_value_t = 1_000)]
     pub mails_per_hour: u32,
-    /// Address to which visitors answer e-mails about missed messages, e.g. reply@example.com for all sites, or shop=shop@example.com for the site
-    /// `shop` alone. Its mail server must accept reply+ANYTHING@example.com, and pass the answers on to Everdesk: see docs/MAIL.md. Without it,
-    /// answers by e-mail do not reach the conversation.
+    /// Reply address for emails about missed messages, e.g. reply@example.com for all sites, or shop=shop@example.com
+    /// for the site `shop` only. Its mail server must accept reply+ANYTHING@example.com and forward replies to Everdesk
+    /// (see docs/MAIL.md). If unset, email replies are not added to the conversation.
     #[arg(
         long,
         env = "EVERDESK_MAIL_REPLIES_TO",
@@ -61,7 +61,7 @@ pub struct SmtpSettings {
     pub mail_replies_to: Vec<RepliesTo>,
 }
 
-/// Sends e-mails.
+/// Sends emails.
 pub struct Mailer {
     server: Server,
     runtime: Handle,
@@ -71,11 +71,11 @@ pub struct Mailer {
     refusals: Mutex<Refusals>,
     places: Semaphore,
     per_hour: u32,
-    /// For each site the current hour, and how many e-mails were sent in it.
+    /// For each site the current hour, and how many emails were sent in it.
     sent: Mutex<BTreeMap<SiteId, (u64, u32)>>,
 }
 
-/// Why an e-mail was not sent.
+/// Why an email was not sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotSent {
     /// The reason as text for people.
@@ -89,7 +89,7 @@ impl Mailer {
     /// A setting is not valid. The text names the flag.
     pub fn new(settings: &SmtpSettings, runtime: &Handle) -> Result<Option<Arc<Mailer>>, String> {
         let (Some(url), Some(from)) = (&settings.smtp_url, &settings.mail_from) else { return Ok(None) };
-        let from = super::compose::address(from).ok_or("--mail-from is no address")?;
+        let from = super::compose::address(from).ok_or("--mail-from must be a valid email address")?;
         let password = match &settings.smtp_password_file {
             Some(file) => Some(secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))?),
             None => std::env::var(PASSWORD_VARIABLE).ok().map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),
@@ -114,7 +114,7 @@ impl Mailer {
         })))
     }
 
-    /// The address that e-mails come from. Its domain is also used in Message-IDs.
+    /// The address that emails come from. Its domain is also used in Message-IDs.
     pub fn from(&self) -> &Address {
         &self.from
     }
@@ -148,12 +148,12 @@ impl Mailer {
         self.refusals.lock().why().is_some()
     }
 
-    /// The e-mails that were given up before it was known that the account is refused.
+    /// The emails that were given up before it was known that the account is refused.
     pub fn take_revived(&self) -> Vec<Refused> {
         self.refusals.lock().take_revived(Instant::now())
     }
 
-    /// Counts one more e-mail of the site for this hour. False: the limit is reached.
+    /// Counts one more email of the site for this hour. False: the limit is reached.
     pub fn has_room(&self, site: SiteId) -> bool {
         let hour = now_ms() / HOUR_MS;
         let mut sent = self.sent.lock();
@@ -164,8 +164,8 @@ impl Mailer {
         has_room
     }
 
-    /// Sends an e-mail in a task of its own. So a caller who stops waiting does not interrupt an e-mail that the server may have accepted
-    /// already. `email`: the e-mail, if it waits in a shard.
+    /// Sends an email in a task of its own. So a caller who stops waiting does not interrupt an email that the server may have accepted
+    /// already. `email`: the email, if it waits in a shard.
     /// # Errors
     /// `NotSent`.
     pub async fn send(
@@ -199,7 +199,7 @@ impl Mailer {
         told
     }
 
-    /// Finds out what an answer means for this e-mail and for the following ones.
+    /// Finds out what an answer means for this email and for the following ones.
     fn judge(
         &self,
         sent: Result<(), Failure>,
@@ -217,7 +217,7 @@ impl Mailer {
         };
         let to = message.envelope().to().first().map(ToString::to_string).unwrap_or_default();
         let fault = self.refusals.lock().judge(now, &failure, &to, email);
-        // A server that refuses one e-mail may accept another.
+        // A server that refuses one email may accept another.
         self.breaker.lock().tell(now, fault != Fault::Passing || is_well(failure.code), is_trial);
         if fault == Fault::Account {
             self.warn(Some(&failure.why));
@@ -230,11 +230,11 @@ impl Mailer {
         metrics::gauge!("chat_email_account_refused").set(if why.is_some() { 1.0 } else { 0.0 });
         let warning = why.map(|why| Warning::EmailAccount { why: why.to_owned() });
         let is_about = |known: &Warning| matches!(known, Warning::EmailAccount { .. });
-        warnings::update(warning, is_about, "the SMTP server takes e-mails again");
+        warnings::update(warning, is_about, "the SMTP server is accepting email again");
     }
 }
 
-/// Whether a server with this answer would accept another e-mail. That is not so if it is closing or cannot check accounts.
+/// Whether a server with this answer would accept another email. That is not so if it is closing or cannot check accounts.
 fn is_well(code: Option<u16>) -> bool {
     code.is_some_and(|code| !matches!(code, 421 | 454))
 }
@@ -256,9 +256,9 @@ mod tests {
         for (url, part) in [
             ("smtp://ada:secret@mail.example", "--smtp-password-file"),
             ("smtp://ada@mail.example", "no password"),
-            ("http://mail.example", "begins with"),
-            ("smtp://", "names no host"),
-            ("mail.example", "is no URL"),
+            ("http://mail.example", "must start with"),
+            ("smtp://", "must include a host"),
+            ("mail.example", "must be a valid URL"),
         ] {
             let error = mailer(url, 1).err().unwrap_or_default();
             assert!(error.contains(part) && !error.contains("secret"), "{url}: {error}");

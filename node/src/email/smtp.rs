@@ -1,5 +1,5 @@
-//! Talks to the SMTP server: opens one connection per e-mail, and reports at which command a failure happened.
-//! Invariant: an answer always belongs to the last command, because a connection is never used for a second e-mail.
+//! Talks to the SMTP server: opens one connection per email, and reports at which command a failure happened.
+//! Invariant: an answer always belongs to the last command, because a connection is never used for a second email.
 
 use crate::util::secrets::Secret;
 use chat::percent;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use url::Url;
 
 /// Longest wait for a connection with TLS and greeting, and for each answer before the text. Giving up here is safe, because the server has
-/// not received the e-mail yet.
+/// not received the email yet.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
 /// Longest wait for the answer to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section 4.5.3.2.6.
 const VERDICT_WITHIN: Duration = Duration::from_secs(600);
@@ -35,7 +35,7 @@ pub enum Stage {
     Text,
 }
 
-/// Why the server did not accept an e-mail.
+/// Why the server did not accept an email.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
     pub stage: Stage,
@@ -68,11 +68,11 @@ impl Server {
     /// A setting is not valid. The text names the flag.
     pub fn new(url: &str, password: Option<Secret>, from: &Address) -> Result<Server, String> {
         let wrong = |why: &str| format!("--smtp-url {why}");
-        let url: Url = url.parse().map_err(|_| wrong("is no URL"))?;
+        let url: Url = url.parse().map_err(|_| wrong("must be a valid URL"))?;
         if url.password().is_some() {
-            return Err(wrong("must not hold the password: --smtp-password-file does"));
+            return Err(wrong("must not contain the password: use --smtp-password-file"));
         }
-        let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| wrong("names no host"))?;
+        let host = url.host_str().filter(|host| !host.is_empty()).ok_or_else(|| wrong("must include a host"))?;
         // An error means that another part has installed it already.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let tls = || TlsParameters::new(host.to_owned()).map_err(|error| wrong(&error.to_string()));
@@ -80,26 +80,28 @@ impl Server {
             "smtp" => (Encryption::StartTls(tls()?), 587),
             "smtps" => (Encryption::FromTheFirstByte(tls()?), 465),
             "smtp-plain" => (Encryption::Never, 25),
-            _ => return Err(wrong("begins with smtp://, smtps:// or smtp-plain://")),
+            _ => return Err(wrong("must start with smtp://, smtps:// or smtp-plain://")),
         };
         let mut credentials = None;
         if !url.username().is_empty() {
             let user = String::from_utf8(percent::decoded(url.username()))
-                .map_err(|_| wrong("has a user that cannot be read"))?;
-            let password = password.ok_or_else(|| wrong("has a user, and there is no password"))?;
+                .map_err(|_| wrong("has a username that is not valid UTF-8"))?;
+            let password = password.ok_or_else(|| {
+                wrong("has a username but no password is set: use --smtp-password-file or EVERDESK_SMTP_PASSWORD")
+            })?;
             credentials = Some(Credentials::new(user, password.expose().to_owned()));
         }
         let (host, port) = (host.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(port));
         Ok(Server { host, port, encryption, credentials, hello: ClientId::Domain(from.domain().to_owned()) })
     }
 
-    /// Delivers an e-mail. When this returns `Ok`, the server has accepted it.
+    /// Delivers an email. When this returns `Ok`, the server has accepted it.
     /// # Errors
     /// `Failure`.
     pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
         let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
         let handed = self.hand_over(&mut connection, message).await;
-        // The result of the e-mail is known already, so the answer to `QUIT` does not matter.
+        // The result of the email is known already, so the answer to `QUIT` does not matter.
         let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
         handed
     }

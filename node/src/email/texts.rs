@@ -1,4 +1,4 @@
-//! The fixed texts of e-mails in all languages. Invariant: each text exists in each language.
+//! The fixed texts of emails in all languages. Invariant: each text exists in each language.
 
 use crate::api::transcript::TIME_FORM;
 use proto::model::email::EmailLanguage;
@@ -6,19 +6,19 @@ use proto::model::email::EmailLanguage;
 /// The texts of one language.
 pub struct Texts {
     pub lang: &'static str,
-    /// Subject of an e-mail with missed messages. The site's name follows.
+    /// Subject of an email with missed messages. The site's name follows.
     pub missed: &'static str,
     pub missed_about: &'static str,
-    /// Stands below missed messages if the visitor can answer by e-mail.
+    /// Shown below missed messages if the visitor can reply by email.
     pub answer: &'static str,
-    /// Text of the e-mail that asks a receiver to confirm the address.
+    /// Text of the email that asks a receiver to confirm the address.
     pub confirm_about: &'static str,
     pub confirm: &'static str,
     pub confirmed: &'static str,
     pub unsubscribe: &'static str,
     pub unsubscribed: &'static str,
     pub unsubscribe_ask: &'static str,
-    /// Subject of an e-mail with messages left outside business hours. The visitor's name follows.
+    /// Subject of an email with messages left outside business hours. The visitor's name follows.
     pub form: &'static str,
     pub form_about: &'static str,
     pub known: &'static str,
@@ -36,20 +36,20 @@ const ENGLISH: Texts = Texts {
     missed: "New messages from",
     missed_about: "You were away when this was written:",
     answer: "To answer, reply to this e-mail.",
-    confirm_about: "You have new messages. Somebody gave this address to get them by e-mail. If that was you, confirm it; if not, do nothing.",
+    confirm_about: "You have new messages. Someone asked us to send them to this email address. If that was you, please confirm below. Otherwise, you can ignore this email.",
     confirm: "Send messages to this address",
-    confirmed: "Thank you. Messages that you miss come to this address.",
+    confirmed: "Thank you. We will send any messages you miss to this address.",
     unsubscribe: "No more e-mails about missed messages:",
-    unsubscribed: "You will get no more e-mails about missed messages.",
-    unsubscribe_ask: "No more e-mails about missed messages",
+    unsubscribed: "You have been unsubscribed from emails about missed messages.",
+    unsubscribe_ask: "Unsubscribe from emails about missed messages",
     form: "Message from",
-    form_about: "A visitor left this while the desk was closed:",
-    known: "What is known of the visitor:",
+    form_about: "A visitor left a message outside business hours:",
+    known: "Visitor details:",
     transcript: "Transcript:",
     visitor: "Visitor",
     time_form: TIME_FORM,
-    cut: "There is more than this.",
-    taken_back: "(taken back)",
+    cut: "Some messages are not shown.",
+    taken_back: "(unsent)",
 };
 
 const CHINESE: Texts = Texts {
@@ -64,7 +64,7 @@ const CHINESE: Texts = Texts {
     unsubscribed: "您将不再收到未读消息邮件。",
     unsubscribe_ask: "不再接收未读消息邮件",
     form: "访客留言：",
-    form_about: "访客在客服下班期间留言：",
+    form_about: "访客在非工作时间留言：",
     known: "访客信息：",
     transcript: "聊天记录：",
     visitor: "访客",
@@ -80,10 +80,10 @@ pub fn of(language: EmailLanguage) -> &'static Texts {
     }
 }
 
-/// Subject and text of a test e-mail.
+/// Subject and text of a test email.
 pub fn of_test(language: EmailLanguage) -> (&'static str, &'static str) {
     match language {
-        EmailLanguage::English => ("Test e-mail", "E-mails of this site arrive."),
+        EmailLanguage::English => ("Test email", "Email delivery is working for this site."),
         EmailLanguage::Chinese => ("测试邮件", "本站点的邮件可以正常送达。"),
     }
 }

@@ -1,5 +1,5 @@
-//! Keeps the e-mails of one shard that are being sent. An answer may take ten minutes, and others must not wait for it.
-//! Invariant: an e-mail stays here until its result is in the log, so it is not sent a second time.
+//! Keeps the emails of one shard that are being sent. An answer may take ten minutes, and others must not wait for it.
+//! Invariant: an email stays here until its result is in the log, so it is not sent a second time.
 
 use futures_util::future::{BoxFuture, FutureExt};
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -38,7 +38,7 @@ impl UnderWay {
         self.keys.len()
     }
 
-    /// The results of all e-mails that are no longer being sent, for the log.
+    /// The results of all emails that are no longer being sent, for the log.
     pub fn ended(&mut self) -> &[EmailResult] {
         while let Some(Some(told)) = self.sending.next().now_or_never() {
             self.ended.push(told);
@@ -46,14 +46,14 @@ impl UnderWay {
         &self.ended
     }
 
-    /// Removes the e-mails whose results are now in the log.
+    /// Removes the emails whose results are now in the log.
     pub fn forget_ended(&mut self) {
         for told in self.ended.drain(..) {
             self.keys.remove(&key_of(&told));
         }
     }
 
-    /// Waits until one e-mail has a result, but at most for `within`.
+    /// Waits until one email has a result, but at most for `within`.
     pub async fn wait(&mut self, within: Duration) {
         // Without this, an empty stream would return at once.
         if self.sending.is_empty() {

@@ -1,5 +1,5 @@
-//! Answers requests of visitors about e-mails: reading or e-mailing their transcript, unsubscribing, and confirming an address.
-//! Invariant: the caller has the visitor's token, or the secret from an e-mail to this visitor.
+//! Answers requests of visitors about emails: reading or emailing their transcript, unsubscribing, and confirming an address.
+//! Invariant: the caller has the visitor's token, or the secret from an email to this visitor.
 
 use super::compose::{self, Site, address, page};
 use super::{day_of, texts};
@@ -71,7 +71,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
             "/v1/visitors/transcript",
             Open::Visitors,
             "visitors transcript",
-            "What was said, as the visitor may read it",
+            "Get the visitor's transcript",
             || web::get().to(transcript),
         )
         .query::<TranscriptQuery>()
@@ -81,7 +81,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
             "/v1/visitors/transcript/mail",
             Open::Visitors,
             "visitors mail-transcript",
-            "Send the transcript to the visitor's address",
+            "Email the transcript to the visitor",
             || web::post().to(mail_transcript),
         )
         .takes::<MailBody>()
@@ -110,7 +110,7 @@ pub fn configure(config: &mut ServiceConfig) {
 
 /// The session of the visitor whose token the request has.
 async fn visitor(app: &App, request: &HttpRequest) -> Result<SessionId, Problem> {
-    let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is needed");
+    let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is required");
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = visitor_login::of_token(app, token).await?.ok_or_else(unauthorized)?;
     // This attachment does not exist, but the session's leader checks the token before it says so.
@@ -129,13 +129,13 @@ fn check_open(app: &App, site: SiteId) -> Result<(), Problem> {
 }
 
 fn limited() -> Problem {
-    Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many transcripts were asked for; try again later")
+    Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many transcript requests: try again later")
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 struct TranscriptQuery {
-    /// `html` (the default) is a page that can be printed.
+    /// The transcript format. Default: `html`, a printable page.
     #[param(inline, nullable = false)]
     format: Option<Format>,
 }
@@ -151,7 +151,7 @@ async fn transcript(
         return Err(limited());
     }
     let Ok(_place) = PLACES.try_acquire() else {
-        return Err(Problem::unavailable("this node writes as many transcripts as it can, try again"));
+        return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
     };
     let view = of(&app, session).await?;
     check_open(&app, view.site)?;
@@ -162,7 +162,7 @@ async fn transcript(
     Ok(answer(&compose::of_visitor(&site, session, &events, cut), &clock, query.format.unwrap_or(Format::Html)))
 }
 
-/// A site's name and e-mail settings.
+/// A site's name and email settings.
 pub fn site_of(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem> {
     read_meta(app, |state| {
         let name = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
@@ -174,11 +174,11 @@ pub fn site_of(app: &App, site: SiteId) -> Result<(String, EmailRules), Problem>
 #[serde(deny_unknown_fields)]
 #[schema(as = OwnTranscriptBody)]
 struct MailBody {
-    /// Refused for visitors: the transcript goes to the address that the site knows.
+    /// Not allowed for visitors. The transcript is sent to the visitor's email address on file.
     to: Option<String>,
-    /// Number of the conversation; without it, the last one.
+    /// The conversation number. Default: the latest conversation.
     conversation: Option<u64>,
-    /// True sends all conversations.
+    /// Set to `true` to send all conversations.
     #[serde(default)]
     whole: bool,
 }
@@ -189,16 +189,18 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
     let MailBody { to, conversation, whole } = body.into_inner();
     if to.is_some() {
         // Anybody can be a visitor, and could otherwise make the site's server write to any address.
-        return Err(Problem::bad_request("to: a visitor's transcript goes to the address that the site knows"));
+        return Err(Problem::bad_request(
+            "to: visitors cannot choose the recipient; the transcript is sent to their email address on file",
+        ));
     }
     let view = of(&app, session).await?;
     check_open(&app, view.site)?;
     if view.blocked_until_ms.is_some_and(|until_ms| now_ms() < until_ms) {
-        return Err(Problem::new(StatusCode::FORBIDDEN, "nothing is taken from this visitor"));
+        return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
     }
     // An address that only the page reported is not used, because nobody has checked it.
     let known = view.attributes.visitor.get("email").and_then(|text| address(text));
-    let to = known.ok_or_else(|| Problem::conflict("the site does not know the visitor's address"))?;
+    let to = known.ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
     order(&app, &view, Some(to.to_string()), Wanted::of(conversation, whole), true).await?;
     Ok(HttpResponse::Accepted().finish())
 }
@@ -230,9 +232,9 @@ pub fn address_of(view: &SessionView) -> Option<Address> {
     attribute.or_else(|| view.facts.iter().find(|fact| fact.name == "email").and_then(|fact| address(&fact.value)))
 }
 
-/// Orders a transcript by e-mail, to the address `to` or to the visitor's. The order is stored in the shard.
+/// Orders a transcript by email, to the address `to` or to the visitor's. The order is stored in the shard.
 /// # Errors
-/// The site sends no e-mails, the address is missing or not valid, the conversation does not exist, or there were too many orders.
+/// The site sends no emails, the address is missing or not valid, the conversation does not exist, or there were too many orders.
 pub async fn order(
     app: &App,
     view: &SessionView,
@@ -242,17 +244,17 @@ pub async fn order(
 ) -> Result<(), Problem> {
     let (_, rules) = site_of(app, view.site)?;
     if !rules.on {
-        return Err(Problem::conflict("the site writes no e-mails"));
+        return Err(Problem::conflict("email is turned off for this site"));
     }
     let to = match to {
-        Some(to) => address(&to).ok_or_else(|| Problem::bad_request("to is no e-mail address"))?.to_string(),
+        Some(to) => address(&to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?.to_string(),
         None if address_of(view).is_none() => {
-            return Err(Problem::bad_request("nobody knows the visitor's address: say to"));
+            return Err(Problem::bad_request("to is required because the visitor has no email address on file"));
         }
         None => String::new(),
     };
     let mut id = [0; 16];
-    getrandom::fill(&mut id).map_err(|_| Problem::fault("no randomness"))?;
+    getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let (session, id) = (view.session, u128::from_be_bytes(id));
     let change = match part(app, view, wanted).await? {
         Some((first, upto)) => EmailChange::AskPart { session, id, to, limited, first, upto },
@@ -261,7 +263,7 @@ pub async fn order(
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(app, shard, ShardCall::Propose(Command::Email { change })).await {
         ShardReply::Refused(Refused::LimitReached) => Err(self::limited()),
-        ShardReply::Refused(Refused::TargetInvalid) => Err(Problem::conflict("nothing was said yet")),
+        ShardReply::Refused(Refused::TargetInvalid) => Err(Problem::conflict("there are no messages yet")),
         other => done(other).map(|_| ()),
     }
 }
@@ -280,12 +282,14 @@ async fn part(app: &App, view: &SessionView, wanted: Wanted) -> Result<Option<(u
     let (events, _) = newest(app, view).await?;
     match conversation(&events, number) {
         Some(part) => Ok(Some(part)),
-        None if number.is_some() => Err(Problem::bad_request("conversation: the session has none with that number")),
-        None => Err(Problem::conflict("nothing was said yet")),
+        None if number.is_some() => {
+            Err(Problem::bad_request("conversation: the session has no conversation with that number"))
+        }
+        None => Err(Problem::conflict("there are no messages yet")),
     }
 }
 
-/// The query of a link from an e-mail.
+/// The query of a link from an email.
 #[derive(Debug, Deserialize)]
 struct Keyed {
     key: String,
@@ -319,7 +323,7 @@ fn in_both(tell: impl Fn(&texts::Texts) -> String) -> String {
     [EmailLanguage::English, EmailLanguage::Chinese].map(|language| tell(texts::of(language))).concat()
 }
 
-/// `GET /v1/unsubscribe/{session}`: a page with a button. Programs that open the links in e-mails before people do must change nothing.
+/// `GET /v1/unsubscribe/{session}`: a page with a button. Programs that open the links in emails before people do must change nothing.
 async fn ask_unsubscribe() -> HttpResponse {
     let button = |texts: &texts::Texts| format!("<p><button>{}</button></p>", escaped(texts.unsubscribe_ask));
     shown(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both(button))))
@@ -342,7 +346,7 @@ struct Confirming {
 
 /// `POST /v1/confirm/{session}`: stores the address as the visitor's. Agents see it, too.
 async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>) -> Result<HttpResponse, Problem> {
-    let wrong = || Problem::not_found("no such address");
+    let wrong = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
     let Confirming { key, address: to, until } = query.into_inner();
     let to = address(&to).ok_or_else(wrong)?.to_string();
@@ -370,10 +374,10 @@ async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>)
     Ok(shown(StatusCode::OK, &page("en", &in_both(told))))
 }
 
-/// `POST /v1/unsubscribe/{session}`: stops e-mails to the visitor. It works on a closed site too, so that no e-mail follows when the site reopens.
+/// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email follows when the site reopens.
 /// Mail programs also use this for their own button. Source: RFC 8058.
 async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<Keyed>) -> Result<HttpResponse, Problem> {
-    let wrong = || Problem::not_found("no such address");
+    let wrong = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
     let change = EmailChange::Unsubscribe { session, secret: keyed.secret().ok_or_else(wrong)? };
     match call_session(&app, session, ShardCall::Propose(Command::Email { change })).await {

@@ -24,16 +24,16 @@ const URL_BYTES_MAX: usize = 500;
 /// A page that embeds the widget.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EmbeddingPage {
-    /// The page's address without its query, as far as the browser tells it: often only the host. Null when it tells nothing.
+    /// The page URL without its query string. Browsers often report only the host. Null if no URL was reported.
     #[schema(example = "https://shop.example/")]
     pub url: Option<String>,
-    /// When it last loaded the widget, in milliseconds since 1970.
+    /// When the page last loaded the widget, as a Unix timestamp in milliseconds.
     pub at_ms: u64,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct EmbeddingPagesView {
-    /// The newest first, at most 20. Nodes forget them when they start again.
+    /// Up to 20 pages, newest first. Each node's list is cleared when it restarts.
     pub pages: Vec<EmbeddingPage>,
 }
 

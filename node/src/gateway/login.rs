@@ -46,13 +46,13 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         Ok(attempt) => attempt,
         Err(wait) => {
             let address = audit::address_text(client);
-            login.log_refusal(&address, "too many have failed");
+            login.log_refusal(&address, "too many failed attempts");
             return refuse_with(ErrorInfo::retry(ErrorCode::RateLimited, "too many failed logins", wait));
         }
     };
     let Some(turn) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
-        return refuse(ErrorCode::Overloaded, "too many logins at once");
+        return refuse(ErrorCode::Overloaded, "too many concurrent logins: try again");
     };
     let cluster = app.cluster.clone();
     let address = audit::address_text(client);
@@ -72,14 +72,14 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
         let password = login.password.clone();
         let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
         let (Some(Ok(true)), Some((agent, site, role, generation, name, _))) = (checked, found) else {
-            login.log_refusal(&address, "name or password is wrong");
-            return Err(ErrorInfo::new(ErrorCode::Unauthorized, "name or password is wrong"));
+            login.log_refusal(&address, "incorrect username or password");
+            return Err(ErrorInfo::new(ErrorCode::Unauthorized, "incorrect username or password"));
         };
         tracing::info!(%site, %agent, %address, "logged in");
         tell_of(&cluster, (agent, site, role), address, PATH).await?;
         new_token(&cluster, NewLogin { agent, site, name, generation, device }).await
     });
-    let done = done.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "a fault of the node")));
+    let done = done.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "internal server error")));
     let outcome = done.as_ref().map_or_else(|error| error.code.as_str(), |_| "ok");
     metrics::counter!("chat_gateway_logins_total", "outcome" => outcome).increment(1);
     match &done {
@@ -106,7 +106,7 @@ pub async fn tell_of(
     if role < AgentRole::Admin {
         return Ok(());
     }
-    let act = audit::draw_act().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "a fault of the node"))?;
+    let act = audit::draw_act().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let told = AuditAct {
         act,
         phase: AuditPhase::Told { status: 200 },
@@ -120,7 +120,7 @@ pub async fn tell_of(
         body: None,
     };
     let unwritten =
-        |_| ErrorInfo::retry(ErrorCode::Unavailable, "the audit log cannot be written just now", AUDIT_RETRY);
+        |_| ErrorInfo::retry(ErrorCode::Unavailable, "the audit log is temporarily unavailable", AUDIT_RETRY);
     audit::write(cluster, site, told).await.map(drop).map_err(unwritten)
 }
 
@@ -145,7 +145,7 @@ pub struct NewLogin {
 /// The cluster cannot answer now.
 pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let NewLogin { agent, site, name, generation, device } = login;
-    let fault = || ErrorInfo::new(ErrorCode::Internal, "a fault of the node");
+    let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");
     let token = secrets::mint_token(Bearer::Agent { agent, generation }).map_err(|_| fault())?;
     let hash = token.hash();
     let command = if cluster.version() >= 2 {

@@ -170,9 +170,9 @@ fn read_body<T: Default + serde::de::DeserializeOwned>(
     let body = body::clean(body).map_err(unreadable)?;
     match serde_json::from_slice::<serde_json::Map<String, serde_json::Value>>(&body) {
         Ok(object) => serde_json::from_value(object.into())
-            .map_err(|_| ErrorInfo::new(ErrorCode::BadRequest, "a field is missing or of the wrong type")),
+            .map_err(|_| ErrorInfo::new(ErrorCode::BadRequest, "a field is missing or has the wrong type")),
         Err(error) if error.is_data() => Err(ErrorInfo::new(ErrorCode::BadRequest, "the body must be an object")),
-        Err(_) => Err(ErrorInfo::new(ErrorCode::Malformed, "the body is not JSON")),
+        Err(_) => Err(ErrorInfo::new(ErrorCode::Malformed, "the body is not valid JSON")),
     }
 }
 
@@ -182,9 +182,9 @@ fn json_error(error: &actix_web::error::JsonPayloadError) -> actix_web::Error {
         E::ContentType => refuse(ErrorCode::UnsupportedMedia, "the body must be application/json"),
         E::Overflow { .. } | E::OverflowKnownLength { .. } => refuse(ErrorCode::TooLarge, "the body is too large"),
         E::Deserialize(error) if error.is_data() => {
-            refuse(ErrorCode::BadRequest, "a field is missing or of the wrong type")
+            refuse(ErrorCode::BadRequest, "a field is missing or has the wrong type")
         }
-        _ => refuse(ErrorCode::Malformed, "the body is not JSON"),
+        _ => refuse(ErrorCode::Malformed, "the body is not valid JSON"),
     };
     actix_web::error::InternalError::from_response("refused", response).into()
 }

@@ -1,5 +1,5 @@
 //! The table of the routes that need no login of an agent and no key. The listener registers them from it, and the OpenAPI document lists them.
-//! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in e-mails.
+//! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in emails.
 
 use super::login::{self, login};
 use super::widget::{WidgetView, widget};
@@ -21,19 +21,15 @@ pub fn open_routes() -> Vec<Route<Open>> {
 /// The routes by which agents get their tokens.
 pub(super) fn of_logins() -> Vec<Route<Open>> {
     vec![
-        Route::post(login::PATH, Open::Everybody, "agents login", "Log in with site, name and password", || {
+        Route::post(login::PATH, Open::Everybody, "agents login", "Log in with a username and password", || {
             web::post().to(login)
         })
         .takes::<Login>()
         .answers::<LoggedIn>(200)
         .refuses(&[400, 401, 403, 413, 415, 429, 503]),
-        Route::post(
-            LINK_PATH,
-            Open::Everybody,
-            "agents use-link",
-            "Set your own password by a link, and log in",
-            || web::post().to(use_link),
-        )
+        Route::post(LINK_PATH, Open::Everybody, "agents use-link", "Set a password with a link and log in", || {
+            web::post().to(use_link)
+        })
         .takes::<LinkBody>()
         .answers::<LoggedIn>(200)
         .refuses(&[400, 404, 413, 415, 422, 429, 503]),
@@ -41,7 +37,7 @@ pub(super) fn of_logins() -> Vec<Route<Open>> {
             SETUP_PATH,
             Open::Everybody,
             "setup use-link",
-            "Create the first site and its owner by the link of the first start, and log in",
+            "Create the first site and its owner with the setup link",
             || web::post().to(set_up),
         )
         .takes::<SetupBody>()
@@ -57,7 +53,7 @@ pub(super) fn of_visitors() -> Vec<Route<Open>> {
             "/v1/sites/{site}/visitors",
             Open::Everybody,
             "visitors create",
-            "Create a visitor, or find the one who proves who they are",
+            "Create or identify a visitor",
             || web::post().to(visitors::create),
         )
         .takes::<visitors::NewVisitor>()
@@ -67,12 +63,12 @@ pub(super) fn of_visitors() -> Vec<Route<Open>> {
             "/v1/sites/{site}/widget",
             Open::Everybody,
             "sites widget",
-            "What the site's widget shows before the visitor writes",
+            "Get a site's widget configuration",
             || web::get().to(widget),
         )
         .answers::<WidgetView>(200)
         .refuses(&[403, 404, 503]),
-        Route::get("/v1/sites/{site}", Open::Everybody, "sites show", "Whether the site is open", || {
+        Route::get("/v1/sites/{site}", Open::Everybody, "sites show", "Check whether a site is open", || {
             web::get().to(visitors::site)
         })
         .answers::<SiteState>(200)
@@ -85,7 +81,7 @@ pub(super) fn of_visitors() -> Vec<Route<Open>> {
             "/v1/pictures/{agent}/{picture}",
             Open::Everybody,
             "pictures show",
-            "The picture of an agent, at the address that answers name",
+            "Get an agent's picture",
             || web::get().to(pictures::picture),
         )
         .sends(&["image/jpeg"])
@@ -143,7 +139,7 @@ mod tests {
             include_str!("../email/visitors.rs"),
             include_str!("../connection/http_routes.rs"),
         ];
-        // The protocol of the sockets has a document of its own, and links in e-mails are for people.
+        // The protocol of the sockets has a document of its own, and links in emails are for people.
         let others = ["/v1/ws", "/v1/sse", "/v1/poll", "/v1/unsubscribe/", "/v1/confirm/"];
         let table = open_routes();
         for source in sources {

@@ -32,14 +32,14 @@ use utoipa::ToSchema;
 /// Longest wait for the meta group when this node does not know the site.
 const META_WITHIN: Duration = Duration::from_secs(3);
 
-/// What a page may send about a new visitor.
+/// Optional parameters for creating a visitor.
 #[derive(Debug, Default, Deserialize, ToSchema)]
 pub struct NewVisitor {
-    /// The proof of who they are.
+    /// Proof of the visitor's identity.
     identity: Option<Given>,
-    /// The token that the page had before. Its session is merged into the visitor's own.
+    /// The page's previous visitor token. Its session is merged into the verified visitor's session.
     was: Option<String>,
-    /// The `challenge` of a 429 answer and its `solution`, in the format of ALTCHA version 2.
+    /// The `challenge` from a 429 response and its `solution`, in ALTCHA version 2 format.
     #[schema(value_type = Option<Object>)]
     altcha: Option<serde_json::Value>,
 }
@@ -56,7 +56,7 @@ pub async fn create(
         Err(error) => return refuse_with(error),
     };
     if was.is_some() && given.is_none() {
-        return refuse(ErrorCode::BadRequest, "was: only with identity");
+        return refuse(ErrorCode::BadRequest, "was: this field requires identity");
     }
     let name = site.into_inner();
     let made = match admit(&app, &request, &name, given).await {
@@ -84,7 +84,7 @@ pub async fn create(
 }
 
 fn fault() -> ErrorInfo<'static> {
-    ErrorInfo::new(ErrorCode::Internal, "a fault of the node")
+    ErrorInfo::new(ErrorCode::Internal, "internal server error")
 }
 
 /// Checks the visitor's proof, then whether the site blocks their address.
@@ -99,7 +99,7 @@ async fn admit(
     let (hub, router) = (app.hub.clone(), app.cluster.router.clone());
     let list = app.on_raft(async move { hub.blocklists.ensure(&router, site).await }).await.unwrap_or_default();
     if address.is_some_and(|address| list.has_address(address)) {
-        return Err(ErrorInfo::new(ErrorCode::Forbidden, "this address is blocked"));
+        return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
     }
     Ok((site, proven))
 }
@@ -127,9 +127,7 @@ async fn prove(
                 visitor_identity::verify(&row.keys, &name, &given, now_ms()).map_err(|why| refused(why.to_string()))?;
             Ok((site, Some(proven)))
         }
-        None if mode == IdentityMode::Required => {
-            Err(refused("this site wants a proof of who its visitors are".into()))
-        }
+        None if mode == IdentityMode::Required => Err(refused("this site requires identity verification".into())),
         None => Ok((site, None)),
     }
 }
@@ -142,7 +140,7 @@ async fn known_visitor(
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let hash = secrets::hash_token(&format!("{site} user {}", proven.user));
-    let visitor = VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a hash is longer")));
+    let visitor = VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")));
     let session = session_of(site, visitor);
     let Proven { user, name, email, proof, until_ms, signed_by } = proven;
     // Nodes of version 1 cannot read a token that names its key.
@@ -154,7 +152,7 @@ async fn known_visitor(
     match call_shard(app, shard, ShardCall::Propose(command)).await {
         ShardReply::Done => {}
         ShardReply::Refused(Refused::BadToken) => {
-            return Err(ErrorInfo::new(ErrorCode::Unauthorized, "identity: the token was used before"));
+            return Err(ErrorInfo::new(ErrorCode::Unauthorized, "identity: the token has already been used"));
         }
         refused => return Err(error_of(&refused)),
     }
@@ -213,7 +211,7 @@ fn created(visitor: VisitorId, session: SessionId, token: &Secret) -> serde_json
 pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
     let token = secrets::credential(request.headers(), "Bearer").and_then(secrets::parse_token);
     let Some((Bearer::Visitor { session, .. }, hash)) = token else {
-        return refuse(ErrorCode::Unauthorized, "the token is not a visitor's");
+        return refuse(ErrorCode::Unauthorized, "a visitor token is required");
     };
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(&app, shard, ShardCall::Propose(Command::Logout { session, token: hash })).await {
@@ -245,7 +243,7 @@ pub async fn site(app: Data<App>, site: Path<String>) -> HttpResponse {
     match found.await {
         Some(Ok(state)) => HttpResponse::Ok().json(state),
         Some(Err(error)) => refuse_with(error),
-        None => refuse(ErrorCode::Internal, "a fault of the node"),
+        None => refuse(ErrorCode::Internal, "internal server error"),
     }
 }
 

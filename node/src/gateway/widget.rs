@@ -24,11 +24,11 @@ const CACHE: &str = "public, max-age=60";
 const AGENTS_MAX: usize = 50;
 const MINUTE_MS: u64 = 60_000;
 
-/// What the widget of a site shows.
+/// The configuration and status that a site's widget displays.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct WidgetView {
     open: bool,
-    /// When the site opens, in milliseconds since 1970. Left out while it is open, and when nobody knows.
+    /// When the site next opens, as a Unix timestamp in milliseconds. Omitted if it is open or the time is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     opens: Option<u64>,
     appearance: Appearance,
@@ -36,7 +36,7 @@ pub struct WidgetView {
     teams: Vec<TeamOfWidget>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     agents: Vec<AgentOfWidget>,
-    /// The median time to a first answer in the last seven days, in minutes.
+    /// The median first response time over the last seven days, in minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     reply_minutes: Option<u64>,
 }
@@ -52,7 +52,7 @@ struct TeamOfWidget {
 struct AgentOfWidget {
     #[serde(flatten)]
     profile: ProfileView,
-    /// Whether the agent takes conversations now.
+    /// Whether the agent is currently accepting conversations.
     online: bool,
 }
 
@@ -67,7 +67,7 @@ pub async fn widget(app: Data<App>, request: HttpRequest, site: Path<String>) ->
     let view = match app.hub.public_sites.widget(site, look(&app, site)).await {
         Ok(view) => view,
         Err(problem) if problem.status == 503 => {
-            return refuse(ErrorCode::Unavailable, "the site's shard has no leader just now, try again");
+            return refuse(ErrorCode::Unavailable, "the site's shard currently has no leader: try again");
         }
         Err(problem) => return problem.error_response(),
     };

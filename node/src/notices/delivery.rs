@@ -183,7 +183,7 @@ impl Sender {
                 Some(400..=499) if failed.status != Some(429) => {
                     // The address is a secret of the browser, so only its host is logged.
                     let service = url.host_str().unwrap_or_default();
-                    tracing::warn!(service, why = failed.why, "a push service refuses a notice");
+                    tracing::warn!(service, why = failed.why, "a push service rejected a notification");
                     return "refused";
                 }
                 _ if attempt == ATTEMPTS_MAX || failed.wait > PAUSE_MAX => break,

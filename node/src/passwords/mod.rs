@@ -25,7 +25,7 @@ pub async fn hash_new(app: &App, queue: Queue, password: String) -> Result<Strin
 
 /// The response when there is no turn.
 pub fn busy() -> Problem {
-    Problem::unavailable("too many passwords are checked at once, try again")
+    Problem::unavailable("too many concurrent password checks: try again")
 }
 
 fn check(password: &str) -> Result<(), &'static str> {

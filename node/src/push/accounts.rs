@@ -93,7 +93,7 @@ impl Hub {
         let (hub, ended) = (self.clone(), socket.clone());
         // Done in a task, because the caller may hold a lock that `forget` needs.
         self.spawn(async move { hub.forget(&ended) });
-        socket.error(None, ErrorInfo::new(ErrorCode::Unauthorized, "this login has ended: log in again"));
+        socket.error(None, ErrorInfo::new(ErrorCode::Unauthorized, "this login is no longer valid: log in again"));
         socket.close(CloseCode::Policy);
     }
 

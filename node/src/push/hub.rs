@@ -182,7 +182,7 @@ impl Hub {
         let is_open = admission.open(socket.number, socket.address, limits);
         drop(admission);
         if let Some(replaced) = replaced.and_then(|number| self.all.lock().get(&number)?.upgrade()) {
-            replaced.error(None, ErrorInfo::new(ErrorCode::Overloaded, "too many sockets have not sent a hello yet"));
+            replaced.error(None, ErrorInfo::new(ErrorCode::Overloaded, "too many connections have not sent hello yet"));
             replaced.close(CloseCode::TryAgain);
         }
         if !is_open {
@@ -198,7 +198,8 @@ impl Hub {
     /// # Errors
     /// `rate_limited`: the token has too many sockets, and one was replaced less than a minute ago.
     pub fn introduced(&self, socket: &Socket, token: &TokenHash) -> Result<(), ErrorInfo<'static>> {
-        let too_many = |wait| ErrorInfo::retry(ErrorCode::RateLimited, "this token has too many open sockets", wait);
+        let too_many =
+            |wait| ErrorInfo::retry(ErrorCode::RateLimited, "this token has too many open connections", wait);
         let introduced = self.admission.lock().introduce(socket.number, token, Instant::now());
         match introduced {
             Introduced::Taken => {}

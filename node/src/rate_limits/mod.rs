@@ -32,15 +32,15 @@ const CHALLENGE_FACTOR: u32 = 10;
 /// How often refilled buckets are forgotten.
 const CLEAN_EVERY: Duration = Duration::from_secs(5);
 
-/// What happens to a request above a limit.
+/// How requests that exceed a limit are handled.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum Mode {
-    /// Nothing is counted.
+    /// Requests are not counted.
     #[default]
     Off,
-    /// It passes, and is counted in the metrics.
+    /// The request is allowed and counted in the metrics.
     Observe,
-    /// It is refused.
+    /// The request is rejected.
     Enforce,
 }
 
@@ -99,7 +99,9 @@ impl RateLimits {
             Ok(()) => Ok(()),
             Err(Denied::Wait(wait)) => self.exceeded(limit.name(), wait),
             Err(Denied::Full) => {
-                tracing::warn!("the table of rate limits is full: new keys pass, and new addresses get a challenge");
+                tracing::warn!(
+                    "the rate limit table is full: new keys are not limited, and new addresses get a challenge"
+                );
                 if limit == Limit::AddressVisitors { self.exceeded(limit.name(), CLEAN_EVERY) } else { Ok(()) }
             }
         }
@@ -174,7 +176,7 @@ pub(crate) async fn follow_settings(hub: Weak<Hub>) {
 pub(crate) async fn set_first_mode(node: &ClusterNode, mode: Mode) {
     let command = MetaCommand::SetSetting { name: MODE.into(), value: Some(mode.name().into()) };
     if node.meta_propose(command, Duration::from_secs(10)).await != MetaReply::Done {
-        tracing::warn!("could not store the setting rate_limits, so the limits are only counted");
+        tracing::warn!("failed to save the rate_limits setting: limits are counted but not enforced");
     }
 }
 
@@ -200,7 +202,7 @@ fn hits(limit: &'static str, mode: Mode) -> metrics::Counter {
 
 impl From<Limited> for ErrorInfo<'static> {
     fn from(Limited { limit, wait }: Limited) -> Self {
-        ErrorInfo::retry(ErrorCode::RateLimited, format!("the rate limit {limit} is exceeded: try again later"), wait)
+        ErrorInfo::retry(ErrorCode::RateLimited, format!("rate limit {limit} exceeded: try again later"), wait)
     }
 }
 

@@ -27,13 +27,13 @@ macro_rules! limits {
                 name: concat!($name, "_per_minute"),
                 kind: Kind::Number { least: 1, most: 10_000_000 },
                 default: Some(stringify!($per_minute)),
-                about: concat!($what, ": the rate per minute at each node."),
+                about: concat!($what, ": the limit per minute on each node."),
             },
             Setting {
                 name: concat!($name, "_burst"),
                 kind: Kind::Number { least: 1, most: 1_000_000 },
                 default: Some(stringify!($burst)),
-                about: concat!($what, ": how many may come at once."),
+                about: concat!($what, ": the maximum burst."),
             },
         )*];
     };
@@ -41,14 +41,14 @@ macro_rules! limits {
 
 // The bursts of a visitor's sends and text hold a whole outbox: 64 messages of 16 KiB.
 limits! {
-    VisitorSends = "visitor_sends", 120, 64, "Messages and actions of one visitor";
-    VisitorText = "visitor_text_kib", 256, 1024, "KiB of text from one visitor";
-    AgentSends = "agent_sends", 1200, 256, "Messages and actions of one agent";
-    KeySends = "key_sends", 12000, 1000, "Writes of one API key into conversations";
-    Frames = "frames", 3000, 500, "Other frames of one token, except pings";
-    AddressVisitors = "address_visitors", 30, 60, "New anonymous visitors from one address";
-    SiteVisitors = "site_visitors", 6000, 2000, "New anonymous visitors of one site";
-    VisitorUploads = "visitor_uploads", 10, 16, "Uploads of one visitor";
-    AddressUploads = "address_uploads", 60, 120, "Uploads of visitors from one address";
-    AddressUploadBytes = "address_upload_mib", 60, 200, "MiB that visitors upload from one address";
+    VisitorSends = "visitor_sends", 120, 64, "Messages and actions per visitor";
+    VisitorText = "visitor_text_kib", 256, 1024, "KiB of text per visitor";
+    AgentSends = "agent_sends", 1200, 256, "Messages and actions per agent";
+    KeySends = "key_sends", 12000, 1000, "Conversation writes per API key";
+    Frames = "frames", 3000, 500, "Other frames per token, excluding pings";
+    AddressVisitors = "address_visitors", 30, 60, "New anonymous visitors per IP address";
+    SiteVisitors = "site_visitors", 6000, 2000, "New anonymous visitors per site";
+    VisitorUploads = "visitor_uploads", 10, 16, "Uploads per visitor";
+    AddressUploads = "address_uploads", 60, 120, "Visitor uploads per IP address";
+    AddressUploadBytes = "address_upload_mib", 60, 200, "MiB of visitor uploads per IP address";
 }

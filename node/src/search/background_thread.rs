@@ -31,7 +31,7 @@ impl BackgroundThread {
             queue.iter().for_each(|job| job());
         };
         if let Err(error) = std::thread::Builder::new().name("search".into()).spawn(run) {
-            tracing::error!(%error, "no thread for search indexes");
+            tracing::error!(%error, "failed to start the search indexing thread");
         }
         Arc::new(BackgroundThread { jobs, pace: Pace::default() })
     }

@@ -27,7 +27,7 @@ pub enum IndexError {
     #[error("the index is damaged: {0}")]
     Damaged(String),
     /// An event is in the archive, which cannot be read now. Continue later from the same place.
-    #[error("the archive does not give what is to be indexed")]
+    #[error("failed to read events from the archive for indexing")]
     Away,
     /// Try again.
     #[error("the index cannot be used: {0}")]
@@ -100,12 +100,12 @@ impl Index {
             Tantivy::create(files, fields.schema.clone(), IndexSettings::default())?
         };
         if inner.schema() != fields.schema {
-            return Err(IndexError::Damaged("it has other fields".to_owned()));
+            return Err(IndexError::Damaged("its schema does not match".to_owned()));
         }
         // After a power loss a file may have its full length but not its content.
         let harmed = inner.validate_checksum()?;
         if let Some(first) = harmed.iter().next() {
-            return Err(IndexError::Damaged(format!("{} is not as it was written", first.display())));
+            return Err(IndexError::Damaged(format!("checksum mismatch in {}", first.display())));
         }
         let reader = inner.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?;
         let index = Index { of: of.to_owned(), fields, inner, reader };
@@ -117,7 +117,10 @@ impl Index {
         let Some(text) = self.inner.load_metas()?.payload else { return Ok(None) };
         let payload: Payload = serde_json::from_str(&text).map_err(|error| IndexError::Damaged(error.to_string()))?;
         if payload.form != FORM || payload.of != self.of {
-            return Err(IndexError::Damaged(format!("it is form {} of {}", payload.form, payload.of)));
+            return Err(IndexError::Damaged(format!(
+                "its format or owner does not match (found format {} of {})",
+                payload.form, payload.of
+            )));
         }
         Ok(Some(payload.progress))
     }

@@ -71,7 +71,7 @@ impl Follower {
     /// Replaces a follower that panicked, and deletes its index.
     pub fn anew(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
         let mut follower = Follower::new(shard, dir, of, aside);
-        follower.failed(IndexError::Damaged("reading it ended in a fault".to_owned()), Instant::now());
+        follower.failed(IndexError::Damaged("the indexer panicked while reading it".to_owned()), Instant::now());
         follower
     }
 
@@ -115,7 +115,7 @@ impl Follower {
         self.failures += 1;
         let pause = RETRY_AFTER.0.saturating_mul(1 << self.failures.min(16)).min(RETRY_AFTER.1);
         metrics::counter!("chat_search_errors_total").increment(1);
-        tracing::warn!(shard = %self.shard.id, %error, pause_ms = pause.as_millis() as u64, "the search index stands still");
+        tracing::warn!(shard = %self.shard.id, %error, pause_ms = pause.as_millis() as u64, "search indexing is paused after an error");
         self.is_bad |= matches!(error, IndexError::Damaged(_)) || self.failures >= FAILURES_MAX;
         self.retry_at = Some(now + pause);
         self.close();
@@ -129,7 +129,7 @@ impl Follower {
 
     fn try_turn(&mut self, now: Instant) -> Result<Turn, IndexError> {
         if self.searchable.is_harmed.swap(false, Ordering::AcqRel) {
-            return Err(IndexError::Damaged("a search fell over it".to_owned()));
+            return Err(IndexError::Damaged("a search failed to read it".to_owned()));
         }
         if self.is_bad {
             match std::fs::remove_dir_all(&self.dir) {
@@ -139,7 +139,7 @@ impl Follower {
                 _ => self.is_bad = false,
             }
             metrics::counter!("chat_search_rebuilds_total").increment(1);
-            tracing::info!(shard = %self.shard.id, "the search index is built anew");
+            tracing::info!(shard = %self.shard.id, "rebuilding the search index");
         }
         let open = match &mut self.open {
             Some(open) => open,
@@ -301,7 +301,7 @@ impl Open {
         let failed = self.with_writer(move |writer| Ok(writer.purge(&segments).err()))?;
         if let Some(error) = failed {
             // One of the segments is being merged, which also removes the deleted documents.
-            tracing::info!(%error, "what left a search index stays in its files for now");
+            tracing::info!(%error, "postponed purging deleted documents from a search index");
         }
         self.index.reload()?;
         self.changed_at = now;
@@ -357,7 +357,7 @@ impl Open {
             return if is_ahead { Err(IndexError::Damaged("it is ahead of the shard".to_owned())) } else { Ok(false) };
         }
         if after + 1 < page.first {
-            return Err(IndexError::Damaged("the feed does not reach back to it".to_owned()));
+            return Err(IndexError::Damaged("the feed no longer has the events that it needs".to_owned()));
         }
         for found in &page.events {
             match &found.event {
@@ -462,7 +462,7 @@ impl Open {
 }
 
 fn fell(_: JobFailed) -> IndexError {
-    IndexError::Damaged("writing it ended in a fault".to_owned())
+    IndexError::Damaged("the indexer panicked while writing it".to_owned())
 }
 
 fn by_of(from: Party) -> SaidBy {

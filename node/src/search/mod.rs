@@ -179,7 +179,7 @@ fn sweep(dir: &Path, here: &BTreeSet<ReplicaId>, mut gone: BTreeMap<PathBuf, Ins
     for path in left {
         let since = *gone.entry(path.clone()).or_insert_with(Instant::now);
         if since.elapsed() >= KEEP_GONE && std::fs::remove_dir_all(&path).is_ok() {
-            tracing::info!(path = %path.display(), "the index of a replica that is gone was removed");
+            tracing::info!(path = %path.display(), "deleted the search index of a removed replica");
         }
     }
     gone

@@ -16,11 +16,11 @@ pub const QUERY_WORDS_MAX: usize = 32;
 /// Why a search text is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
-    #[error("what is looked for has at most 512 bytes")]
+    #[error("the search query must be at most 512 bytes long")]
     TooLong,
-    #[error("what is looked for has at most 32 words")]
+    #[error("the search query must have at most 32 words")]
     TooManyWords,
-    #[error("what is looked for has no letter, digit or other character of a word")]
+    #[error("the search query must contain at least one word or number")]
     NoWords,
 }
 

@@ -133,7 +133,7 @@ impl SessionActorState {
                 Ok(answer) => reply.send(answer),
                 Err(_) => {
                     metrics::counter!("chat_session_panics_total").increment(1);
-                    tracing::error!(%session, "a read of the session panicked; the caller is told to come again");
+                    tracing::error!(%session, "a session read panicked; the caller is asked to retry");
                 }
             }
             drop(place);

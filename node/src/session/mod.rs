@@ -77,7 +77,7 @@ impl Sessions {
                     self.actors.forget(session, actor.get_id());
                 }
                 Err(error) => {
-                    tracing::error!(%error, "session actor does not take calls");
+                    tracing::error!(%error, "failed to deliver a call to a session actor");
                     return;
                 }
             }

@@ -25,14 +25,14 @@ const SLICES_MAX: usize = 50;
 /// Events of a shard that one check for changes reads.
 const EVENTS_MAX: usize = 1_000;
 
-/// The order of a list.
+/// The sort order of a conversation list.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Sort {
     /// Newest activity first.
     #[default]
     Last,
-    /// Conversations that wait longest for an answer first, then the others by activity.
+    /// Conversations that have waited longest for a reply first, then the rest by activity.
     Wait,
 }
 
@@ -57,7 +57,7 @@ impl FromStr for Place {
             let place = InboxPlace { group: group.parse().ok()?, ms: ms.parse().ok()?, session: session.parse().ok()? };
             parts.next().is_none().then_some(Place(place))
         };
-        read().ok_or("it is not the next of a page")
+        read().ok_or("invalid cursor: use the next value from the previous page")
     }
 }
 
@@ -194,7 +194,9 @@ fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T
     shard
         .peek(|state, rows| if state.has_inbox() { read(state, rows).map(Some) } else { Ok(None) })
         .map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?
-        .ok_or_else(|| Problem::unavailable("lists are there once every node of the cluster runs this version"))
+        .ok_or_else(|| {
+            Problem::unavailable("conversation lists are unavailable until all nodes are upgraded to this version")
+        })
 }
 
 /// The part of a list that is in the shards led by this node.

@@ -96,7 +96,7 @@ impl NodeHooks {
 pub struct Outside {
     /// The addresses to which webhooks and notices may be sent.
     pub allowed: Arc<Allowed>,
-    /// `None`: no e-mails are sent.
+    /// `None`: no emails are sent.
     pub mailer: Option<Arc<Mailer>>,
     pub aging: Aging,
 }
@@ -109,7 +109,7 @@ impl Outside {
     }
 }
 
-/// Whom the operators of push services may write to: the sender of this cluster's e-mails. Some refuse a notice that names nobody.
+/// Whom the operators of push services may write to: the sender of this cluster's emails. Some refuse a notice that names nobody.
 fn contact(mailer: Option<&Mailer>) -> String {
     mailer.map_or_else(|| "mailto:everdesk@example.com".to_owned(), |mailer| format!("mailto:{}", mailer.from()))
 }

@@ -27,7 +27,9 @@ pub async fn answer(local: &Local, question: &[u8]) -> Vec<u8> {
             Some(node) => look(local, &node, ask).await,
             None => Err(Problem::unavailable("that node is stopping: try again in a moment")),
         },
-        Err(_) => Err(Problem::unavailable("that node runs an older version that cannot do this: upgrade it")),
+        Err(_) => {
+            Err(Problem::unavailable("that node runs an older version that does not support this request: upgrade it"))
+        }
     };
     serde_json::to_vec(&told).expect("answers are plain data")
 }
@@ -103,5 +105,5 @@ async fn read<T: Send + 'static>(
 }
 
 fn told<T: Serialize>(value: &T) -> Told {
-    serde_json::to_value(value).map_err(|_| Problem::fault("the answer cannot be encoded"))
+    serde_json::to_value(value).map_err(|_| Problem::fault("failed to encode the response"))
 }

@@ -12,15 +12,16 @@ use utoipa::ToSchema;
 /// Longest word, in bytes.
 const WORD_BYTES_MAX: usize = 64;
 
-/// What a site can block: a network or a word.
+/// A blocklist entry: a network or a word.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Blocked {
-    /// Visitors from this network or address cannot start a session, connect or write, e.g. `192.0.2.0/24` or `192.0.2.7`.
+    /// A network or IP address, e.g. `192.0.2.0/24` or `192.0.2.7`. Its visitors cannot start a session, connect or
+    /// send messages.
     #[schema(value_type = String)]
     Network(#[serde(deserialize_with = "crate::util::addresses::deserialize_network")] IpNet),
-    /// A visitor's message with this word is refused. Letter case does not matter. In languages with blanks between words, only the whole word
-    /// counts.
+    /// Visitor messages that contain this word are rejected. Matching is case-insensitive. In languages that separate
+    /// words with spaces, only whole words match.
     Word(String),
 }
 
@@ -28,10 +29,12 @@ impl Blocked {
     /// Why it cannot be blocked; `None` when it can.
     pub fn fault(&self) -> Option<&'static str> {
         match self {
-            Blocked::Network(network) if network.prefix_len() == 0 => Some("a network is not everybody"),
+            Blocked::Network(network) if network.prefix_len() == 0 => {
+                Some("a /0 network would block all visitors: use a smaller network")
+            }
             Blocked::Network(_) => None,
             Blocked::Word(word) if word.trim() != word || word.is_empty() || word.len() > WORD_BYTES_MAX => {
-                Some("a word has 1 to 64 bytes, and no blanks around it")
+                Some("a word must be 1 to 64 bytes long, with no leading or trailing spaces")
             }
             Blocked::Word(_) => None,
         }

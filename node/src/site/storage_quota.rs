@@ -123,7 +123,7 @@ async fn measure(shard: &Arc<Shard>, sites: &[SiteId]) -> Option<Vec<(SiteId, u6
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct StorageView {
-    /// Bytes of the site's messages and files at the last measurement; null without a quota, because nothing is measured then.
+    /// The size of the site's messages and files in bytes, as last measured. Null if the site has no quota.
     pub used_bytes: Option<u64>,
     /// Null when the site has no quota.
     pub quota_bytes: Option<u64>,
@@ -132,7 +132,7 @@ pub struct StorageView {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct QuotaBody {
-    /// The quota in MiB. 0 removes it.
+    /// The quota in MiB. Set to 0 to remove the quota.
     pub mib: u32,
 }
 

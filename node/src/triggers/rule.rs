@@ -27,7 +27,7 @@ const DAYS_MAX: u32 = 3_650;
 pub struct Rule {
     #[serde(default = "yes")]
     pub enabled: bool,
-    /// The conditions. All that are given must be met.
+    /// The conditions. All specified conditions must match.
     #[serde(default)]
     pub when: When,
     /// The message. It can contain the same variables as a canned reply; `agent.name` is replaced by `speaks_as`.
@@ -37,7 +37,7 @@ pub struct Rule {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(min_length = 1, max_length = 64)]
     pub speaks_as: Option<String>,
-    /// The team that gets the conversation when the visitor answers, unless the visitor chose one.
+    /// The team that receives the conversation when the visitor replies, unless the visitor chose a team.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
@@ -64,10 +64,10 @@ pub enum Often {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct When {
-    /// Patterns for the address of the page, of which one must match; `*` stands for any text.
+    /// Page URL patterns. At least one must match. `*` matches any text.
     #[schema(max_items = 32)]
     pub page: Vec<String>,
-    /// Patterns for the address from which the visitor came, of which one must match.
+    /// Referrer URL patterns. At least one must match.
     #[schema(max_items = 32)]
     pub referrer: Vec<String>,
     /// `utm_` parameters of the first page of the visit, by name, each with a pattern for its value.
@@ -77,7 +77,7 @@ pub struct When {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 86400)]
     pub page_s: Option<u32>,
-    /// Seconds that the visit has lasted.
+    /// Seconds since the visit started.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 86400)]
     pub site_s: Option<u32>,
@@ -85,28 +85,28 @@ pub struct When {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 100)]
     pub scroll: Option<u8>,
-    /// Only from this visit on. The first visit has number 1.
+    /// The minimum visit number. The first visit is number 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub visits_min: Option<u64>,
-    /// Only up to this visit.
+    /// The maximum visit number.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub visits_max: Option<u64>,
-    /// Languages, of which one must match the `language` that the page reports. `de` also matches `de-CH`.
+    /// Language tags. At least one must match the `language` that the page reports. `de` also matches `de-CH`.
     #[schema(max_items = 32)]
     pub language: Vec<String>,
-    /// Countries by the visitor's IP address, e.g. `NZ`. This needs a GeoIP file on the node.
+    /// Country codes, e.g. `NZ`, matched by the visitor's IP address. Requires a GeoIP database on the node.
     #[schema(max_items = 32)]
     pub country: Vec<String>,
-    /// Attributes of the visitor and the values that they must have.
+    /// Visitor attributes and their required values.
     #[schema(value_type = Object)]
     pub attributes: BTreeMap<String, String>,
-    /// `true`: only for visitors who have proved who they are. `false`: only for others.
+    /// `true` matches only verified visitors, `false` only unverified visitors.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub identified: Option<bool>,
-    /// `true`: only while an agent is online, of the trigger's team if it has one. `false`: only while none is.
+    /// `true` matches only while an agent is online (in the trigger's team, if set), `false` only while none is.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub online: Option<bool>,
-    /// `true`: only during the site's business hours. `false`: only outside them.
+    /// `true` matches only during the site's business hours, `false` only outside them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub open: Option<bool>,
 }
@@ -147,24 +147,26 @@ impl Rule {
         let lists = [page, referrer, language, country];
         let maps = [campaign, attributes];
         match () {
-            () if self.text.trim().is_empty() || self.text.len() > TEXT_BYTES_MAX => Some("a text has 1 to 4096 bytes"),
+            () if self.text.trim().is_empty() || self.text.len() > TEXT_BYTES_MAX => {
+                Some("text must be 1 to 4096 bytes long")
+            }
             () if self.speaks_as.as_ref().is_some_and(|name| !is_part(name) || name.len() > 64) => {
-                Some("speaks_as has 1 to 64 bytes and no control characters")
+                Some("speaks_as must be 1 to 64 bytes long, with no control characters")
             }
             () if lists.iter().any(|list| list.len() > PARTS_MAX) || maps.iter().any(|map| map.len() > PARTS_MAX) => {
-                Some("a condition has at most 32 parts")
+                Some("a condition can have at most 32 values")
             }
             () if !lists.iter().flat_map(|list| list.iter()).all(is_part)
                 || !maps.iter().flat_map(|map| map.iter()).all(|(name, value)| is_part(name) && is_part(value)) =>
             {
-                Some("a part of a condition has 1 to 256 bytes and no control characters")
+                Some("each value in a condition must be 1 to 256 bytes long, with no control characters")
             }
             () if [page_s, site_s].into_iter().flatten().any(|wait| *wait > WAIT_S_MAX) => {
-                Some("a page waits for a day at most")
+                Some("page_s and site_s must be at most 86400 (one day)")
             }
-            () if scroll.is_some_and(|scroll| scroll > 100) => Some("scroll is 0 to 100"),
+            () if scroll.is_some_and(|scroll| scroll > 100) => Some("scroll must be 0 to 100"),
             () if matches!(self.again, Often::Days(days) if !(1..=DAYS_MAX).contains(&days)) => {
-                Some("days are 1 to 3650")
+                Some("days must be 1 to 3650")
             }
             () => None,
         }

@@ -40,7 +40,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
         let supervisor = Supervisor { actors: Arc::downgrade(&actors) };
         match ractor::ActorRuntime::spawn_instant(None, supervisor, ()) {
             Ok((actor, _)) => drop(actors.supervisor.set(actor)),
-            Err(error) => tracing::error!(%error, kind = actors.kind.name, "the supervisor of actors does not start"),
+            Err(error) => tracing::error!(%error, kind = actors.kind.name, "failed to start the actor supervisor"),
         }
         actors
     }
@@ -59,7 +59,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actors<Id,
             return Some(found.actor.clone());
         }
         let started = start(self.supervisor.get()?.get_cell());
-        let actor = started.map_err(|error| tracing::error!(%error, kind = self.kind.name, "an actor does not start"));
+        let actor = started.map_err(|error| tracing::error!(%error, kind = self.kind.name, "failed to start an actor"));
         let actor = actor.ok()?;
         active.insert(id, Active { actor: actor.clone(), shard, used: now });
         (self.kind.counted)(active.len());
@@ -123,7 +123,7 @@ impl<Id: Copy + Eq + Hash + Send + 'static, Message: ractor::Message> Actor for 
         {
             (actors.kind.failed)();
             let kind = actors.kind.name;
-            tracing::error!(actor = %who.get_id(), kind, %error, "an actor failed; the next call starts it anew");
+            tracing::error!(actor = %who.get_id(), kind, %error, "an actor failed; the next call restarts it");
             actors.take(|one| one.actor.get_id() == who.get_id());
         }
         Ok(())

@@ -107,13 +107,13 @@ impl Allowed {
     /// What is wrong with it, as the end of a sentence.
     pub fn check(&self, url: &Url) -> Result<(), &'static str> {
         if !matches!(url.scheme(), "http" | "https") {
-            return Err("only http and https are spoken");
+            return Err("the URL must use http or https");
         }
         if !url.username().is_empty() || url.password().is_some() {
-            return Err("a URL with a user in it is not asked");
+            return Err("the URL must not contain a user name or password");
         }
         let address = match url.host() {
-            None => return Err("the URL names no host"),
+            None => return Err("the URL must include a host"),
             Some(Host::Domain(_)) => return Ok(()),
             Some(Host::Ipv4(address)) => IpAddr::V4(address),
             Some(Host::Ipv6(address)) => IpAddr::V6(address),
@@ -132,7 +132,7 @@ impl Allowed {
             _ => None,
         };
         let is_named = address.is_some_and(|address| self.0.iter().any(|net| net.contains(&plain(address))));
-        if url.scheme() == "https" || is_named { Ok(()) } else { Err("only https is spoken") }
+        if url.scheme() == "https" || is_named { Ok(()) } else { Err("the URL must use https") }
     }
 }
 
@@ -147,7 +147,7 @@ fn plain(address: IpAddr) -> IpAddr {
     }
 }
 
-const NOT_ALLOWED: &str = "the address is not on the internet, and --webhook-allow does not name it";
+const NOT_ALLOWED: &str = "the address is not public and is not allowed by --webhook-allow";
 
 fn is_public(address: IpAddr) -> bool {
     let is_routed = match address {

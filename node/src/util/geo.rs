@@ -44,11 +44,11 @@ pub struct Geo {
 pub enum GeoError {
     #[error("cannot be read: {0}")]
     Unreadable(#[from] std::io::Error),
-    #[error("is no file in the MaxMind DB format: {0}")]
+    #[error("is not a valid MaxMind DB file: {0}")]
     Broken(#[from] maxminddb::MaxMindDbError),
-    #[error("has more than {FILE_BYTES_MAX} bytes")]
+    #[error("is larger than {FILE_BYTES_MAX} bytes")]
     TooLarge,
-    #[error("is packed: unpack it, and name the file inside that ends in .mmdb")]
+    #[error("is compressed: extract it and use the .mmdb file inside")]
     Packed,
 }
 
@@ -131,10 +131,10 @@ impl Geo {
         }
         match read(path) {
             Ok(reader) => {
-                tracing::info!(built = reader.metadata().build_epoch, "took the changed file of places");
+                tracing::info!(built = reader.metadata().build_epoch, "reloaded the GeoIP database");
                 *self.reader.write() = Some(Arc::new(reader));
             }
-            Err(error) => tracing::warn!(%error, "the changed file of places is not taken"),
+            Err(error) => tracing::warn!(%error, "failed to reload the GeoIP database; keeping the previous one"),
         }
     }
 }
@@ -166,7 +166,7 @@ pub async fn watch(geo: Weak<Geo>) {
         }
         // Reading a large file takes a moment, so it does not run on an async thread.
         if tokio::task::spawn_blocking(move || geo.look()).await.is_err() {
-            tracing::error!("a look at the file of places panicked");
+            tracing::error!("the check for GeoIP database changes panicked");
         }
     }
 }

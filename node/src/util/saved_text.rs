@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// A text in an old encoding such as Windows-1252 or GBK, or no text at all. The sentence begins with what was read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("is not UTF-8: save the file again with the encoding UTF-8")]
+#[error("is not UTF-8: save the file with UTF-8 encoding")]
 pub struct NotUnicode;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub fn secret(bytes: &[u8]) -> Result<String, NotUnicode> {
 /// What to tell the person who saved this password, if it may not be the one they meant.
 pub fn hint_about(password: &str) -> Option<&'static str> {
     let has_blanks = password.trim().len() != password.len();
-    has_blanks.then_some("the password begins or ends with a blank, and the blank counts")
+    has_blanks.then_some("the password starts or ends with whitespace, which is treated as part of it")
 }
 
 /// Reads a secret from a file.
@@ -162,7 +162,7 @@ mod tests {
         for bytes in [&b"gr\xfc\xdfe"[..], b"\xcd\xcb\xbf\xee", b"\xff\xfea", b"\xff\xfe\x00\xd8"] {
             assert_eq!(decoded(bytes), Err(NotUnicode), "{bytes:?}");
         }
-        assert!(NotUnicode.to_string().contains("save the file again with the encoding UTF-8"));
+        assert!(NotUnicode.to_string().contains("save the file with UTF-8 encoding"));
     }
 
     #[test]

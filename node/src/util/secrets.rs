@@ -46,7 +46,7 @@ impl IdentityKey {
     pub fn new(site: SiteId, secret: &SecretBytes) -> IdentityKey {
         let named = Sha256::new_with_prefix(b"identity key").chain_update(site.0.to_be_bytes()).chain_update(&secret.0);
         let hash: [u8; 32] = named.finalize().into();
-        IdentityKey { site, hash: u64::from_be_bytes(hash[..8].try_into().expect("a hash is longer")) }
+        IdentityKey { site, hash: u64::from_be_bytes(hash[..8].try_into().expect("a SHA-256 hash has 32 bytes")) }
     }
 
     fn parse(text: &str) -> Option<IdentityKey> {
@@ -71,7 +71,7 @@ pub struct Secret(String);
 #[derive(Debug, thiserror::Error)]
 pub enum AuthError {
     /// The system gives no random bytes. The caller can only report it.
-    #[error("no randomness: {0}")]
+    #[error("failed to generate random bytes: {0}")]
     NoRandomness(String),
     /// The hash could not be computed. The password is not at fault.
     #[error("password hash: {0}")]
@@ -146,10 +146,10 @@ pub fn read_admin_token(file: &Path) -> Result<Secret, AuthError> {
 pub(crate) fn checked_admin_token(text: &str) -> Result<Secret, String> {
     let token = text.trim();
     if !(ADMIN_TOKEN_CHARS_MIN..=TOKEN_BYTES_MAX).contains(&token.len()) {
-        return Err(format!("an admin token has {ADMIN_TOKEN_CHARS_MIN} to {TOKEN_BYTES_MAX} characters"));
+        return Err(format!("the admin token must have {ADMIN_TOKEN_CHARS_MIN} to {TOKEN_BYTES_MAX} characters"));
     }
     if !token.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err("an admin token has no blanks and only ASCII characters".into());
+        return Err("the admin token must contain only ASCII characters and no spaces".into());
     }
     Ok(Secret::new(token.to_owned()))
 }
@@ -343,7 +343,7 @@ mod tests {
             ("", "32 to"),
             ("short", "32 to"),
             (&good[1..], "32 to"),
-            ("0123456789abcdef 0123456789abcdef", "no blanks"),
+            ("0123456789abcdef 0123456789abcdef", "no spaces"),
             (&"x".repeat(TOKEN_BYTES_MAX + 1), "32 to"),
         ] {
             assert!(read(text).is_err_and(|error| error.contains(why)), "{text}");

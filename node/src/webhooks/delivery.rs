@@ -286,7 +286,7 @@ impl Target {
             return;
         }
         let WebhookRow { site, name, rules } = self.row.clone();
-        tracing::warn!(webhook = %self.id, name, "turned off: its receiver answered 410, which means that it is gone");
+        tracing::warn!(webhook = %self.id, name, "disabled a webhook because its endpoint returned 410 Gone");
         // Without a secret, this command can change a webhook but not create one.
         let (rules, secret) = (WebhookRules { on: false, ..rules }, SecretBytes(Vec::new()));
         node.meta_propose(MetaCommand::PutWebhook { site, name, rules, secret }, LOGGED_WITHIN).await;

@@ -17,27 +17,27 @@ use utoipa::ToSchema;
 /// Most deliveries of a webhook that a node remembers, and that are shown.
 const DELIVERIES_MAX: usize = 50;
 
-/// One request to the receiver.
+/// One delivery attempt to the webhook endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Delivery {
-    /// The id of the event, as in the header `webhook-id`.
+    /// The event ID, as sent in the `webhook-id` header.
     #[schema(example = "4f1c2b7a90de4c31a5b6c7d8e9f00112-15")]
     pub event: String,
     #[schema(value_type = String)]
     pub session: SessionId,
     #[schema(example = "message")]
     pub kind: String,
-    /// When it was sent, in milliseconds since 1970.
+    /// When the request was sent, as a Unix timestamp in milliseconds.
     pub at_ms: u64,
-    /// How long the receiver took to answer, in milliseconds.
+    /// The endpoint's response time in milliseconds.
     pub took_ms: u64,
-    /// Why it failed; null when it was delivered.
+    /// The reason for the failure. Null if the delivery succeeded.
     pub why: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Deliveries {
-    /// The newest first, at most 50. Nodes forget them when they start again.
+    /// Up to 50 deliveries, newest first. Each node's list is cleared when it restarts.
     pub deliveries: Vec<Delivery>,
 }
 

@@ -42,7 +42,11 @@ pub fn trigger(socket: &Arc<Socket>, who: Who, id: u64, ask: Trigger<'_>) {
             Ok(()) => Ok(Reply::Ok),
             Err(Silent::Early) => {
                 let wait = Duration::from_millis(100);
-                Err(ErrorInfo::retry(ErrorCode::Unavailable, "say first where the visitor is", wait))
+                Err(ErrorInfo::retry(
+                    ErrorCode::Unavailable,
+                    "the visitor's current page is not known yet: send a visit frame first",
+                    wait,
+                ))
             }
             Err(Silent::Unfit) => Err(ErrorInfo::new(ErrorCode::NotFound, "no such trigger for this page and visitor")),
             Err(Silent::Answered(reply)) => Err(error_of(&reply)),
