@@ -93,11 +93,11 @@ impl Access {
 
     /// Who may use the route, as a sentence for people.
     pub fn sentence(self) -> String {
-        let but = if self.but_agents { ", but not agent" } else { "" };
-        let least = |role| format!("an agent who is at least {}{but}", role_name(role));
-        let role = self.role.map_or("no agent".to_owned(), least);
-        let key = self.scope.name().map_or("no key".to_owned(), |name| format!("a key with {name}"));
-        format!("For {role}, and for {key}.")
+        let but = if self.but_agents { " (except the agent role)" } else { "" };
+        let least = |role| format!("{} or higher{but}", role_name(role));
+        let role = self.role.map_or("none (API keys only)".to_owned(), least);
+        let key = self.scope.name().map_or("none (API keys are not accepted)".to_owned(), |name| format!("`{name}`"));
+        format!("Required role: {role}. Required API key scope: {key}.")
     }
 }
 

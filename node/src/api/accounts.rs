@@ -42,7 +42,9 @@ pub fn changed_by(caller: &Caller) -> ChangedBy {
 fn me(caller: &Caller) -> Result<AgentId, Problem> {
     match caller.who {
         Who::Agent { agent, .. } => Ok(agent),
-        Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "a key has no password and no logins")),
+        Who::Key { .. } => {
+            Err(Problem::new(StatusCode::FORBIDDEN, "API keys have no password or logins: sign in as an agent"))
+        }
     }
 }
 
@@ -68,10 +70,10 @@ pub async fn change(app: &App, agent: AgentId, by: ChangedBy, change: AccountCha
     };
     // Without an owner, nobody of the site could ever make one.
     if leaves && read_meta(app, |state| is_last_owner(state, agent))? {
-        return Err(Problem::refused("the site would have no owner: make somebody else its owner first"));
+        return Err(Problem::refused("the site must have an owner: make someone else an owner first"));
     }
     if read_meta(app, |state| state.demotes_peer(agent, by, &change))? {
-        return Err(Problem::new(StatusCode::FORBIDDEN, "you can lower only a role that is below yours"));
+        return Err(Problem::new(StatusCode::FORBIDDEN, "you can demote only someone with a lower role than yours"));
     }
     password_links::revoke_before(app, agent, &change).await?;
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await.map(drop)
@@ -99,7 +101,7 @@ pub struct PasswordBody {
 pub struct LoggedIn {
     #[schema(example = "a17")]
     pub agent: String,
-    /// Token for the `Authorization` header and for the `hello` of a socket. It is shown only here.
+    /// The token for the `Authorization` header and the WebSocket `hello` frame. It is returned only once.
     pub token: String,
 }
 
@@ -121,7 +123,7 @@ pub async fn set_password(
     let stored = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
     let is_right = turn.run(move || secrets::verify_password(&old, stored.as_deref())).await;
     if !matches!(is_right, Some(Ok(true))) {
-        return Err(Problem::refused("old: this is not your password"));
+        return Err(Problem::refused("old: the current password is incorrect"));
     }
     app.logins.passed(&attempt, Instant::now());
     let new = passwords::hash_new(&app, Queue::Site(caller.site), new).await?;
@@ -130,7 +132,7 @@ pub async fn set_password(
 }
 
 fn wait_for(wait: Duration) -> Problem {
-    too_many("too many wrong passwords", wait)
+    too_many("too many incorrect passwords", wait)
 }
 
 /// The answer to somebody who has to wait because of earlier failures.
@@ -171,16 +173,16 @@ async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answe
 }
 
 fn log_in_soon() -> Problem {
-    Problem::unavailable("the password is set; log in with it in a moment")
+    Problem::unavailable("the password was set: wait a moment, then sign in with it")
 }
 
 /// One of your own logins.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct LoginView {
-    /// Name of the login. Use it to end the login.
+    /// The ID of the login. Use it to revoke the login.
     #[schema(example = "5f0c9a3be1d24c77")]
     pub login: String,
-    /// The browser or program that logged in, as it named itself. May be empty.
+    /// The browser or client that signed in, as reported by the client. May be empty.
     pub device: String,
     /// When the login was created, in milliseconds since 1970; null for logins from older versions.
     pub created_ms: Option<u64>,
@@ -264,7 +266,8 @@ pub async fn end_logins(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgen
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SuspendBody {
-    /// True suspends the agent: they are logged out everywhere and cannot log in, and their open conversations return to the queue.
+    /// Set to true to suspend the agent. They are signed out everywhere and cannot sign in, and their open
+    /// conversations return to the queue.
     pub suspended: bool,
 }
 
@@ -298,7 +301,7 @@ pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<()
     };
     // The removal must not depend on the shard of the desk. Leftovers are never shown, and the next write of a canned reply or view deletes those of its kind.
     if let Err(problem) = deleted.await {
-        tracing::warn!(%agent, reason = problem.detail, "the data of a removed agent could not be deleted");
+        tracing::warn!(%agent, reason = problem.detail, "failed to delete the data of a removed agent");
     }
     Ok(())
 }

@@ -22,33 +22,33 @@ pub struct AgentView {
     pub agent: AgentId,
     #[schema(value_type = String, example = "site1")]
     pub site: SiteId,
-    /// Name of the login.
+    /// The username.
     pub name: String,
-    /// The name that visitors see; null when they see none.
+    /// The display name shown to visitors, or null if none is set.
     #[schema(example = "Fern")]
     pub display_name: Option<String>,
-    /// Address of the picture, which everybody can read; null when there is none.
+    /// The public URL of the profile picture, or null if none is set.
     #[schema(example = "/v1/pictures/a17/9f86d081884c7d65")]
     pub picture: Option<String>,
     pub role: Role,
-    /// True when the agent was suspended: they cannot log in and get no conversations.
+    /// Whether the agent is suspended. Suspended agents cannot sign in and are not assigned conversations.
     pub suspended: bool,
 }
 
-/// What an agent may do at a site. Each role may also do what the ones before it may.
+/// An agent's role on a site. Each role includes the permissions of the roles before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 #[schema(as = AgentRole)]
 pub enum Role {
-    /// Reads the site's conversations, and gets none.
+    /// Can read the site's conversations, but is not assigned any.
     Viewer,
-    /// Gets conversations and answers them.
+    /// Can be assigned conversations and reply to them.
     Agent,
-    /// Also follows and takes over the conversations of others.
+    /// Can also follow and take over other agents' conversations.
     Supervisor,
-    /// Also sets the rules of the site.
+    /// Can also change the site's settings.
     Admin,
-    /// Also appoints admins and owners.
+    /// Can also appoint admins and owners.
     Owner,
 }
 
@@ -79,7 +79,7 @@ impl From<Role> for AgentRole {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Agents {
     pub agents: Vec<AgentView>,
-    /// Send this as `after` to get the next page; null when there are no more agents.
+    /// Pass this as `after` to get the next page. Null on the last page.
     #[schema(value_type = Option<String>)]
     pub next: Option<AgentId>,
 }

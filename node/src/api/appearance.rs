@@ -40,7 +40,7 @@ const URL_BYTES_MAX: usize = 1_024;
 /// Most pages, and most teams, that a site can list.
 const LISTED_MAX: usize = 64;
 
-/// The corner of the page in which the widget's button stands.
+/// The corner of the page where the widget's button appears.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Corner {
@@ -48,19 +48,19 @@ pub enum Corner {
     Right,
 }
 
-/// A question that a visitor answers before the first message.
+/// A field of the form that visitors fill in before their first message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = AppearanceField)]
 pub struct Field {
-    /// What is asked: `name`, `email` or anything else. The answer becomes a fact of this name.
+    /// The field name: `name`, `email` or a custom name. The value is stored as a fact with this name.
     #[schema(min_length = 1, max_length = 64, example = "email")]
     pub name: String,
     #[serde(default)]
     pub required: bool,
 }
 
-/// How a site looks to its visitors. What you leave out keeps the widget's default.
+/// The appearance of the site's widget. Omitted fields use the widget's defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Appearance {
@@ -75,22 +75,22 @@ pub struct Appearance {
     /// The greeting by language, e.g. `en` or `zh-CN`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub greeting: BTreeMap<String, String>,
-    /// Suggestions with which a visitor can start the conversation, by language.
+    /// Suggested topics for starting a conversation, by language.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub topics: BTreeMap<String, Vec<String>>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 8)]
     pub fields: Vec<Field>,
-    /// Address of the site's privacy policy.
+    /// The URL of the site's privacy policy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(max_length = 1024, example = "https://pinemoss.example/privacy")]
     pub privacy_url: Option<String>,
-    /// Teams that visitors can choose. Without any, they can choose all teams.
+    /// The teams that visitors can choose from. If empty, they can choose any team.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>, max_items = 64)]
     pub teams: Vec<TeamId>,
-    /// Pages that may embed the widget and call the API for visitors, e.g. `https://shop.example` or `https://*.shop.example`. Without any, all
-    /// pages may.
+    /// The origins allowed to embed the widget and call the visitor API, e.g. `https://shop.example` or
+    /// `https://*.shop.example`. If empty, all origins are allowed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(max_items = 64, example = json!(["https://shop.example"]))]
     pub origins: Vec<String>,
@@ -103,46 +103,49 @@ impl Appearance {
     fn checked(mut self) -> Result<Appearance, Problem> {
         let wrong = |field: &str, why: &str| Problem::refused(format!("{field}: {why}"));
         if self.name.as_ref().is_some_and(|name| !is_line(name, NAME_BYTES_MAX)) {
-            return Err(wrong("name", "has 1 to 128 bytes and no control characters"));
+            return Err(wrong("name", "must be 1 to 128 bytes, with no control characters"));
         }
         if self.color.as_ref().is_some_and(|color| !is_color(color)) {
-            return Err(wrong("color", "is # and six hexadecimal digits, e.g. #0f6b4f"));
+            return Err(wrong("color", "must be # followed by six hexadecimal digits, e.g. #0f6b4f"));
         }
         let mut languages = self.greeting.keys().map(|tag| ("greeting", tag)).collect::<Vec<_>>();
         languages.extend(self.topics.keys().map(|tag| ("topics", tag)));
         if let Some((field, tag)) = languages.into_iter().find(|(_, tag)| !is_language(tag)) {
-            return Err(wrong(field, &format!("{tag:?} is no language; use tags like en or zh-CN")));
+            return Err(wrong(field, &format!("{tag:?} is not a valid language tag: use a tag like en or zh-CN")));
         }
         if self.greeting.len() > LANGUAGES_MAX || self.greeting.values().any(|text| !is_text(text, TEXT_BYTES_MAX)) {
-            return Err(wrong("greeting", "has up to 40 languages, and a text of 1 to 500 bytes in each"));
+            return Err(wrong("greeting", "must have at most 40 languages, each with a text of 1 to 500 bytes"));
         }
         let is_list =
             |list: &Vec<String>| list.len() <= TOPICS_MAX && list.iter().all(|text| is_text(text, TEXT_BYTES_MAX));
         if self.topics.len() > LANGUAGES_MAX || !self.topics.values().all(is_list) {
-            return Err(wrong("topics", "has up to 40 languages, and up to 8 texts of 1 to 500 bytes in each"));
+            return Err(wrong("topics", "must have at most 40 languages, each with up to 8 texts of 1 to 500 bytes"));
         }
         let names: Vec<&str> = self.fields.iter().map(|field| field.name.as_str()).collect();
         let is_double = |at: usize| names[..at].contains(&names[at]);
         if names.len() > FIELDS_MAX || names.iter().any(|name| !is_line(name, FACT_NAME_BYTES_MAX)) {
-            return Err(wrong("fields", "has up to 8 entries, each with a name of 1 to 64 bytes"));
+            return Err(wrong("fields", "must have at most 8 entries, each with a name of 1 to 64 bytes"));
         }
         if let Some(at) = (0..names.len()).find(|at| is_double(*at)) {
-            return Err(wrong("fields", &format!("{:?} is there twice", names[at])));
+            return Err(wrong("fields", &format!("{:?} appears more than once", names[at])));
         }
         if self.privacy_url.as_ref().is_some_and(|url| !is_page(url)) {
-            return Err(wrong("privacy_url", "is an address that begins with https:// or http://"));
+            return Err(wrong("privacy_url", "must be a URL that starts with https:// or http://"));
         }
         if self.teams.len() > LISTED_MAX {
-            return Err(wrong("teams", "has up to 64 entries"));
+            return Err(wrong("teams", "must have at most 64 entries"));
         }
         if self.origins.len() > LISTED_MAX {
-            return Err(wrong("origins", "has up to 64 entries"));
+            return Err(wrong("origins", "must have at most 64 entries"));
         }
         for origin in &mut self.origins {
             match origin_of(origin) {
                 Some(usual) => *origin = usual,
                 None => {
-                    return Err(wrong("origins", &format!("{origin:?} is no origin; use e.g. https://shop.example")));
+                    return Err(wrong(
+                        "origins",
+                        &format!("{origin:?} is not a valid origin: use one like https://shop.example"),
+                    ));
                 }
             }
         }
@@ -179,7 +182,7 @@ pub fn check_unchanged(request: &HttpRequest, tag: &str, what: &str) -> Result<(
     if !request.headers().contains_key(header::IF_MATCH) || has_tag(request.headers(), header::IF_MATCH, tag) {
         return Ok(());
     }
-    let detail = format!("somebody else has changed {what} meanwhile: read it again, and set it then");
+    let detail = format!("someone else has changed {what}: reload, then make your change again");
     Err(Problem::new(StatusCode::PRECONDITION_FAILED, detail))
 }
 

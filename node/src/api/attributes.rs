@@ -37,7 +37,7 @@ pub enum Kind {
     Text,
     Number,
     Boolean,
-    /// A date, written `YYYY-MM-DD`.
+    /// A date in the format `YYYY-MM-DD`.
     Date,
     /// One of the attribute's `options`.
     Choice,
@@ -48,7 +48,7 @@ pub enum Kind {
 pub struct AttributeBody {
     #[serde(rename = "type")]
     pub kind: Kind,
-    /// Title that is shown to people.
+    /// The display name of the attribute.
     #[serde(default)]
     #[schema(max_length = 128)]
     pub title: String,
@@ -85,11 +85,11 @@ impl OfAttribute {
         let whose = match self.whose.as_str() {
             "visitor" => Whose::Visitor,
             "conversation" => Whose::Conversation,
-            _ => return Err(Problem::not_found("an attribute is of a visitor or a conversation")),
+            _ => return Err(Problem::not_found("an attribute must belong to `visitor` or `conversation`")),
         };
         let name = resources::checked_name(&self.name)?;
         if whose == Whose::Visitor && PROVED.contains(&name) {
-            return Err(Problem::refused("user, name and email are what a visitor proved"));
+            return Err(Problem::refused("user, name and email are reserved for identity verification"));
         }
         Ok((whose, name.to_owned()))
     }
@@ -109,12 +109,12 @@ fn is_text(text: &str) -> bool {
 impl AttributeBody {
     fn fault(&self) -> Option<&'static str> {
         match (self.kind, self.options.len()) {
-            _ if self.title.len() > TITLE_BYTES_MAX => Some("a title has at most 128 bytes"),
-            (Kind::Choice, 0) => Some("a choice has options"),
+            _ if self.title.len() > TITLE_BYTES_MAX => Some("title must be at most 128 bytes"),
+            (Kind::Choice, 0) => Some("an attribute of type choice requires options"),
             (Kind::Choice, 1..=OPTIONS_MAX) if self.options.iter().all(|option| is_text(option)) => None,
-            (Kind::Choice, _) => Some("a choice has 1 to 64 options of 1 to 256 bytes"),
+            (Kind::Choice, _) => Some("options must have 1 to 64 entries of 1 to 256 bytes each"),
             (_, 0) => None,
-            _ => Some("options are of a choice"),
+            _ => Some("options are allowed only for the type choice"),
         }
     }
 
@@ -122,15 +122,15 @@ impl AttributeBody {
     fn text_of(&self, value: &Value) -> Result<String, &'static str> {
         match (self.kind, value) {
             (Kind::Text, Value::String(text)) if is_text(text) => Ok(text.clone()),
-            (Kind::Text, _) => Err("a text of 1 to 256 bytes without control characters"),
+            (Kind::Text, _) => Err("a string of 1 to 256 bytes with no control characters"),
             (Kind::Number, Value::Number(number)) => Ok(number.to_string()),
             (Kind::Number, _) => Err("a number"),
             (Kind::Boolean, Value::Bool(is)) => Ok(is.to_string()),
             (Kind::Boolean, _) => Err("true or false"),
             (Kind::Date, Value::String(text)) if is_date(text) => Ok(text.clone()),
-            (Kind::Date, _) => Err("a date, YYYY-MM-DD"),
+            (Kind::Date, _) => Err("a date in the format YYYY-MM-DD"),
             (Kind::Choice, Value::String(text)) if self.options.contains(text) => Ok(text.clone()),
-            (Kind::Choice, _) => Err("one of its options"),
+            (Kind::Choice, _) => Err("one of the attribute's options"),
         }
     }
 }
@@ -172,7 +172,7 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfAttribute>)
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Attributes to set, by name. Null removes one.
+/// The attributes to set, by name. Set an attribute to null to remove it.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ValuesBody {
@@ -197,7 +197,7 @@ pub async fn set_values(
     let given = given.chain(conversation.into_iter().map(|(name, value)| (Whose::Conversation, name, value)));
     let given: Vec<(Whose, String, Value)> = given.collect();
     if given.is_empty() || given.len() > SET_MAX {
-        return Err(Problem::refused("1 to 16 attributes at once"));
+        return Err(Problem::refused("send 1 to 16 attributes per request"));
     }
     // This comes first, so that a session of another site gets the answer "not found", whatever was sent.
     let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
@@ -207,12 +207,13 @@ pub async fn set_values(
     for (whose, name, value) in given {
         let asked = item_name(whose, &name);
         let key = text::known(schema.keys().map(String::as_str), &asked).unwrap_or(&asked).to_owned();
-        let attribute =
-            schema.get(&key).ok_or_else(|| Problem::refused(format!("{key}: there is no such attribute")))?;
+        let attribute = schema.get(&key).ok_or_else(|| Problem::refused(format!("{key}: no such attribute")))?;
         let name = key.split_once('/').map_or(name, |(_, name)| name.to_owned());
         let text = match value {
             Value::Null => None,
-            value => Some(attribute.text_of(&value).map_err(|wants| Problem::refused(format!("{key}: is {wants}")))?),
+            value => {
+                Some(attribute.text_of(&value).map_err(|wants| Problem::refused(format!("{key}: must be {wants}")))?)
+            }
         };
         acts.push((key, Act::Attribute { whose, name, value: text }));
     }

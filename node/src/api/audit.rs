@@ -21,7 +21,7 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct AuditQuery {
-    /// Return the entries after this one: the last `seq` of the page before.
+    /// The pagination cursor: the last `seq` of the previous page.
     #[param(nullable = false)]
     after: Option<u64>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -33,11 +33,12 @@ pub struct AuditView {
     /// Name of the log. It is part of every hash.
     #[schema(example = "site1")]
     pub chain: String,
-    /// The last entry that was deleted, with its hash; seq 0 when all entries are kept.
+    /// The last deleted entry and its hash. Its `seq` is 0 if no entries have been deleted.
     pub cut: PointView,
     /// The newest entry.
     pub head: PointView,
-    /// The entries, oldest first. A page may be shorter than `limit` and still not be the last: continue until you reach `head`.
+    /// The entries, oldest first. A page shorter than `limit` is not necessarily the last: continue until you reach
+    /// `head`.
     pub entries: Vec<EntryView>,
 }
 
@@ -79,7 +80,7 @@ async fn page(app: &App, site: SiteId, AuditQuery { after, limit }: AuditQuery) 
             entries: lines.into_iter().map(EntryView::from).collect(),
         })),
         ShardReply::Refused(_) => Err(unexpected()),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
 }
 

@@ -37,31 +37,32 @@ pub struct CannedView {
     /// The shortcut, which agents type after a slash.
     pub shortcut: String,
     pub text: String,
-    /// The team that can use it; null when it is for everybody, or is your own.
+    /// The team that can use the reply, or null if it is personal or shared with everyone.
     #[schema(value_type = Option<String>)]
     pub team: Option<TeamId>,
-    /// True when only you can see and use it.
+    /// Whether this is a personal reply that only you can see and use.
     pub mine: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CannedReplies {
-    /// The replies in the order of their shortcuts. For the same shortcut your own comes first, then that of a team, then that for everybody.
+    /// The replies, sorted by shortcut. For the same shortcut, personal replies come first, then team replies, then
+    /// shared replies.
     pub canned: Vec<CannedView>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CannedBody {
-    /// The text of the reply. It can contain the variables `{{visitor.NAME}}`, `{{agent.name}}` and `{{site}}`. With `{{visitor.name|you}}`, the
-    /// text after the bar is used when the value is not known.
+    /// The text of the reply. It can contain the variables `{{visitor.NAME}}`, `{{agent.name}}` and `{{site}}`. Add a
+    /// fallback for unknown values after a vertical bar: `{{visitor.name|you}}`.
     #[schema(min_length = 1, max_length = 8192)]
     pub text: String,
-    /// Give this to make the reply for one team only.
+    /// Restricts the reply to this team.
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
-    /// True makes the reply for yourself only.
+    /// Set to true to create a personal reply.
     #[serde(default)]
     pub mine: bool,
 }
@@ -72,7 +73,7 @@ pub struct WhoseQuery {
     /// Remove the reply of this team.
     #[param(min_length = 1, max_length = 256, nullable = false)]
     team: Option<String>,
-    /// True removes your own reply.
+    /// Set to true to remove your personal reply.
     #[param(nullable = false)]
     mine: Option<bool>,
 }
@@ -94,11 +95,11 @@ fn agent_of(caller: &Caller) -> Option<AgentId> {
 fn name_for(caller: &Caller, shortcut: &str, team: Option<TeamId>, mine: bool) -> Result<String, Problem> {
     let shortcut = resources::checked_name(shortcut)?;
     match (mine, team, agent_of(caller)) {
-        (true, Some(_), _) => Err(Problem::bad_request("team or mine, not both")),
-        (true, None, None) => Err(Problem::refused("a key has none of its own")),
+        (true, Some(_), _) => Err(Problem::bad_request("specify either team or mine, not both")),
+        (true, None, None) => Err(Problem::refused("API keys cannot have personal canned replies")),
         (true, None, Some(agent)) => Ok(format!("{agent}/{shortcut}")),
         _ if caller.role() < AgentRole::Supervisor => {
-            let detail = "only supervisors change what others use, too: say mine";
+            let detail = "only supervisors can change shared canned replies: set mine to true for a personal one";
             Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, detail))
         }
         (false, Some(team), _) => Ok(format!("{team}/{shortcut}")),
@@ -136,7 +137,7 @@ pub async fn set(
     let CannedBody { text, team, mine } = body;
     let name = name_for(&caller, &of.shortcut, team, mine)?;
     if text.trim().is_empty() || text.len() > TEXT_BYTES_MAX {
-        return Err(Problem::refused("a text has 1 to 8192 bytes"));
+        return Err(Problem::refused("text must be 1 to 8192 bytes"));
     }
     let agent = agent_of(&caller).filter(|_| mine);
     let kept = Kept { text, team, agent };
@@ -173,7 +174,7 @@ pub struct OfCannedIn {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct TeamQuery {
-    /// Prefer the reply of this team, if it has one. Without it, those of your own teams are preferred.
+    /// The team whose reply is preferred, if it has one. Default: your own teams.
     #[param(min_length = 1, max_length = 256, nullable = false)]
     team: Option<String>,
 }

@@ -35,21 +35,21 @@ const FIRST_BY_AGENT_SINCE: u16 = 3;
 /// The device name of this API's sends.
 const DEVICE: &str = "rest";
 
-/// Send exactly one of these: a message, a note, a label, or another act.
+/// Send exactly one of a message, a private note, a label or another action.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SendBody {
     /// Text of the message, up to 16 KiB.
     #[schema(max_length = 16384)]
     pub text: Option<String>,
-    /// Number (`seq`) of the message that your text answers.
+    /// The sequence number (`seq`) of the message that you are replying to.
     pub reply_to: Option<u64>,
-    /// Ids of files that you uploaded into this session, to send with the text or without one.
+    /// The IDs of files that you uploaded to this session. You can send them with or without text.
     #[serde(default)]
     #[schema(value_type = Vec<String>, max_items = 8)]
     pub attachments: Vec<AttachmentId>,
-    /// Up to 6 answers, each up to 200 bytes, from which the visitor can choose. Only keys can send them, together with `text`. The visitor's
-    /// answer is a message with `reply_to`.
+    /// Up to 6 quick replies for the visitor to choose from, each up to 200 bytes. Requires an API key and `text`. The
+    /// visitor's choice arrives as a message with `reply_to`.
     #[serde(default)]
     #[schema(max_items = 6, example = json!(["Yes", "No"]))]
     pub choices: Vec<String>,
@@ -62,13 +62,13 @@ pub struct SendBody {
     pub reopen: Option<ReopenBody>,
 }
 
-/// A note, which only agents see.
+/// A private note, visible only to agents.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NoteBody {
     #[schema(min_length = 1, max_length = 16384)]
     pub text: String,
-    /// Agents who are notified of the note.
+    /// The agents to notify about the note.
     #[serde(default)]
     #[schema(value_type = Vec<String>, max_items = 16)]
     pub mentions: Vec<AgentId>,
@@ -115,24 +115,25 @@ pub struct ReactBody {
 #[serde(deny_unknown_fields)]
 pub struct SnoozeBody {
     pub conversation: u64,
-    /// Until when the conversation is snoozed, in milliseconds since 1970.
+    /// When the snooze ends, in milliseconds since 1970.
     pub until: u64,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReopenBody {
-    /// Number of the last conversation. 0 opens the first one of a visitor who never had any, so that you can write to them.
+    /// The number of the latest conversation. Use 0 to start the first conversation with a visitor who has never had
+    /// one.
     pub conversation: u64,
 }
 
-/// The place of the new event in its session.
+/// The position of the new event in its session.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SentView {
     pub seq: u64,
     /// When it was stored, in milliseconds since 1970.
     pub ts: u64,
-    /// True when this request repeats one that was already stored.
+    /// Whether this request is a duplicate of one that was already stored.
     pub dup: bool,
 }
 
@@ -164,7 +165,7 @@ impl SendBody {
             let is_alone = !beside.contains(&true) && snooze.is_none() && reopen.is_none();
             return match text.filter(|_| is_alone && reply_to.is_none() && attachments.is_empty()) {
                 Some(text) => Ok(What::Act(Act::Ask { text, choices })),
-                None => Err(Problem::bad_request("choices go with a text, and with nothing else")),
+                None => Err(Problem::bad_request("choices can be sent only with text")),
             };
         }
         let has_text = text.is_some() || !attachments.is_empty();
@@ -183,7 +184,8 @@ impl SendBody {
         match all.pop().filter(|_| is_one) {
             Some(what) => Ok(what),
             None => Err(Problem::bad_request(
-                "one of text, note, label, edit, recall, react, snooze, reopen; attachments and reply_to go with a text",
+                "send exactly one of text, note, label, edit, recall, react, snooze, reopen; \
+                    attachments and reply_to are allowed only in a message",
             )),
         }
     }
@@ -212,7 +214,7 @@ impl<'a> Deeds<'a> {
         request: &HttpRequest,
     ) -> Result<Deeds<'a>, Problem> {
         let key = idempotency::key_of(request.headers())?.map(str::to_owned);
-        let drawn = || mint_plain_token("").map_err(|_| Problem::fault("no randomness"));
+        let drawn = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
         let key = key.map_or_else(|| drawn().map(|token| token.expose().to_owned()), Ok)?;
         let view = own(app, caller.site, session).await?;
         Ok(Deeds { app, caller, key, view, said: None, becomes: None })
@@ -295,7 +297,7 @@ impl<'a> Deeds<'a> {
     ) -> Result<(), Problem> {
         let (session, site, holder) = (self.view.session, self.caller.site, self.view.agent);
         let recipient = match (to, team) {
-            (Some(_), Some(_)) => return Err(Problem::bad_request("agent or team, not both")),
+            (Some(_), Some(_)) => return Err(Problem::bad_request("specify either agent or team, not both")),
             (Some(to), None) => Recipient::Agent(to),
             (None, Some(team)) => Recipient::Team(team),
             (None, None) => Recipient::Queue,
@@ -317,7 +319,7 @@ impl<'a> Deeds<'a> {
             return Err(not_yours());
         }
         if to.is_none() && holder.is_none() {
-            return Err(Problem::refused("nobody has it: it waits, or is laid aside"));
+            return Err(Problem::refused("the conversation is not assigned: it is queued or snoozed"));
         }
         if let Some(text) = note {
             self.say("note", What::Act(Act::Note { text, mentions: Vec::new() })).await?;
@@ -374,7 +376,7 @@ pub async fn send(
 ) -> Answer<SentView> {
     let what = body.what()?;
     if matches!(what, What::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
-        return Err(Problem::refused("choices: only keys name answers to choose from"));
+        return Err(Problem::refused("choices: only API keys can send choices"));
     }
     if matches!(what, What::Act(Act::Reopen { conversation: 0 })) && app.cluster.version() < FIRST_BY_AGENT_SINCE {
         return Err(Problem::refused(UPGRADE_FIRST));
@@ -388,12 +390,12 @@ pub async fn send(
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CloseBody {
-    /// Why the conversation is closed, up to 256 bytes. Only agents see it.
+    /// The reason for closing the conversation, up to 256 bytes. Visible only to agents.
     #[serde(default)]
     #[schema(max_length = 256)]
     pub reason: String,
-    /// Number (`seq`) of the newest event that you know. With it, a repeated request never closes a later conversation. Without it, the
-    /// conversation that is open now is closed.
+    /// The sequence number (`seq`) of the latest event that you have seen. It prevents a retried request from closing a
+    /// later conversation. If omitted, the currently open conversation is closed.
     pub seen: Option<u64>,
 }
 
@@ -411,7 +413,7 @@ pub async fn close(
     Ok(Json(deeds.end().await))
 }
 
-/// Who gets the conversation: an agent or a team. Without either, any free agent gets it.
+/// The agent or team to transfer to. If both are omitted, any available agent gets the conversation.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TransferBody {
@@ -419,7 +421,7 @@ pub struct TransferBody {
     pub agent: Option<AgentId>,
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
-    /// A note for the agent who gets the conversation. It is written before they get it.
+    /// A private note for the receiving agent. It is added before the transfer.
     #[schema(max_length = 16384)]
     pub note: Option<String>,
 }
@@ -439,5 +441,5 @@ pub async fn transfer(
 }
 
 pub fn not_yours() -> Problem {
-    Problem::new(actix_web::http::StatusCode::FORBIDDEN, "the open conversation is not yours")
+    Problem::new(actix_web::http::StatusCode::FORBIDDEN, "the open conversation is not assigned to you")
 }

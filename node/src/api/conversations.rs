@@ -26,12 +26,12 @@ use utoipa::{IntoParams, ToSchema};
 pub struct ConversationsQuery {
     #[param(inline, nullable = false)]
     state: Option<SessionState>,
-    /// Return only conversations that belong to this agent, or did last.
+    /// Filter by the current or last assigned agent.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     agent: Option<String>,
     #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
     visitor: Option<String>,
-    /// Return the conversations after this one: the `next` of the page before.
+    /// The pagination cursor: the `next` value of the previous page.
     #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -41,10 +41,11 @@ pub struct ConversationsQuery {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Conversations {
     pub conversations: Vec<ConversationLine>,
-    /// Send this as `after` to get the next page; null when there are no more. A page may be short or empty and still not be the last.
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
     #[schema(value_type = Option<String>)]
     pub next: Option<SessionId>,
-    /// True when some conversations are missing, because they could not be read just now.
+    /// Whether some conversations are missing because they are temporarily unavailable.
     pub partial: bool,
 }
 
@@ -56,10 +57,10 @@ pub struct ConversationLine {
     #[schema(value_type = String)]
     pub visitor: VisitorId,
     pub state: SessionState,
-    /// The agent who has the conversation, or had it last.
+    /// The current or last assigned agent.
     #[schema(value_type = Option<String>)]
     pub agent: Option<AgentId>,
-    /// Number of the newest event.
+    /// The sequence number of the latest event.
     pub head: u64,
 }
 
@@ -108,10 +109,11 @@ pub async fn one(app: Data<App>, Tenant(site): Tenant, path: Path<OfSession>) ->
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct HistoryQuery {
-    /// Return events after this number, oldest first.
+    /// Return events after this sequence number, oldest first.
     #[param(nullable = false)]
     after: Option<u64>,
-    /// Return the newest events before this number. Without `after` and `before`, you get the newest events of all.
+    /// Return the latest events before this sequence number. If you omit both `after` and `before`, the latest events
+    /// are returned.
     #[param(nullable = false)]
     before: Option<u64>,
     #[param(minimum = 1, maximum = 200, nullable = false)]
@@ -120,10 +122,10 @@ pub struct HistoryQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct HistoryView {
-    /// The events, oldest first and without gaps, in the form that agents get: see `event` in docs/PROTOCOL.md.
+    /// The events, oldest first and without gaps, in the format that agents receive. See `event` in docs/PROTOCOL.md.
     #[schema(value_type = Vec<Object>)]
     pub events: Vec<client::Event<'static>>,
-    /// Number of the newest event.
+    /// The sequence number of the latest event.
     pub head: u64,
 }
 
@@ -135,13 +137,13 @@ pub async fn events(
 ) -> Answer<HistoryView> {
     let limit = query.limit.unwrap_or(HISTORY_LIMIT_DEFAULT);
     if !(1..=HISTORY_LIMIT_MAX).contains(&limit) {
-        return Err(Problem::bad_request("limit is 1 to 200"));
+        return Err(Problem::bad_request("limit must be 1 to 200"));
     }
     let page = match (query.after, query.before) {
         (Some(seq), None) => Page::After(seq),
         (None, Some(seq)) => Page::Before(seq),
         (None, None) => Page::Latest,
-        (Some(_), Some(_)) => return Err(Problem::bad_request("after or before, not both")),
+        (Some(_), Some(_)) => return Err(Problem::bad_request("specify either after or before, not both")),
     };
     let Conversation { session, visitor, .. } = own(&app, site, &path.session).await?.shown;
     let call = ShardCall::History { session, page, limit: limit as u32, site: Some(site) };
@@ -167,7 +169,7 @@ pub fn done(reply: ShardReply) -> Result<ShardReply, Problem> {
     match reply {
         ShardReply::Refused(refused) => Err(refusal(&refused)),
         ShardReply::NotLeader { .. } | ShardReply::Overloaded { .. } | ShardReply::Unknown => {
-            Err(Problem::unavailable("the session's shard has no leader just now, try again"))
+            Err(Problem::unavailable("the session's shard has no leader right now: try again in a moment"))
         }
         other => Ok(other),
     }

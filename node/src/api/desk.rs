@@ -22,20 +22,20 @@ use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// How a team works.
+/// A team's settings.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Team {
     #[schema(min_length = 1, max_length = 256, example = "sales")]
     pub name: String,
-    /// Seconds in which an agent must accept a conversation that is offered to them; 0: agents get conversations without being asked.
+    /// How many seconds an agent has to accept an offered conversation. 0 assigns conversations without an offer.
     #[serde(default)]
     #[schema(maximum = 3600)]
     pub accept_s: u32,
-    /// True when the team also takes conversations of other teams that have nobody free.
+    /// Whether the team takes overflow from teams that have no available agent.
     #[serde(default)]
     pub helps: bool,
-    /// True when the team takes part in sharing the conversations that no route sends to a team.
+    /// Whether the team gets a share of the conversations that no routing rule sends to a team.
     #[serde(default)]
     pub shares: bool,
 }
@@ -48,14 +48,14 @@ pub struct TeamView {
     pub rules: Team,
 }
 
-/// What an agent can take.
+/// An agent's capacity, teams and skills.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Seat {
-    /// Most conversations at the same time.
+    /// The maximum number of concurrent conversations.
     #[schema(maximum = 10000)]
     pub capacity: u32,
-    /// Most conversations at the same time for single channels. Other channels are limited by `capacity` only.
+    /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
     #[serde(default)]
     pub channels: Vec<ChannelLimit>,
     /// The teams of the agent, e.g. t2.
@@ -74,7 +74,7 @@ pub struct ChannelLimit {
     pub capacity: u32,
 }
 
-/// The channel by which a visitor writes.
+/// The channel that a visitor uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ChannelName {
@@ -136,9 +136,9 @@ pub struct SeatView {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
     pub state: State,
-    /// Number of conversations that the agent has or is offered.
+    /// The number of conversations assigned or offered to the agent.
     pub open: u32,
-    /// How many of them are only offered.
+    /// How many of those are pending offers.
     pub offered: usize,
     #[serde(flatten)]
     pub rules: Seat,
@@ -151,11 +151,12 @@ pub struct DeskView {
     pub teams: Vec<TeamView>,
     pub seats: Vec<SeatView>,
     pub rules: Rules,
-    /// Number of conversations that wait for an agent.
+    /// The number of conversations waiting for an agent.
     pub queued: u64,
-    /// How many of them were just declined by everybody who could take them. They are offered again in a moment.
+    /// How many of those were just declined by every eligible agent. They are offered again shortly.
     pub aside: u64,
-    /// When the site opens again by its opening hours, in milliseconds since 1970; 0 when no time is known; null while it is open.
+    /// When the site's business hours next begin, in milliseconds since 1970. 0 if unknown, null while the site is
+    /// open.
     pub closed_until_ms: Option<u64>,
 }
 
@@ -168,9 +169,9 @@ pub struct QueueQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct QueueView {
-    /// The first conversations of the queue, in the order in which agents get them.
+    /// The conversations at the front of the queue, in assignment order.
     pub waiting: Vec<WaitingView>,
-    /// Length of the whole queue.
+    /// The total length of the queue.
     pub total: u64,
 }
 
@@ -180,7 +181,7 @@ pub struct WaitingView {
     pub session: SessionId,
     /// Number of the conversation within its session.
     pub conversation: u64,
-    /// The team that it waits for; null when any agent may take it.
+    /// The team that the conversation is waiting for, or null if any agent can take it.
     #[schema(value_type = Option<String>)]
     pub team: Option<TeamId>,
     pub priority: u8,
@@ -283,14 +284,14 @@ pub async fn queue(app: Data<App>, Tenant(site): Tenant, query: Query<QueueQuery
             };
             Ok(Json(QueueView { waiting: waiting.into_iter().map(view).collect(), total }))
         }
-        _ => Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
 }
 
 /// Stores a change of a desk. `fault` names what is wrong with it, if anything is.
 pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'static str>) -> Result<(), Problem> {
     if let Some(what) = fault {
-        return Err(Problem::refused(format!("{what} is empty, too long, too many, or out of range")));
+        return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
     }
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     match call_shard(app, shard, ShardCall::Propose(command)).await {
@@ -299,7 +300,7 @@ pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'stat
             Err(Problem::refused("the site has reached the limit: remove one first"))
         }
         ShardReply::Refused(_) => Err(Problem::refused("this change is not allowed")),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
 }
 
@@ -314,7 +315,7 @@ pub struct OfTeam {
 /// As `team_of`.
 pub async fn team_to_set(app: &App, site: SiteId, of: &OfTeam) -> Result<TeamId, Problem> {
     let new = |problem: Problem| match problem.status {
-        404 => Problem::not_found(format!("{}: create a new team under an id, such as t3", problem.detail)),
+        404 => Problem::not_found(format!("{}: to create a team, use an ID such as t3", problem.detail)),
         _ => problem,
     };
     team_of(app, site, &of.team).await.map_err(new)

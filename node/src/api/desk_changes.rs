@@ -15,19 +15,19 @@ use proto::ids::TeamId;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-/// How a team shall work. What is left out stays as it is; a new team needs a name.
+/// The team settings to update. Omitted fields are unchanged. A new team requires a name.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TeamChange {
     #[schema(min_length = 1, max_length = 256, example = "sales", nullable = false)]
     name: Option<String>,
-    /// Seconds in which an agent must accept a conversation that is offered to them; 0: agents get conversations without being asked.
+    /// How many seconds an agent has to accept an offered conversation. 0 assigns conversations without an offer.
     #[schema(maximum = 3600, nullable = false)]
     accept_s: Option<u32>,
-    /// True when the team also takes conversations of other teams that have nobody free.
+    /// Whether the team takes overflow from teams that have no available agent.
     #[schema(nullable = false)]
     helps: Option<bool>,
-    /// True when the team takes part in sharing the conversations that no route sends to a team.
+    /// Whether the team gets a share of the conversations that no routing rule sends to a team.
     #[schema(nullable = false)]
     shares: Option<bool>,
 }
@@ -43,17 +43,17 @@ impl TeamChange {
     }
 }
 
-/// What an agent shall be able to take. What is left out stays as it is.
+/// Changes to an agent's capacity, teams and skills. Omitted fields are unchanged.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SeatChange {
-    /// Most conversations at the same time.
+    /// The maximum number of concurrent conversations.
     #[schema(maximum = 10000, nullable = false)]
     capacity: Option<u32>,
-    /// Most conversations at the same time for single channels. Other channels are limited by `capacity` only.
+    /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
     #[schema(nullable = false)]
     channels: Option<Vec<ChannelLimit>>,
-    /// The teams of the agent, by id or name.
+    /// The teams of the agent, by ID or name.
     #[schema(value_type = Option<Vec<String>>, max_items = 64, nullable = false)]
     teams: Option<Vec<TeamId>>,
     #[schema(max_items = 32, nullable = false)]
@@ -80,7 +80,7 @@ pub async fn set_team(
     let team = team_to_set(&app, site, &of).await?;
     let now = desk_of(&app, site).await?.teams.into_iter().find(|view| view.team == team).map(|view| view.rules);
     if now.is_none() && body.name.is_none() {
-        return Err(Problem::refused("a new team needs a name"));
+        return Err(Problem::refused("name is required for a new team"));
     }
     let now = now.unwrap_or(Team { name: String::new(), accept_s: 0, helps: false, shares: false });
     put_team(&app, site, team, body.into_inner().over(now)).await

@@ -19,49 +19,51 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
 
-/// A conversation as it could begin.
+/// A hypothetical new conversation.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DryRunBody {
-    /// What is known of the visitor: page, language, country, attributes.
+    /// Facts about the visitor: page, language, country and attributes.
     #[serde(default)]
     #[schema(example = json!({"page": "https://shop.example/cart", "attribute.plan": "gold"}))]
     facts: BTreeMap<String, String>,
     #[serde(default)]
     channel: Option<ChannelName>,
-    /// The team that the visitor chose, by id or name.
+    /// The team that the visitor chose, by ID or name.
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "t2")]
     team: Option<TeamId>,
 }
 
-/// Who would get a conversation now.
+/// How the conversation would be routed now.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct DryRunView {
-    /// Position of the route that is used, from 0 on; null when none fits.
+    /// The zero-based index of the matching routing rule, or null if none matches.
     route: Option<usize>,
-    /// Where the conversation could go. Several teams share it: which one gets it depends on the visitor.
+    /// The teams that could get the conversation. If there are several, the choice depends on the visitor.
     teams: Vec<TeamDryRunView>,
-    /// When the site opens again, in milliseconds since 1970; 0 when no time is known; null while it is open.
+    /// When the site's business hours next begin, in milliseconds since 1970. 0 if unknown, null while the site is
+    /// open.
     closed_until_ms: Option<u64>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct TeamDryRunView {
-    /// Null: all agents of the site.
+    /// The team, or null for all agents of the site.
     #[schema(value_type = Option<String>, example = "t2")]
     team: Option<TeamId>,
-    /// Who would get it; null: it would wait.
+    /// The agent who would be assigned, or null if the conversation would be queued.
     #[schema(value_type = Option<String>, example = "a17")]
     agent: Option<AgentId>,
-    /// False when it would wait even if everybody were online and free, because nobody has the team and the skills.
+    /// False if no agent has the required team and skills, so the conversation would be queued even if everyone were
+    /// available.
     is_possible: bool,
 }
 
 impl DryRunBody {
     fn ask(self) -> Result<desk::Ask, Problem> {
         if self.facts.len() > FACTS_MAX || self.facts.values().any(|value| value.len() > FACT_BYTES_MAX) {
-            return Err(Problem::refused("a visitor has at most 32 facts, each of up to 1,024 bytes"));
+            return Err(Problem::refused("facts must have at most 32 entries of up to 1,024 bytes each"));
         }
         // Pages report their address as the browser writes it.
         let facts = self.facts.into_iter().map(|(name, value)| (name, with_usual_host(&value).into_owned())).collect();

@@ -38,7 +38,8 @@ const STILL_THERE: Duration = Duration::from_secs(15);
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct EventsQuery {
-    /// Where to start: the `next` of an earlier answer, or `now` for new events only. Without it, you get the oldest events that are kept.
+    /// Where to start: the `next` value of an earlier response, or `now` for new events only. Default: the oldest
+    /// retained event.
     #[param(max_length = 2048, nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -50,20 +51,20 @@ pub struct EventsQuery {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Events {
-    /// The events. Those of one session are in order.
+    /// The events. Events of the same session are in order.
     pub events: Vec<EventView>,
-    /// Send this as `after` to get later events. It is unchanged when there were no new events.
+    /// Pass this as `after` to get later events. It is unchanged if there were no new events.
     pub next: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct EventView {
-    /// Id of the event. It never changes, so you can recognise an event that you already have.
+    /// The ID of the event. It never changes, so you can use it to detect duplicates.
     #[schema(example = "4f1c2b7a90de4c31a5b6c7d8e9f00112-15")]
     pub id: String,
     #[schema(value_type = String)]
     pub visitor: VisitorId,
-    /// The event in the form that agents get, see `event` in docs/PROTOCOL.md.
+    /// The event, in the format that agents receive. See `event` in docs/PROTOCOL.md.
     #[schema(value_type = Object)]
     pub event: client::Event<'static>,
 }
@@ -107,7 +108,7 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
     });
     let pages = futures_util::future::join_all(asked).await;
     if !pages.iter().any(|page| matches!(page, ShardReply::Feed(_))) {
-        return Err(Problem::unavailable("no shard has a leader just now: try again in a moment"));
+        return Err(Problem::unavailable("no shard has a leader right now: try again in a moment"));
     }
     let mut found = Found::default();
     for (at, page) in pages.into_iter().enumerate() {
@@ -118,7 +119,7 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
                 return Err(gone("the cluster was restored from a backup that is older than `after`"));
             }
             if after + 1 < first {
-                return Err(gone("the events after `after` are no longer kept"));
+                return Err(gone("the events that follow `after` are no longer retained"));
             }
         }
         let room = (limit as usize).saturating_sub(found.events.len());
@@ -150,14 +151,16 @@ async fn begin(app: &Data<App>, site: SiteId, after: Option<&str>) -> Result<Cur
                 // No event has this number, so the answer only says where the newest one is.
                 let page = call_shard(app, shard, ShardCall::Feed { site, after: u64::MAX, limit: 1 }).await;
                 let ShardReply::Feed(page) = page else {
-                    return Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment")));
+                    return Err(Problem::unavailable(format!(
+                        "{shard} has no leader right now: try again in a moment"
+                    )));
                 };
                 after.push(Some(page.head));
             }
             Ok(Cursor { after })
         }
         Some(text) => Cursor::read(text, shards.len())
-            .ok_or_else(|| Problem::bad_request("after must be `now` or the `next` of an earlier answer")),
+            .ok_or_else(|| Problem::bad_request("after must be `now` or the `next` value of an earlier response")),
     }
 }
 

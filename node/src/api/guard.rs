@@ -80,19 +80,21 @@ impl Guard for Access {
 fn denial(access: Access, who: &Who) -> String {
     match (who, access.role, access.scope.name()) {
         (Who::Agent { role, .. }, Some(least), _) if *role >= least => {
-            format!("this is not for the role {}", role_name(*role))
+            format!("this route is not available to the role {}", role_name(*role))
         }
         (Who::Agent { role, .. }, Some(least), _) => {
-            format!("this needs the role {}; yours is {}", role_name(least), role_name(*role))
+            format!("this route requires the role {}; your role is {}", role_name(least), role_name(*role))
         }
-        (Who::Key { .. }, _, Some(scope)) => format!("this needs the scope {scope}, which the key has not"),
-        (Who::Agent { .. }, None, _) => "this is for keys only".to_owned(),
-        (Who::Key { .. }, _, None) => "this is for people only".to_owned(),
+        (Who::Key { .. }, _, Some(scope)) => {
+            format!("this route requires the scope {scope}, which the API key does not have")
+        }
+        (Who::Agent { .. }, None, _) => "this route requires an API key".to_owned(),
+        (Who::Key { .. }, _, None) => "API keys cannot use this route: sign in as an agent".to_owned(),
     }
 }
 
 fn unknown() -> Problem {
-    Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token of an agent or a key is needed")
+    Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required: send an agent's token or an API key")
 }
 
 /// Reads a credential from the meta group. A node that has just started or is behind catches up first, so that it refuses no valid credential.
@@ -103,7 +105,7 @@ async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> 
     let cluster = app.cluster.clone();
     let is_current = app.on_raft(async move { cluster.meta_catch_up(CATCH_UP_WITHIN).await }).await;
     if is_current != Some(true) {
-        return Err(Problem::unavailable("this node cannot tell just now who you are, try again"));
+        return Err(Problem::unavailable("this node cannot verify your credentials right now: try again"));
     }
     app.cluster.with_meta(&look).flatten().ok_or_else(unknown)
 }
@@ -154,6 +156,6 @@ pub async fn caller_of(app: &Data<App>, token: &str) -> Result<Caller, Problem> 
             Ok(Caller { site, who: Who::Agent { agent, role }, hash, credential })
         }
         ShardReply::Refused(_) => Err(unknown()),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader just now, try again"))),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
 }

@@ -13,17 +13,19 @@ const WHOLE_DAYS: [&str; 7] = ["monday", "tuesday", "wednesday", "thursday", "fr
 /// Minutes of a day.
 const DAY_MINUTES: u16 = 1_440;
 
-/// The opening hours of a site, in its own time zone. Outside of them, agents get no conversations by themselves.
+/// The site's business hours, in its own time zone. Conversations are not assigned automatically outside business
+/// hours.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HoursView {
     /// Name of the time zone in the IANA database.
     #[schema(min_length = 1, max_length = 256, example = "Asia/Shanghai")]
     pub zone: String,
-    /// The usual week, with an entry for each shift. One that ends earlier than it begins ends on the next day.
+    /// The weekly schedule, with one entry per shift. A shift whose end time is before its start time ends on the next
+    /// day.
     #[serde(default)]
     pub week: Vec<OpenOn>,
-    /// Dates with hours of their own. A holiday has none.
+    /// Dates with special hours. A holiday has no hours.
     #[serde(default)]
     pub days: Vec<DayView>,
 }
@@ -36,7 +38,7 @@ pub struct OpenOn {
     pub day: String,
     #[schema(pattern = "^[0-9]{1,2}([:.][0-9]{2})?( ?[AaPp][Mm])?$", example = "09:00")]
     pub from: String,
-    /// When it ends. 24:00 is the end of the day.
+    /// The end time. Use 24:00 for the end of the day.
     #[schema(pattern = "^[0-9]{1,2}([:.][0-9]{2})?( ?[AaPp][Mm])?$", example = "18:00")]
     pub to: String,
 }
@@ -84,13 +86,13 @@ impl HoursView {
     pub fn hours(self) -> Result<Hours, Problem> {
         let zone = self.zone.trim().to_owned();
         if !crate::site::business_hours::is_zone(&zone) {
-            let detail = format!("hours.zone: there is no time zone {zone:?}: write its name as in Asia/Shanghai");
+            let detail = format!("hours.zone: unknown time zone {zone:?}: use a name like Asia/Shanghai");
             return Err(Problem::refused(detail));
         }
         let mut week: [Vec<Stretch>; 7] = Default::default();
         for (line, OpenOn { day, from, to }) in (1..).zip(&self.week) {
             let fault = |why: &str| Problem::refused(format!("hours.week, entry {line} ({day} {from} to {to}): {why}"));
-            let today = day_of(day).ok_or_else(|| fault("a day is one of mon tue wed thu fri sat sun"))?;
+            let today = day_of(day).ok_or_else(|| fault("day must be one of mon tue wed thu fri sat sun"))?;
             let (shift, after_midnight) = shift(from, to).map_err(fault)?;
             week[today].push(shift);
             week[(today + 1) % 7].extend(after_midnight);
@@ -107,7 +109,7 @@ fn days(given: &[DayView], week: &[Vec<Stretch>; 7]) -> Result<Vec<Day>, Problem
     let mut after_midnight = Vec::new();
     for (line, DayView { date, open }) in (1..).zip(given) {
         let fault = |why: &str| Problem::refused(format!("hours.days, entry {line} ({date}): {why}"));
-        let at = date_of(date).ok_or_else(|| fault("there is no such date: write it as in 2026-12-25"))?;
+        let at = date_of(date).ok_or_else(|| fault("invalid date: use a date like 2026-12-25"))?;
         let shifts = days.entry(at).or_default();
         for StretchView { from, to } in open {
             let (today, tomorrow) = shift(from, to).map_err(|why| fault(&format!("{from} to {to}: {why}")))?;
@@ -145,14 +147,14 @@ fn time(minute: u16) -> String {
 /// The part of a shift on the day on which it begins, and the part after midnight.
 fn shift(from: &str, to: &str) -> Result<(Stretch, Option<Stretch>), &'static str> {
     let (Some(from), Some(to)) = (minute_of(from), minute_of(to)) else {
-        return Err("a time is written as in 09:00, from 00:00 to 24:00");
+        return Err("invalid time: use a time like 09:00, from 00:00 to 24:00");
     };
     match () {
-        () if from == DAY_MINUTES => Err("24:00 is the end of a day: begin at 00:00 of the next one"),
+        () if from == DAY_MINUTES => Err("a shift cannot start at 24:00: use 00:00 on the next day"),
         () if from < to => Ok((Stretch { from, to }, None)),
         () if to == 0 => Ok((Stretch { from, to: DAY_MINUTES }, None)),
         () if to < from => Ok((Stretch { from, to: DAY_MINUTES }, Some(Stretch { from: 0, to }))),
-        () => Err("it begins and ends at the same time: write 00:00 to 24:00 for the whole day"),
+        () => Err("the start and end times are the same: use 00:00 to 24:00 for the whole day"),
     }
 }
 
@@ -239,22 +241,22 @@ mod tests {
     #[test]
     fn a_refusal_names_the_entry_and_why() {
         for (zone, day, from, to, date, told) in [
-            ("Mars/Olympus", "mon", "09:00", "18:00", "2026-12-25", "no time zone \"Mars/Olympus\""),
+            ("Mars/Olympus", "mon", "09:00", "18:00", "2026-12-25", "unknown time zone \"Mars/Olympus\""),
             (
                 "UTC",
                 "Caturday",
                 "09:00",
                 "18:00",
                 "2026-12-25",
-                "hours.week, entry 2 (Caturday 09:00 to 18:00): a day is",
+                "hours.week, entry 2 (Caturday 09:00 to 18:00): day must be",
             ),
-            ("UTC", "mon", "09:60", "18:00", "2026-12-25", "a time is written as in 09:00"),
-            ("UTC", "mon", "+9:00", "18:00", "2026-12-25", "a time is written as in 09:00"),
-            ("UTC", "mon", "09:00", "24:01", "2026-12-25", "a time is written as in 09:00"),
-            ("UTC", "mon", "09:00", "13 pm", "2026-12-25", "a time is written as in 09:00"),
-            ("UTC", "mon", "09:00", "09:00", "2026-12-25", "at the same time"),
-            ("UTC", "mon", "09:00", "18:00", "2026-02-30", "hours.days, entry 1 (2026-02-30): there is no such date"),
-            ("UTC", "mon", "09:00", "18:00", "20261225", "there is no such date"),
+            ("UTC", "mon", "09:60", "18:00", "2026-12-25", "use a time like 09:00"),
+            ("UTC", "mon", "+9:00", "18:00", "2026-12-25", "use a time like 09:00"),
+            ("UTC", "mon", "09:00", "24:01", "2026-12-25", "use a time like 09:00"),
+            ("UTC", "mon", "09:00", "13 pm", "2026-12-25", "use a time like 09:00"),
+            ("UTC", "mon", "09:00", "09:00", "2026-12-25", "times are the same"),
+            ("UTC", "mon", "09:00", "18:00", "2026-02-30", "hours.days, entry 1 (2026-02-30): invalid date"),
+            ("UTC", "mon", "09:00", "18:00", "20261225", "invalid date"),
         ] {
             let first = r#"{"day":"sun","from":"09:00","to":"10:00"}"#;
             let json = format!(

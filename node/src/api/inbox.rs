@@ -33,39 +33,40 @@ const WHO_BYTES_MAX: usize = 128;
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct InboxQuery {
-    /// Return only conversations in these states, separated by commas: `open`, `waiting`, `snoozed`, `closed`. Without it, you get all.
+    /// Filter by a comma-separated list of states: `open`, `waiting`, `snoozed`, `closed`. Default: all states.
     #[param(pattern = "^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$", nullable = false)]
     state: Option<String>,
-    /// Return only conversations that belong to this agent, or did last.
+    /// Filter by the current or last assigned agent.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     agent: Option<String>,
-    /// Return only conversations that belong to this team, or did last.
+    /// Filter by the current or last assigned team.
     #[param(min_length = 1, max_length = 256, nullable = false)]
     team: Option<String>,
     #[param(max_length = 64, nullable = false)]
     label: Option<String>,
     #[param(inline, nullable = false)]
     channel: Option<ChannelName>,
-    /// Return only conversations whose visitor last gave this rating or a better one: 1 to 5.
+    /// The minimum value of the visitor's latest rating, from 1 to 5.
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_min: Option<u8>,
-    /// Return only conversations whose visitor last gave this rating or a worse one: 1 to 5.
+    /// The maximum value of the visitor's latest rating, from 1 to 5.
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_max: Option<u8>,
-    /// Return only conversations with their latest activity at this time or later: milliseconds since 1970, a time like `2026-12-17T08:00:00Z`, or a
-    /// date (UTC).
+    /// Return only conversations last active at or after this time: milliseconds since 1970, a timestamp like
+    /// `2026-12-17T08:00:00Z`, or a date (UTC).
     #[param(value_type = Option<u64>, nullable = false)]
     from: Option<QueryTime>,
-    /// Return only conversations with their latest activity before this time, in the same forms.
+    /// Return only conversations last active before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
-    /// Return only conversations of visitors whose name, e-mail address or attributes contain each of these words or parts of words.
+    /// Filter by visitor. Each word must appear in the visitor's name, email address or attributes. Partial words
+    /// match.
     #[param(max_length = 128, nullable = false)]
     who: Option<String>,
-    /// The order: `last` (the default) puts the newest activity first, `wait` the visitors who have waited longest for an answer.
+    /// The sort order: `last` (default) for most recent activity first, or `wait` for longest wait for a reply first.
     #[param(inline, nullable = false)]
     sort: Option<Sort>,
-    /// Return the conversations after this one: the `next` of the page before.
+    /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 128, nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 200, nullable = false)]
@@ -75,12 +76,13 @@ pub struct InboxQuery {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct InboxView {
     pub lines: Vec<InboxLine>,
-    /// Send this as `after` to get the next page; null when there are no more. A page may be short or empty and still not be the last.
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
     #[schema(value_type = Option<String>)]
     pub next: Option<Place>,
-    /// Length of the whole list; null when it includes closed conversations.
+    /// The total number of matches, or null if the list includes closed conversations.
     pub total: Option<u64>,
-    /// True when conversations are missing, because a shard has no leader just now.
+    /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
 }
 
@@ -101,7 +103,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
         limit: query.limit.unwrap_or(LINES_DEFAULT),
     };
     if !(1..=LINES_MAX).contains(&asked.limit) {
-        return Err(Problem::bad_request("limit is 1 to 200"));
+        return Err(Problem::bad_request("limit must be 1 to 200"));
     }
     let found: Vec<InboxFound> = ask_leaders(&app, || Ask::Inbox(asked.clone())).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
@@ -127,7 +129,7 @@ fn merge(found: Vec<InboxFound>, limit: usize) -> (Vec<InboxLine>, Option<Place>
 fn words(text: Option<&str>) -> Result<Vec<String>, Problem> {
     let text = text.unwrap_or_default();
     if text.len() > WHO_BYTES_MAX {
-        return Err(Problem::bad_request("who has more than 128 bytes"));
+        return Err(Problem::bad_request("who must be at most 128 bytes"));
     }
     Ok(text.split_whitespace().map(str::to_lowercase).collect())
 }
@@ -139,32 +141,32 @@ pub fn states(text: Option<&str>) -> Result<Vec<SessionState>, Problem> {
     let state = |name: &str| SessionState::deserialize(name.into_deserializer());
     let states = text.map_or(Ok(Vec::new()), |text| text.split(',').map(state).collect());
     states.map_err(|_: serde::de::value::Error| {
-        Problem::bad_request("state is open, waiting, snoozed or closed, or several of them with commas")
+        Problem::bad_request("state must be open, waiting, snoozed or closed, or a comma-separated list of these")
     })
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct LinesQuery {
-    /// The sessions, separated by commas: up to 100.
+    /// A comma-separated list of up to 100 session IDs.
     #[param(pattern = "^[0-9a-f]{32}(,[0-9a-f]{32}){0,99}$")]
     sessions: String,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct LinesView {
-    /// In the order in which you named the sessions. Sessions that do not exist are left out.
+    /// The inbox rows, in the order requested. Unknown sessions are omitted.
     pub lines: Vec<InboxLine>,
-    /// True when lines are missing, because a shard has no leader just now.
+    /// Whether some rows are missing because a shard currently has no leader.
     pub partial: bool,
 }
 
 pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
-    let wrong = |_| Problem::bad_request("sessions are ids with commas between them");
+    let wrong = |_| Problem::bad_request("sessions must be a comma-separated list of session IDs");
     let sessions: Vec<SessionId> =
         query.sessions.split(',').map(str::parse).collect::<Result<_, _>>().map_err(wrong)?;
     if sessions.len() > SESSIONS_MAX {
-        return Err(Problem::bad_request("sessions are at most 100"));
+        return Err(Problem::bad_request("sessions must have at most 100 IDs"));
     }
     let found: Vec<Lines> = ask_leaders(&app, || Ask::InboxLines { site, sessions: sessions.clone() }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
@@ -179,11 +181,11 @@ pub struct InboxCounts {
     pub open: u64,
     pub waiting: u64,
     pub snoozed: u64,
-    /// Counts of the agents who have conversations, in the order of their ids.
+    /// Counts for each agent who has conversations, sorted by ID.
     pub agents: Vec<AgentCount>,
-    /// Counts of the teams that have conversations, in the order of their ids.
+    /// Counts for each team that has conversations, sorted by ID.
     pub teams: Vec<TeamCount>,
-    /// True when conversations are missing, because a shard has no leader just now.
+    /// Whether some conversations are missing because a shard currently has no leader.
     pub partial: bool,
 }
 
@@ -240,7 +242,7 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
 async fn ask_leaders<T: serde::de::DeserializeOwned>(app: &App, ask: impl Fn() -> Ask) -> Result<Vec<T>, Problem> {
     let found: Vec<T> = ask_all(app, ask).await.into_iter().map(|(_, found)| found).collect();
     if found.is_empty() {
-        return Err(Problem::unavailable("the lists cannot be read just now, try again"));
+        return Err(Problem::unavailable("the inbox is temporarily unavailable: try again"));
     }
     Ok(found)
 }

@@ -28,7 +28,7 @@ pub struct InviteBody {
     /// The text that the visitor sees.
     #[schema(min_length = 1, max_length = 16384)]
     pub text: String,
-    /// Minutes in which the visitor can answer; 10 by default.
+    /// How many minutes the visitor has to reply. Default: 10.
     #[schema(minimum = 1, maximum = 60, nullable = false)]
     pub minutes: Option<u32>,
 }
@@ -43,11 +43,11 @@ pub async fn invite(
     let InviteBody { text, minutes } = body.into_inner();
     let minutes = minutes.unwrap_or(MINUTES_DEFAULT);
     if !(1..=MINUTES_MAX).contains(&minutes) {
-        return Err(Problem::bad_request("minutes are 1 to 60"));
+        return Err(Problem::bad_request("minutes must be 1 to 60"));
     }
     let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
     if !matches!(caller.who, Who::Agent { .. }) {
-        return Err(Problem::new(StatusCode::FORBIDDEN, "an agent invites, not a key"));
+        return Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot send invitations: sign in as an agent"));
     }
     let is_there = is_on_site(&app, caller.site, deeds.view.session).await;
     // The session is asked even if the visitor has left, because this may repeat an invitation that was made. A new one expires at once and is
@@ -58,7 +58,7 @@ pub async fn invite(
     match deeds.say(&part, What::Act(act)).await {
         Ok(sent) => Ok(Json(sent)),
         Err(problem) if problem.status == StatusCode::UNPROCESSABLE_ENTITY.as_u16() && !is_there => {
-            Err(Problem::conflict("the visitor is not on the site now"))
+            Err(Problem::conflict("the visitor is not currently on the site"))
         }
         Err(problem) => Err(problem),
     }

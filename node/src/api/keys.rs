@@ -42,25 +42,25 @@ pub struct NewKey {
     pub name: String,
     #[schema(schema_with = scopes)]
     pub scopes: Vec<String>,
-    /// Seconds until the key expires. Without it, the key is valid until you revoke it.
+    /// Seconds until the key expires. If omitted, the key is valid until you revoke it.
     #[schema(minimum = 1, maximum = 315_360_000)]
     #[serde(default)]
     pub expires_in_s: Option<u64>,
 }
 
 fn scopes() -> RefOr<Schema> {
-    words(SCOPES.iter().map(|(_, name)| *name), 1, "What the key may do.")
+    words(SCOPES.iter().map(|(_, name)| *name), 1, "The scopes granted to the key.")
 }
 
-/// A new key.
+/// A newly created API key.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MadeKey {
     pub name: String,
-    /// The key. It is shown only here, so store it now.
+    /// The API key. It is returned only once, so store it now.
     pub key: String,
 }
 
-/// A key without its secret.
+/// An API key, without its secret.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct KeyView {
     pub name: String,
@@ -92,12 +92,12 @@ pub async fn create(app: Data<App>, Tenant(site): Tenant, body: Json<NewKey>) ->
     let is_scope = |scope: &String| SCOPES.iter().any(|(_, known)| known == scope);
     if scopes.is_empty() || !scopes.iter().all(is_scope) {
         let known: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
-        return Err(Problem::refused(format!("scopes: some of {}", known.join(", "))));
+        return Err(Problem::refused(format!("scopes: must be one or more of {}", known.join(", "))));
     }
     if can_set_passwords(&scopes) {
         scopes.push(NO_PASSWORDS.to_owned());
     }
-    let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("no randomness"))?;
+    let secret = secrets::mint_plain_token("key").map_err(|_| Problem::fault("failed to generate random bytes"))?;
     assert!(secret.expose().starts_with(KEY_PREFIX));
     let command = MetaCommand::CreateApiKey { key: secret.hash(), site, name: name.clone(), scopes, expires_ms };
     propose(&app, command).await?;

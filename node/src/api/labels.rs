@@ -20,10 +20,10 @@ const ABOUT_BYTES_MAX: usize = 256;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SiteLabel {
-    /// Colour in lists, as `#` and six hexadecimal digits.
+    /// The label's color, as `#` followed by six hexadecimal digits.
     #[schema(pattern = "^#[0-9a-f]{6}$", example = "#b42318")]
     pub color: String,
-    /// What the label means, or when to use it.
+    /// A description of the label, such as when to use it.
     #[serde(default)]
     #[schema(max_length = 256)]
     pub about: String,
@@ -52,7 +52,7 @@ fn checked(label: &str) -> Result<String, Problem> {
     let is_label = (1..=LABEL_BYTES_MAX).contains(&label.len())
         && !label.chars().any(char::is_control)
         && !label.chars().all(|c| c == '.');
-    let fault = || Problem::refused("a label has 1 to 64 bytes in one line, and is not dots alone");
+    let fault = || Problem::refused("a label must be a single line of 1 to 64 bytes and cannot consist only of dots");
     is_label.then(|| label.to_owned()).ok_or_else(fault)
 }
 
@@ -76,10 +76,10 @@ pub async fn set(app: Data<App>, Tenant(site): Tenant, of: Path<OfLabel>, body: 
         digits.len() == 6 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'))
     });
     if !is_color {
-        return Err(Problem::refused("color is # and six digits of 0 to 9 and a to f, e.g. #b42318"));
+        return Err(Problem::refused("color must be # followed by six digits from 0-9 and a-f, e.g. #b42318"));
     }
     if body.about.len() > ABOUT_BYTES_MAX || body.about.chars().any(char::is_control) {
-        return Err(Problem::refused("about has at most 256 bytes in one line"));
+        return Err(Problem::refused("about must be a single line of at most 256 bytes"));
     }
     let label = resources::put(&app, site, ItemKind::Label, label, Some(&body)).await?;
     Ok(Json(LabelView { label, body }))

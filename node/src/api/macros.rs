@@ -31,7 +31,7 @@ const TEXT_BYTES_MAX: usize = 4 << 10;
 pub enum Action {
     /// Sends this text to the visitor. It can contain the variables of canned replies.
     Say(String),
-    /// Writes this text as a note for agents. It can contain variables.
+    /// Adds this text as a private note. It can contain variables.
     Note(String),
     Label(String),
     Unlabel(String),
@@ -42,7 +42,7 @@ pub enum Action {
     Close(String),
 }
 
-/// Who gets the conversation: an agent or a team. Without either, any free agent gets it.
+/// The agent or team to transfer to. If both are omitted, any available agent gets the conversation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct To {
@@ -57,7 +57,7 @@ pub struct To {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MacroBody {
-    /// The actions, in the order in which they are done. An action that snoozes, transfers or closes the conversation must be the last.
+    /// The actions, in the order they run. An action that snoozes, transfers or closes the conversation must be last.
     #[schema(min_items = 1, max_items = 16)]
     pub actions: Vec<Action>,
 }
@@ -91,20 +91,22 @@ impl Action {
         let is_text = |text: &String, max: usize| !text.trim().is_empty() && text.len() <= max;
         match self {
             Action::Say(text) | Action::Note(text) if !is_text(text, TEXT_BYTES_MAX) => {
-                Some("a text has 1 to 4096 bytes")
+                Some("text must be 1 to 4096 bytes")
             }
             Action::Label(label) | Action::Unlabel(label) if !is_text(label, chat::limits::LABEL_BYTES_MAX) => {
-                Some("a label is empty or too long")
+                Some("the label is empty or too long")
             }
-            Action::Snooze(0) => Some("a snooze takes a second at least"),
-            Action::Transfer(To { agent: Some(_), team: Some(_) }) => Some("a transfer goes to an agent or a team"),
+            Action::Snooze(0) => Some("snooze must be at least 1 second"),
+            Action::Transfer(To { agent: Some(_), team: Some(_) }) => {
+                Some("a transfer can specify an agent or a team, but not both")
+            }
             Action::Transfer(To { agent: Some(agent), .. }) if agent.parse::<proto::ids::AgentId>().is_err() => {
-                Some("a transfer names an agent, e.g. a17")
+                Some("the agent of a transfer must be an ID, e.g. a17")
             }
             Action::Transfer(To { team: Some(team), .. }) if team.parse::<proto::ids::TeamId>().is_err() => {
-                Some("a transfer names a team, e.g. t2")
+                Some("the team of a transfer must be an ID, e.g. t2")
             }
-            Action::Close(reason) if reason.len() > chat::limits::REASON_BYTES_MAX => Some("a reason is too long"),
+            Action::Close(reason) if reason.len() > chat::limits::REASON_BYTES_MAX => Some("the reason is too long"),
             _ => None,
         }
     }
@@ -141,14 +143,14 @@ pub async fn set(
 ) -> Answer<MacroView> {
     let name = resources::checked_title(&of.name)?.to_owned();
     if !(1..=ACTIONS_MAX).contains(&body.actions.len()) {
-        return Err(Problem::refused("a macro has 1 to 16 actions"));
+        return Err(Problem::refused("a macro must have 1 to 16 actions"));
     }
     if let Some(fault) = body.actions.iter().find_map(Action::fault) {
         return Err(Problem::refused(fault));
     }
     if body.actions.iter().rev().skip(1).any(Action::is_last) {
         return Err(Problem::refused(
-            "snooze, transfer and close come last: behind them the conversation is not yours",
+            "snooze, transfer and close must come last, because they unassign you from the conversation",
         ));
     }
     let name = resources::put(&app, site, ItemKind::Macro, name, Some(&body)).await?;
@@ -164,7 +166,7 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfMacro>) -> 
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MacroDone {
-    /// Number of actions that were done.
+    /// The number of actions that ran.
     pub done: usize,
 }
 

@@ -50,33 +50,34 @@ pub enum Language {
     Chinese,
 }
 
-/// The settings to change. What you leave out stays as it is.
+/// The settings to update. Omitted fields are unchanged.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MailBody {
     #[serde(default)]
     pub on: Option<bool>,
-    /// Seconds after which an agent's message is sent by e-mail if the visitor has not read it and has no page open; 0: never.
+    /// Seconds to wait before emailing an agent's message to a visitor who has not read it and has no page open. 0
+    /// disables these emails.
     #[serde(default)]
     #[schema(maximum = 604800)]
     pub missed_after_s: Option<u32>,
-    /// Address that gets the messages that visitors leave while the site is closed. Empty: nobody gets them.
+    /// The address that receives messages left outside business hours. If empty, they are not emailed.
     #[serde(default)]
     #[schema(max_length = 254)]
     pub forms_to: Option<String>,
-    /// Seconds for which such messages are collected into one e-mail.
+    /// How many seconds to collect such messages into one email.
     #[serde(default)]
     #[schema(minimum = 2, maximum = 604800)]
     pub form_after_s: Option<u32>,
-    /// Name of the sender. Empty: the site's name.
+    /// The sender name. If empty, the site's name is used.
     #[serde(default)]
     #[schema(max_length = 254)]
     pub sender: Option<String>,
-    /// Address at which visitors reach this service, e.g. `https://chat.example.com`. E-mails about missed messages need it.
+    /// The public URL of this service, e.g. `https://chat.example.com`. Required for missed-message emails.
     #[serde(default)]
     #[schema(max_length = 254)]
     pub base_url: Option<String>,
-    /// Language of the texts that Everdesk adds. If a visitor's page says its `language`, that one is used.
+    /// The language of the text that Everdesk adds. The `language` reported by the visitor's page takes precedence.
     #[serde(default)]
     pub language: Option<Language>,
 }
@@ -90,7 +91,7 @@ pub struct MailView {
     pub sender: String,
     pub base_url: String,
     pub language: Language,
-    /// True when this node has an SMTP server. Nodes without one leave e-mails to others.
+    /// Whether this node has an SMTP server configured. If not, it leaves sending to other nodes.
     pub can_send: bool,
 }
 
@@ -173,23 +174,24 @@ fn fault_of(rules: &EmailRules) -> Option<&'static str> {
         })
     };
     if rules.missed_after_s != 0 && !is_time(rules.missed_after_s) {
-        return Some("missed_after_s is 2 to 604800, or 0");
+        return Some("missed_after_s must be 2 to 604800, or 0");
     }
     if !is_time(rules.form_after_s) {
-        return Some("form_after_s is 2 to 604800");
+        return Some("form_after_s must be 2 to 604800");
     }
     if !rules.forms_to.is_empty() && address(&rules.forms_to).is_none() {
-        return Some("forms_to is no e-mail address");
+        return Some("forms_to must be a valid email address");
     }
     if rules.sender.len() > EMAIL_ADDRESS_BYTES_MAX || rules.sender.chars().any(char::is_control) {
-        return Some("sender is longer than 254 bytes, or has control characters");
+        return Some("sender must be at most 254 bytes, with no control characters");
     }
     if !rules.base_url.is_empty() && !is_url(&rules.base_url) {
-        return Some("base_url is no http or https URL without a query");
+        return Some("base_url must be an http or https URL without a query string");
     }
     if rules.on && rules.missed_after_s > 0 && rules.base_url.is_empty() {
         return Some(
-            "missed messages need base_url: an e-mail about them says where to stop them. Or set missed_after_s to 0",
+            "missed-message emails require base_url for their unsubscribe link: set it, or \
+                set missed_after_s to 0",
         );
     }
     None
@@ -203,30 +205,30 @@ pub struct TestBody {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Tested {
-    /// True when the SMTP server accepted the e-mail.
+    /// Whether the SMTP server accepted the email.
     pub sent: bool,
-    /// Why the e-mail was not sent, e.g. the server's answer.
+    /// The reason the email was not sent, such as the SMTP server's response.
     pub why: Option<String>,
 }
 
 pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) -> Answer<Tested> {
-    let to = address(&body.to).ok_or_else(|| Problem::bad_request("to is no e-mail address"))?;
+    let to = address(&body.to).ok_or_else(|| Problem::bad_request("to must be a valid email address"))?;
     let Some(mailer) = app.mailer.clone() else {
-        return Ok(Json(Tested { sent: false, why: Some("this node has no SMTP server (--smtp-url)".to_owned()) }));
+        return Ok(Json(Tested { sent: false, why: Some("this node has no SMTP server: set --smtp-url".to_owned()) }));
     };
     if !mailer.has_room(site) {
-        return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has sent as many as it may in this hour"));
+        return Err(Problem::new(StatusCode::TOO_MANY_REQUESTS, "the site has reached its hourly email limit"));
     }
     let (name, rules) = site_of(&app, site)?;
     let mut id = [0; 16];
-    getrandom::fill(&mut id).map_err(|_| Problem::fault("no randomness"))?;
+    getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     // A test has no times.
     let clock = SiteClock::default();
     let site = Site { id: site, name: &name, rules: &rules, clock: &clock, replies_to: None };
     let message = email::test(mailer.from(), &site, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
     let why = match tokio::time::timeout(TEST_WITHIN, mailer.send(message, None, false)).await {
         Ok(sent) => sent.err().map(|failed| failed.why),
-        Err(_) => Some("the server has not said yet whether it takes it; it may still come".to_owned()),
+        Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
     };
     Ok(Json(Tested { sent: why.is_none(), why }))
 }
@@ -234,14 +236,14 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TranscriptBody {
-    /// Address to send the transcript to. Without it, the visitor's address is used. Other addresses need the role supervisor or a higher one.
+    /// The recipient. Default: the visitor's address. Other addresses require the supervisor role or higher.
     #[serde(default)]
     pub to: Option<String>,
-    /// Number of the conversation within the session, from 1. Without it, the last conversation is sent.
+    /// The number of the conversation within the session, starting at 1. Default: the latest conversation.
     #[serde(default)]
     #[schema(minimum = 1, nullable = false)]
     pub conversation: Option<u64>,
-    /// True sends all conversations of the session.
+    /// Set to true to send all conversations of the session.
     #[serde(default)]
     pub whole: bool,
 }
@@ -256,9 +258,11 @@ pub async fn transcript(
     let view = own(&app, caller.site, &path.session).await?;
     let TranscriptBody { to, conversation, whole } = body.into_inner();
     let known = email::address_of(&view);
-    let given = to.map(|to| address(&to).ok_or_else(|| Problem::bad_request("to is no e-mail address"))).transpose()?;
+    let given = to
+        .map(|to| address(&to).ok_or_else(|| Problem::bad_request("to must be a valid email address")))
+        .transpose()?;
     if given.is_some() && given != known && caller.role() < AgentRole::Supervisor {
-        let text = "a transcript goes to the visitor's address; to send it elsewhere needs the role supervisor";
+        let text = "sending a transcript to an address other than the visitor's requires the role supervisor";
         return Err(Problem::new(StatusCode::FORBIDDEN, text));
     }
     let receiver = given.or(known);
@@ -274,7 +278,7 @@ pub async fn transcript(
 async fn note_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
     let actor = caller.actor();
     let act = AuditAct {
-        act: audit::draw_act().map_err(|_| Problem::fault("no randomness"))?,
+        act: audit::draw_act().map_err(|_| Problem::fault("failed to generate random bytes"))?,
         phase: AuditPhase::Told { status: StatusCode::NO_CONTENT.as_u16() },
         who: actor.who,
         role: actor.role.to_owned(),
@@ -288,35 +292,37 @@ async fn note_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: 
     let cluster = app.cluster.clone();
     match app.on_raft(async move { audit::write(&cluster, actor.chain, act).await }).await {
         Some(Ok(_)) => Ok(()),
-        _ => Err(Problem::unavailable("the audit log cannot be written just now, and nothing was sent: try again")),
+        _ => Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was sent: try again")),
     }
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Queue {
-    /// The e-mails of each shard, oldest first.
+    /// The emails of each shard, oldest first.
     pub emails: Vec<Queued>,
-    /// Number of all e-mails in the queue.
+    /// The total number of emails in the queue.
     pub total: u64,
-    /// True when e-mails are missing, because a shard did not answer.
+    /// Whether some emails are missing because a shard did not respond.
     pub partial: bool,
 }
 
-/// An e-mail that waits, or that could not be delivered.
+/// A pending or undeliverable email.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Queued {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub number: u64,
-    /// What it is about: `missed` (messages that the visitor missed), `form` (messages to a closed site) or `transcript`.
+    /// The type of email: `missed` (messages that the visitor missed), `form` (messages left outside business hours) or
+    /// `transcript`.
     pub kind: &'static str,
-    /// `gathers`: more messages may be added; `waits`: it will be sent; `dead`: it could not be delivered.
+    /// The delivery state: `gathers` (still collecting messages), `waits` (waiting to be sent) or `dead`
+    /// (undeliverable).
     pub state: &'static str,
-    /// When it is tried next, in milliseconds since 1970. A dead one is deleted then.
+    /// The time of the next attempt, in milliseconds since 1970. For a `dead` email, the time it will be deleted.
     pub due_ms: u64,
-    /// How many tries have failed.
+    /// The number of failed attempts.
     pub tries: u32,
-    /// Why the last try failed.
+    /// The reason the last attempt failed.
     pub why: String,
 }
 

@@ -90,10 +90,11 @@ use utoipa::openapi::OpenApi;
 
 /// The OpenAPI document of a site's API, with the routes that are open to visitors and everybody.
 pub fn document() -> OpenApi {
-    let about = "The site is that of the token: of an agent who logged in (POST /v1/agents/login), or of a key. See docs/REST.md.";
+    let about = "Authenticate with an agent's token (POST /v1/agents/login) or an API key. The \
+        credential determines the site. See docs/REST.md.";
     let mut document = of_table("Everdesk API", about, &table(), |route| route.access.sentence());
     let routes = open_routes();
-    let mut open = of_table("Everdesk API", about, &routes, |route| format!("For {}.", route.access.who()));
+    let mut open = of_table("Everdesk API", about, &routes, |route| format!("Available to {}.", route.access.who()));
     for route in routes.iter().filter(|route| route.access == Open::Everybody) {
         let item = open.paths.paths.get_mut(route.path);
         let operations = item.map(|item| [&mut item.get, &mut item.post]).into_iter().flatten().flatten();

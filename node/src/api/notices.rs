@@ -28,20 +28,20 @@ const ENDPOINT_BYTES_MAX: usize = 2_048;
 /// Longest wait until the other nodes know that an agent allows notices. Those that do not answer learn it later.
 const KNOWN_WITHIN: Duration = Duration::from_secs(1);
 
-/// The notices of a login.
+/// The push notification settings of a login.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct PushView {
-    /// The site's public key, for `applicationServerKey` of the browser's `PushManager.subscribe`.
+    /// The site's public key. Pass it as `applicationServerKey` to the browser's `PushManager.subscribe`.
     pub key: String,
-    /// Whether the browser of this login gets notices.
+    /// Whether push notifications are enabled for this login's browser.
     pub on: bool,
 }
 
-/// A `PushSubscription`, as the browser gives it.
+/// A `PushSubscription`, as returned by the browser.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PushBody {
-    /// The browser's address at its push service.
+    /// The browser's endpoint URL at its push service.
     #[schema(max_length = 2048, format = "uri")]
     endpoint: String,
     #[schema(inline)]
@@ -66,12 +66,12 @@ fn login_of(app: &App, caller: &Caller) -> Result<(AgentId, u32, String), Proble
     }
     match caller.credential {
         Credential::Login { agent, generation, token } => Ok((agent, generation, notices::login_text(&token))),
-        _ => Err(Problem::new(StatusCode::FORBIDDEN, "notices are for people only")),
+        _ => Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot receive push notifications")),
     }
 }
 
 fn no_leader() -> Problem {
-    Problem::unavailable("the shard of the site's desk has no leader just now, try again")
+    Problem::unavailable("the site's routing shard has no leader right now: try again in a moment")
 }
 
 pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
@@ -89,11 +89,11 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
     let (site, node) = (caller.site, app.cluster.clone());
     let PushBody { endpoint, keys: PushKeys { p256dh, auth } } = body.into_inner();
     let url = endpoint.parse::<Url>().ok().filter(|_| endpoint.len() <= ENDPOINT_BYTES_MAX);
-    let url = url.ok_or_else(|| Problem::refused("endpoint: send the address that the browser gives"))?;
+    let url = url.ok_or_else(|| Problem::refused("endpoint: must be the URL provided by the browser"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.admin.allowed_for(&name).check_secure(&url).map_err(|why| Problem::refused(format!("endpoint: {why}")))?;
     if BrowserKeys::parse(&p256dh, &auth).is_none() {
-        return Err(Problem::refused("keys: send the keys that the browser gives, in URL-safe base64"));
+        return Err(Problem::refused("keys: must be the keys provided by the browser, in URL-safe base64"));
     }
     let browser = Browser { agent, login, generation, since_ms: now_ms(), endpoint, p256dh, auth };
     let kept = app.on_raft(async move {

@@ -52,44 +52,44 @@ pub struct Online {
     pub session: SessionId,
     #[schema(value_type = String)]
     pub visitor: VisitorId,
-    /// True when the visitor has proved who they are.
+    /// Whether the visitor's identity is verified.
     pub identified: bool,
     /// When the visitor opened the first of the open pages, in milliseconds since 1970.
     pub since_ms: u64,
     /// Number of open pages.
     pub tabs: u32,
-    /// The pages that the visitor has seen; null when the page does not report them.
+    /// The pages that the visitor has viewed, or null if the page does not report them.
     pub visit: Option<Visited>,
-    /// Names and values of the `utm_` parameters of the page with which the visit began.
+    /// The `utm_` parameters of the visit's landing page.
     #[schema(value_type = Object)]
     pub campaign: BTreeMap<String, String>,
-    /// Name and version of the browser; null when it is not known.
+    /// Name and version of the browser, or null if unknown.
     pub browser: Option<String>,
     pub system: Option<String>,
-    /// Type of the device: `pc`, `smartphone`, `mobilephone`, `crawler` ...
+    /// The device type, such as `pc`, `smartphone`, `mobilephone` or `crawler`.
     pub device: Option<String>,
-    /// Country of the visitor's address as an ISO 3166-1 code, e.g. `NZ`; null when it is not known.
+    /// The country of the visitor's IP address as an ISO 3166-1 code, e.g. `NZ`, or null if unknown.
     pub country: Option<String>,
     pub city: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct OnlineView {
-    /// The visitors, in the order of their sessions.
+    /// The visitors, sorted by session ID.
     pub visitors: Vec<Online>,
-    /// Number of all visitors who have a page open. Visitors with pages at two nodes count twice.
+    /// The total number of online visitors. A visitor connected to two nodes is counted twice.
     pub count: u64,
-    /// Send this as `after` to get the next page; null when there are no more.
+    /// Pass this as `after` to get the next page. Null on the last page.
     #[schema(value_type = Option<String>)]
     pub next: Option<SessionId>,
-    /// True when visitors are missing, because a node did not answer.
+    /// Whether some visitors are missing because a node did not respond.
     pub partial: bool,
 }
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct OnlineQuery {
-    /// Return the visitors after this one: the `next` of the page before.
+    /// The pagination cursor: the `next` value of the previous page.
     #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -99,7 +99,7 @@ pub struct OnlineQuery {
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -> Answer<OnlineView> {
     let limit = query.limit.unwrap_or(LIMIT_DEFAULT);
     if !(1..=LIMIT_MAX).contains(&limit) {
-        return Err(Problem::bad_request("limit is 1 to 1000"));
+        return Err(Problem::bad_request("limit must be 1 to 1000"));
     }
     let after = crate::http::paging::id_of("after", query.after.as_deref())?;
     let asked = OnlineAsk { site, after, limit: limit + 1 };

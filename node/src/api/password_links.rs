@@ -40,10 +40,11 @@ const LINK_KIND: &str = "invite";
 /// Length of a stamp, in bytes.
 const STAMP_BYTES: usize = 12;
 
-/// A link with which an agent sets their own password.
+/// A link that lets an agent set their own password.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MadeLink {
-    /// Give this to the agent, who sends it to `POST /v1/agents/password`. It works once, and is shown only here.
+    /// Give this to the agent, who sends it to `POST /v1/agents/password`. It can be used once and is returned only
+    /// once.
     pub link: String,
     /// When the link expires, in milliseconds since 1970.
     pub until_ms: u64,
@@ -88,7 +89,7 @@ pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Resu
         return Err(Problem::refused("the agent is suspended: lift the suspension first"));
     }
     let kind = format!("{LINK_KIND}.{}", read_meta(app, |state| stamp(state, agent, creator))?);
-    let link = secrets::mint_plain_token(&kind).map_err(|_| Problem::fault("no randomness"))?;
+    let link = secrets::mint_plain_token(&kind).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let until_ms = now_ms() + LINK_MS;
     let change = AccountChange::Link { link: link.hash(), until_ms };
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
@@ -117,7 +118,7 @@ pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) ->
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LinkBody {
-    /// The link that somebody created for you. It starts with `invite.`.
+    /// The password link that was created for you. It starts with `invite.`.
     link: String,
     /// Your new password: at least 8 characters, and not a common one.
     #[schema(max_length = 1024, format = "password", write_only)]
@@ -134,7 +135,7 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
     let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
     let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected()) };
     let address = audit::address_text(crate::util::client_address::of(&request, &app.trusted_proxies));
-    tracing::info!(%agent, %address, "a password was set by a link");
+    tracing::info!(%agent, %address, "a password was set using a link");
     let known = read_meta(&app, |state| state.active_agent(agent).map(|row| (agent, row.site, row.role)))?;
     let known = known.ok_or_else(|| Problem::not_found("no such agent"))?;
     log_in_after_password(&app, known, &request, LINK_PATH).await
@@ -144,10 +145,11 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
 async fn check(app: &App, link: &str) -> Result<SiteId, Problem> {
     let node = app.cluster.clone();
     if app.on_raft(async move { node.meta_catch_up(CATCH_UP_WITHIN).await }).await != Some(true) {
-        return Err(Problem::unavailable("this node cannot check the link right now, try again"));
+        return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
     }
-    read_meta(app, |state| account_of(state, now_ms(), link).map(|row| row.site))?
-        .ok_or_else(|| Problem::refused("this link was used already, has expired or was revoked: ask for a new one"))
+    read_meta(app, |state| account_of(state, now_ms(), link).map(|row| row.site))?.ok_or_else(|| {
+        Problem::refused("this link has already been used, has expired or was revoked: ask for a new one")
+    })
 }
 
 /// The account whose password this link can set.

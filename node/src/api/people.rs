@@ -19,20 +19,22 @@ use proto::log::command::{AccountChange, AgentRole, MetaCommand};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// Who sends this request.
+/// The authenticated caller.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Me {
     /// Name of the site.
     #[schema(example = "demo")]
     pub site: String,
-    /// The agent; null when the caller uses a key.
+    /// The agent, or null if the caller uses a key.
     pub agent: Option<AgentView>,
-    /// The key; null when the caller is an agent.
+    /// The key, or null if the caller is an agent.
     pub key: Option<KeyOfMine>,
-    /// Address of the operators' pages about the cluster, at the node that answers. Only owners are told. It may be reachable from that machine only.
+    /// The URL of the cluster admin pages on the responding node. Returned only to owners. It may be reachable only
+    /// from that machine.
     #[schema(example = "http://127.0.0.1:9080/cluster/")]
     pub cluster_page: Option<String>,
-    /// Set while somebody holds a link that can set your password: when it expires, in milliseconds since 1970. `DELETE /v1/me/logins` revokes it.
+    /// When the pending password link for your account expires, in milliseconds since 1970. Set only while such a link
+    /// exists. `DELETE /v1/me/logins` revokes it.
     pub password_link_expires_ms: Option<u64>,
 }
 
@@ -68,7 +70,7 @@ fn cluster_page_here(app: &App) -> Result<Option<String>, Problem> {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct PeopleQuery {
-    /// Return the agents after this one: the `next` of the page before.
+    /// The pagination cursor: the `next` value of the previous page.
     #[param(pattern = "^a(0|[1-9][0-9]{0,18})$", nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -85,12 +87,12 @@ pub struct NewPerson {
     /// 1 to 64 characters: letters, digits or -_.@
     #[schema(min_length = 1, max_length = 64, example = "ann")]
     pub name: String,
-    /// The password: at least 8 characters, and not a common one. Without one, the agent sets it by a link: see `POST /v1/agents/{agent}/link`.
-    /// An API key must leave it out, unless the key has `can_set_passwords`.
+    /// The password: at least 8 characters, and not a common one. If omitted, the agent sets it using a link: see `POST
+    /// /v1/agents/{agent}/link`. API keys must omit it unless they have `can_set_passwords`.
     #[serde(default)]
     #[schema(max_length = 1024, format = "password", write_only, nullable = false)]
     pub password: Option<String>,
-    /// What the agent may do, up to your own role; `agent` by default.
+    /// The agent's role, which cannot be higher than yours. Default: `agent`.
     #[serde(default)]
     #[schema(nullable = false)]
     pub role: Option<Role>,
@@ -101,17 +103,17 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPe
     let NewPerson { name, password, role } = body.into_inner();
     let role = role.map_or(AgentRole::Agent, AgentRole::from);
     if role > caller.role() {
-        return Err(Problem::new(StatusCode::FORBIDDEN, "that role is higher than yours"));
+        return Err(Problem::new(StatusCode::FORBIDDEN, "you cannot grant a role higher than yours"));
     }
     if password.is_some() && matches!(&caller.who, Who::Key { scopes, .. } if !keys::can_set_passwords(scopes)) {
-        let detail = "API keys cannot set passwords: leave out the password, and have an admin create a link";
+        let detail = "API keys cannot set passwords: omit the password and ask an admin to create a password link";
         return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }
     catch_up(&app).await;
     if read_meta(&app, |state| state.agent_by_name(caller.site, &name).is_some())? {
         return Err(Problem::conflict(format!(
-            "somebody of this site is called {name}: choose another name, or make a link for a new password with \
-             POST /v1/agents/{{agent}}/link"
+            "the username {name} is already taken: choose another, or create a password link \
+                for that agent with POST /v1/agents/{{agent}}/link"
         )));
     }
     read_meta(&app, |state| state.check_site_limit(caller.site))?.map_err(Problem::refused)?;

@@ -27,15 +27,15 @@ use utoipa::ToSchema;
 /// Longest time for uploading a picture.
 const UPLOAD_WITHIN: Duration = Duration::from_secs(30);
 
-/// How visitors see an agent.
+/// An agent's public profile.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct ProfileView {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
-    /// The name that visitors see; null when they see none. They never see the name of the login.
+    /// The display name shown to visitors, or null if none is set. Visitors never see the username.
     #[schema(example = "Fern")]
     pub name: Option<String>,
-    /// Address of the picture, which everybody can read; null when there is none.
+    /// The public URL of the profile picture, or null if none is set.
     #[schema(example = "/v1/pictures/a17/9f86d081884c7d65")]
     pub picture: Option<String>,
 }
@@ -43,7 +43,7 @@ pub struct ProfileView {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ProfileBody {
-    /// The name that visitors see, up to 128 bytes; null to show none.
+    /// The display name shown to visitors, up to 128 bytes. Set to null to show no name.
     #[schema(min_length = 1, max_length = 128, example = "Fern")]
     pub name: Option<String>,
 }
@@ -64,7 +64,7 @@ pub struct OfAgent {
 fn own(caller: &Caller) -> Result<AgentId, Problem> {
     match caller.who {
         Who::Agent { agent, .. } => Ok(agent),
-        Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "a key is nobody whom visitors see")),
+        Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "API keys do not have a profile")),
     }
 }
 
@@ -150,13 +150,13 @@ async fn repaint(
     let site = caller.site;
     let mut room = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
     let too_large = || {
-        let detail = format!("a picture has at most {PORTRAIT_UPLOAD_BYTES_MAX} bytes: make it smaller");
+        let detail = format!("the picture must be at most {PORTRAIT_UPLOAD_BYTES_MAX} bytes: upload a smaller one");
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
     };
     let reading = tokio::time::timeout(UPLOAD_WITHIN, body.to_bytes_limited(PORTRAIT_UPLOAD_BYTES_MAX));
-    let late = |_| Problem::bad_request(format!("the picture took longer than {} s", UPLOAD_WITHIN.as_secs()));
+    let late = |_| Problem::bad_request(format!("the picture upload timed out after {} s", UPLOAD_WITHIN.as_secs()));
     let bytes = reading.await.map_err(late)?.map_err(|_| too_large())?;
-    let bytes = bytes.map_err(|_| Problem::bad_request("the body ends early"))?;
+    let bytes = bytes.map_err(|_| Problem::bad_request("the request body is incomplete"))?;
     let (_, bytes) = file_in(request, bytes.into())?;
     let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes.into()).await?) };
     let number = picture.as_deref().map(number_of);
@@ -183,7 +183,7 @@ async fn keep(app: &App, site: SiteId, agent: AgentId, text: Option<String>) -> 
     let command = Command::PutResource { site, kind: ItemKind::Picture, name: agent.to_string(), text };
     match call_shard(app, shard, ShardCall::Propose(command)).await {
         ShardReply::Done => Ok(()),
-        ShardReply::Refused(_) => Err(Problem::refused("the site keeps as many pictures as it may")),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader just now, try again"))),
+        ShardReply::Refused(_) => Err(Problem::refused("the site has reached its limit of pictures")),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
 }

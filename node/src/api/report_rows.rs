@@ -11,18 +11,18 @@ pub struct ReportView {
     pub from: u64,
     /// End of the last hour, in milliseconds since 1970.
     pub to: u64,
-    /// Time zone by which days begin and end.
+    /// The time zone used for day boundaries.
     pub zone: String,
-    /// True when figures are missing, because some shards did not answer.
+    /// Whether some data is missing because a shard did not respond.
     pub partial: bool,
-    /// The shards whose figures are missing.
+    /// The shards whose data is missing.
     #[schema(value_type = Vec<String>)]
     pub missing: Vec<ShardId>,
-    /// The rows, in the order of time, then of the team, agent or label.
+    /// The rows, sorted by time, then by team, agent or label.
     pub rows: Vec<RowView>,
 }
 
-/// The figures of a period. docs/REPORTS.md says what each of them means.
+/// The metrics for one period. See docs/REPORTS.md for their definitions.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct RowView {
     /// Start of the period, in milliseconds since 1970.
@@ -36,7 +36,7 @@ pub struct RowView {
     pub agent: Option<AgentId>,
     /// Name of the agent.
     pub name: Option<String>,
-    /// The label. Empty: the sum of further labels, when there were too many to count each.
+    /// The label. If there are too many labels to count separately, a row with an empty label sums up the rest.
     pub label: Option<String>,
     pub opened: u64,
     pub reopened: u64,
@@ -65,14 +65,14 @@ pub struct MessagesView {
     pub system: u64,
 }
 
-/// How long something took, in milliseconds; null when there is no figure.
+/// Duration statistics in milliseconds. Values are null if there is no data.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TimesView {
     pub count: u64,
     pub mean: Option<u64>,
-    /// Median: half took this long or less. Precise to an eighth.
+    /// The median, accurate to within 12.5%.
     pub p50: Option<u64>,
-    /// Nine in ten took this long or less.
+    /// The 90th percentile.
     pub p90: Option<u64>,
     pub max: Option<u64>,
 }
@@ -108,15 +108,15 @@ impl CsatView {
     }
 }
 
-/// Time of agents, in milliseconds; `load_max` is a number of conversations.
+/// Agent time in milliseconds, except `load_max`, which is a number of conversations.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct PresenceView {
     pub online: u64,
     pub busy: u64,
     pub away: u64,
-    /// Time that agents had conversations. Conversations at the same time are added up.
+    /// The total time agents spent in conversations. Concurrent conversations are counted separately.
     pub load: u64,
-    /// Most conversations that the agent had at the same time; null in reports about the whole site.
+    /// The agent's peak number of concurrent conversations. Null in site-wide reports.
     pub load_max: Option<u64>,
 }
 

@@ -47,29 +47,33 @@ pub enum Format {
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct ReportQuery {
-    /// Start of the report: milliseconds since 1970, a time like `2026-12-17T08:00:00Z`, or a date in `zone`. It begins with the hour (UTC) that
-    /// contains this time, or with the quarter of an hour if days in `zone` begin between two hours. Without it, a week before `to`.
+    /// The start of the report: milliseconds since 1970, a timestamp like `2026-12-17T08:00:00Z`, or a date in `zone`.
+    /// It is rounded down to the hour (UTC), or to the quarter hour if days in `zone` do not start on a UTC hour.
+    /// Default: one week before `to`.
     #[param(value_type = Option<u64>, nullable = false)]
     from: Option<QueryTime>,
-    /// End of the report, in the same forms, rounded up in the same way. A date means the beginning of that day. Without it, now.
+    /// The end of the report, in the same formats as `from`, rounded up. A date means the start of that day. Default:
+    /// now.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
-    /// How to group the rows: `hour` or `day`, and `team`, `agent` or `label`. Separate two words by a comma. Without it, you get one row.
+    /// How to group the rows: by `hour` or `day`, by `team`, `agent` or `label`, or by one of each, separated by a
+    /// comma. If omitted, one row is returned.
     #[param(max_length = 32, nullable = false, example = "day,agent")]
     group_by: Option<String>,
-    /// Name of an IANA time zone, by which days begin and end. Without it, the zone of the site's opening hours is used, or else UTC.
+    /// The IANA time zone used for day boundaries. Default: the time zone of the site's business hours, or UTC if it
+    /// has none.
     #[param(max_length = 256, nullable = false, example = "Asia/Shanghai")]
     zone: Option<String>,
-    /// Count only what concerns this team.
+    /// Count only this team's activity.
     #[param(min_length = 1, max_length = 256, nullable = false)]
     team: Option<String>,
-    /// Count only what concerns this agent.
+    /// Count only this agent's activity.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     agent: Option<String>,
     /// Count only conversations with this label.
     #[param(max_length = 64, nullable = false)]
     label: Option<String>,
-    /// Format of the report: `json` or `csv`. Without it, the `Accept` header decides; the default is JSON.
+    /// The report format: `json` or `csv`. If omitted, the `Accept` header is used. Default: `json`.
     #[param(inline, nullable = false)]
     format: Option<Format>,
 }
@@ -114,11 +118,13 @@ impl ReportQuery {
                 _ => true,
             };
             if was_named {
-                return Err(Problem::bad_request("group_by is hour or day, and team, agent or label"));
+                return Err(Problem::bad_request(
+                    "group_by accepts at most one of hour and day, and at most one of team, agent and label",
+                ));
             }
         }
         if self.label.as_ref().is_some_and(|label| label.len() > chat::limits::LABEL_BYTES_MAX) {
-            return Err(Problem::bad_request("no label is that long"));
+            return Err(Problem::bad_request("label is too long"));
         }
         let team: Option<TeamId> = id_of("team", self.team.as_deref())?;
         let agent: Option<AgentId> = id_of("agent", self.agent.as_deref())?;
@@ -131,7 +137,7 @@ impl ReportQuery {
             (Some((kind, id)), None, apart) if apart.is_none_or(|apart| apart == kind) => (kind, id),
             // No figures are stored for both together.
             _ => {
-                return Err(Problem::bad_request("figures are kept by team, by agent or by label, not by two of them"));
+                return Err(Problem::bad_request("a report can filter or group by only one of team, agent and label"));
             }
         };
         let is_apart = id.is_none() && self.label.is_none() && kind != ReportKind::Site;
@@ -157,9 +163,9 @@ impl ReportQuery {
         let first = u32::try_from(from / asked.unit.ms()).unwrap_or(u32::MAX);
         let max = if asked.kind == ReportKind::Site { HOURS_MAX } else { HOURS_APART_MAX };
         match () {
-            () if from >= to || end <= first => Err(Problem::bad_request("from is before to")),
+            () if from >= to || end <= first => Err(Problem::bad_request("from must be before to")),
             () if end - first > max * asked.unit.per_hour() => {
-                Err(Problem::bad_request(format!("a report like that is over {} days at most", max / 24)))
+                Err(Problem::bad_request(format!("this type of report can cover at most {} days", max / 24)))
             }
             () => Ok((first, end)),
         }
@@ -179,21 +185,23 @@ pub async fn summary(
     }
     let now_ms = cluster::shard::now_ms();
     let zone = zone_of(&app, site, &query, &asked).await?;
-    let tz =
-        crate::site::business_hours::zone(&zone).ok_or_else(|| Problem::bad_request("there is no such time zone"))?;
+    let tz = crate::site::business_hours::zone(&zone)
+        .ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))?;
     if app.cluster.version() >= QUARTERS_SINCE && (asked.by == By::Day || query.has_dates()) {
         asked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
     }
     let (first, end) = query.range(&asked, now_ms, &tz)?;
     let starts = starts(asked.by, asked.unit, (first, end), &tz);
     if starts.len() > STRETCHES_MAX {
-        return Err(Problem::bad_request(format!("that is more than {STRETCHES_MAX} hours apart: ask for days")));
+        return Err(Problem::bad_request(format!(
+            "an hourly report can cover at most {STRETCHES_MAX} hours: group by day instead"
+        )));
     }
     let (sums, missing) = gather(&app, site, &asked, &starts, end, now_ms).await?;
     let is_csv = wants_csv(&query, &request);
     if is_csv && !missing.is_empty() {
         // A CSV file cannot say that figures are missing.
-        return Err(Problem::unavailable(format!("{} has no leader just now, try again", missing[0])));
+        return Err(Problem::unavailable(format!("{} has no leader right now: try again in a moment", missing[0])));
     }
     let rows = rows_of(&app, &asked, &starts, end, &tz, sums)?;
     let (from, to) = (asked.unit.begins_ms(first), asked.unit.begins_ms(end));
@@ -245,7 +253,7 @@ pub async fn median_response_ms(app: &Data<App>, site: SiteId) -> Result<Option<
     let (first, end) = query.range(&asked, now_ms, &TimeZone::UTC)?;
     let (sums, missing) = gather(app, site, &asked, &[first], end, now_ms).await?;
     if !missing.is_empty() {
-        return Err(Problem::unavailable(format!("{} has no leader just now, try again", missing[0])));
+        return Err(Problem::unavailable(format!("{} has no leader right now: try again in a moment", missing[0])));
     }
     Ok(sums.into_values().next().and_then(|(_, figures)| figures.first_response.percentile_ms(50)))
 }
@@ -294,7 +302,9 @@ fn add(sums: &mut Sums, told: ReportSum) -> Result<(), Problem> {
     }
     sum.merge(&figures);
     if sums.len() > ROWS_MAX {
-        return Err(Problem::bad_request(format!("that is more than {ROWS_MAX} rows: ask for less at once")));
+        return Err(Problem::bad_request(format!(
+            "the report has more than {ROWS_MAX} rows: use a shorter period or a filter"
+        )));
     }
     Ok(())
 }

@@ -49,10 +49,10 @@ pub async fn put<T: Serialize>(
     name: String,
     value: Option<&T>,
 ) -> Result<String, Problem> {
-    let fault = |_| Problem::fault("it cannot be written");
+    let fault = |_| Problem::fault("the item could not be encoded");
     let text = value.map(serde_json::to_string).transpose().map_err(fault)?;
     if text.as_ref().is_some_and(|text| text.len() > chat::limits::RESOURCE_ITEM_BYTES_MAX) {
-        return Err(Problem::refused("it has more than 16384 bytes in all"));
+        return Err(Problem::refused("the item must be at most 16384 bytes in total"));
     }
     if kind.version() > app.cluster.version() {
         return Err(Problem::refused(UPGRADE_FIRST));
@@ -116,7 +116,9 @@ pub fn checked_name(name: &str) -> Result<&str, Problem> {
     if is_name {
         Ok(name)
     } else {
-        Err(Problem::refused("a name has 1 to 64 bytes of letters, digits or -_., and is not dots alone"))
+        Err(Problem::refused(
+            "the name must be 1 to 64 bytes of letters, digits or -_. and cannot consist only of dots",
+        ))
     }
 }
 
@@ -132,7 +134,9 @@ pub fn checked_title(name: &str) -> Result<&str, Problem> {
     if is_title {
         Ok(name)
     } else {
-        Err(Problem::refused("a name has 1 to 100 bytes without a slash or a line break, and is not dots alone"))
+        Err(Problem::refused(
+            "the name must be 1 to 100 bytes with no slashes or line breaks, and cannot consist only of dots",
+        ))
     }
 }
 

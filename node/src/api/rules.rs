@@ -30,17 +30,19 @@ const TRIES: usize = 5;
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rules {
-    /// The routes. The first one whose conditions all hold is used.
+    /// The routing rules. The first rule whose conditions all match is used.
     #[serde(default)]
     #[schema(max_items = 256)]
     pub routes: Vec<RouteView>,
-    /// Seconds after a conversation during which the visitor's next one goes to the same agent first; 0: never.
+    /// For this many seconds after a conversation, a returning visitor is routed to the same agent first. 0 disables
+    /// this.
     #[serde(default)]
     pub sticky_s: u32,
-    /// Seconds after which an agent who is disconnected loses their open conversations to the queue; 0: never.
+    /// Seconds before a disconnected agent's open conversations return to the queue. 0 disables this.
     #[serde(default = "requeue_s")]
     pub requeue_s: u32,
-    /// Opening hours. Outside of them, agents get no conversations by themselves. Without any, the site is always open.
+    /// The business hours. Conversations are not assigned automatically outside them. If not set, the site is always
+    /// open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hours: Option<HoursView>,
 }
@@ -53,11 +55,12 @@ fn requeue_s() -> u32 {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RouteView {
-    /// The conditions. A route without any is always used.
+    /// The conditions. A rule with no conditions always matches.
     #[serde(default)]
     #[schema(max_items = 32)]
     pub when: Vec<ConditionView>,
-    /// The team that gets the conversation, unless the visitor chose one. Without it, one of the teams that share the rest gets it.
+    /// The team that gets the conversation, unless the visitor chose one. If omitted, one of the teams with `shares`
+    /// enabled gets it.
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
@@ -70,7 +73,7 @@ pub struct RouteView {
     pub priority: u8,
 }
 
-/// A condition on a fact about the visitor. Give exactly one of `is`, `starts_with` and `contains`.
+/// A condition on a fact about the visitor. Specify exactly one of `is`, `starts_with` and `contains`.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConditionView {
@@ -85,21 +88,22 @@ pub struct ConditionView {
     pub contains: Option<String>,
 }
 
-/// The rules to set. In the API of a site, what is left out stays as it is. In the admin API, it returns to its default.
+/// The rules to set. The site API leaves omitted fields unchanged. The admin API resets them to their defaults.
 #[derive(Debug, Clone, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RulesBody {
-    /// The routes. The first one whose conditions all hold is used; `[]` removes all.
+    /// The routing rules. The first rule whose conditions all match is used. Send `[]` to remove all rules.
     #[serde(default)]
     #[schema(max_items = 256)]
     pub routes: Option<Vec<RouteView>>,
-    /// Seconds after a conversation during which the visitor's next one goes to the same agent first; 0: never.
+    /// For this many seconds after a conversation, a returning visitor is routed to the same agent first. 0 disables
+    /// this.
     #[serde(default)]
     pub sticky_s: Option<u32>,
-    /// Seconds after which an agent who is disconnected loses their open conversations to the queue; 0: never.
+    /// Seconds before a disconnected agent's open conversations return to the queue. 0 disables this.
     #[serde(default)]
     pub requeue_s: Option<u32>,
-    /// Opening hours. Outside of them, agents get no conversations by themselves. Null: the site is always open.
+    /// The business hours. Conversations are not assigned automatically outside them. If null, the site is always open.
     #[serde(default, deserialize_with = "told")]
     #[schema(value_type = Option<HoursView>)]
     pub hours: Option<Option<HoursView>>,
@@ -187,7 +191,9 @@ impl ConditionView {
             (Some(any), None, None) => Test::Is(sorted(any)),
             (None, Some(start), None) => Test::StartsWith(start),
             (None, None, Some(part)) => Test::Contains(part),
-            _ => return Err(Problem::refused("a condition needs exactly one of `is`, `starts_with` and `contains`")),
+            _ => {
+                return Err(Problem::refused("a condition requires exactly one of `is`, `starts_with` and `contains`"));
+            }
         };
         Ok(Condition { fact: self.fact, test })
     }
@@ -224,8 +230,7 @@ pub async fn set_rules(
     for _ in 0..TRIES {
         let now = rules_of(&app, site).await?;
         if expected.is_some_and(|tag| tag != "*" && tag != tag_of(&now)) {
-            let changed =
-                "somebody has changed the rules since you read them: read them again, then repeat your change";
+            let changed = "someone else has changed the rules: reload, then make your change again";
             return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
         }
         let before = rules_hash(&now.clone().rules()?);
@@ -236,7 +241,7 @@ pub async fn set_rules(
             return Ok(answer(&Rules::of(rules)));
         }
         if let Some(what) = fault_of_site(&rules) {
-            return Err(Problem::refused(format!("{what} is empty, too long, too many, or out of range")));
+            return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
         }
         let shard = app.cluster.router.shard_of(Target::Desk(site));
         let command = Command::ChangeSite { site, rules: Box::new(rules.clone()), before };
@@ -244,10 +249,10 @@ pub async fn set_rules(
             ShardReply::Done => return Ok(answer(&Rules::of(rules))),
             ShardReply::Refused(Refused::Changed) => {}
             ShardReply::Refused(_) => return Err(Problem::refused("this change is not allowed")),
-            _ => return Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+            _ => return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
         }
     }
-    Err(Problem::conflict("others are changing the rules just now: try again"))
+    Err(Problem::conflict("the rules are being changed by another request: try again"))
 }
 
 #[cfg(test)]

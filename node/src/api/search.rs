@@ -31,54 +31,55 @@ const LIMIT_DEFAULT: u32 = 20;
 /// Most hits of one answer.
 const LIMIT_MAX: u32 = 100;
 
-/// Who wrote the text.
+/// The author of the text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum By {
     Visitor,
     Agent,
     System,
-    /// A note by an agent, for other agents.
+    /// A private note by an agent.
     Note,
 }
 
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct SearchQuery {
-    /// Words that must all be in the text. Put quotation marks around words that follow each other. Without it, you find everything. Customers are
-    /// found by `who` of `GET /v1/inbox`.
+    /// The words to search for. All must match. Use quotation marks for a phrase. If omitted, everything matches. To
+    /// search for visitors, use `who` on `GET /v1/inbox`.
     #[param(max_length = 512, nullable = false)]
     q: Option<String>,
     #[param(inline, nullable = false)]
     by: Option<By>,
-    /// Find only texts from this time or later: milliseconds since 1970, a time like `2026-12-17T08:00:00Z`, or a date (UTC).
+    /// Match only text written at or after this time: milliseconds since 1970, a timestamp like `2026-12-17T08:00:00Z`,
+    /// or a date (UTC).
     #[param(value_type = Option<u64>, nullable = false)]
     from: Option<QueryTime>,
-    /// Find only texts from before this time, in the same forms.
+    /// Match only text written before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
-    /// Find only sessions whose conversation belongs to this agent, or did last.
+    /// Filter by the current or last assigned agent.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     agent: Option<String>,
-    /// Find only sessions whose conversation was given to this team, or whose visitor chose it.
+    /// Filter by the team that was assigned, or that the visitor chose.
     #[param(min_length = 1, max_length = 256, nullable = false)]
     team: Option<String>,
-    /// Find only sessions whose conversation has this label.
+    /// Filter by conversation label.
     #[param(max_length = 64, nullable = false)]
     label: Option<String>,
-    /// Find only sessions whose conversation is in one of these states, separated by commas: `open`, `waiting`, `snoozed`, `closed`.
+    /// Filter by a comma-separated list of states: `open`, `waiting`, `snoozed`, `closed`.
     #[param(pattern = "^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$", nullable = false)]
     state: Option<String>,
-    /// Find only sessions whose visitor last gave this rating or a better one: 1 to 5.
+    /// The minimum value of the visitor's latest rating, from 1 to 5.
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_min: Option<u8>,
-    /// Find only sessions whose visitor last gave this rating or a worse one: 1 to 5.
+    /// The maximum value of the visitor's latest rating, from 1 to 5.
     #[param(minimum = 1, maximum = 5, nullable = false)]
     rating_max: Option<u8>,
-    /// Find only visitors who write by this channel.
+    /// Filter by the visitor's channel.
     #[param(inline, nullable = false)]
     channel: Option<ChannelName>,
-    /// Return the hits after this one: the `next` of the page before.
+    /// The pagination cursor: the `next` value of the previous page.
     #[param(max_length = 128, nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 100, nullable = false)]
@@ -89,13 +90,14 @@ pub struct SearchQuery {
 pub struct SearchView {
     /// The hits, newest first.
     pub hits: Vec<HitView>,
-    /// Send this as `after` to get the next page; null when there are no more. A page may be short or empty and still not be the last.
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
     pub next: Option<String>,
-    /// Number of events that cannot be found yet. It is usually 0 a second or two after the last event.
+    /// The number of events not yet indexed. It usually drops to 0 a second or two after the last event.
     pub behind: u64,
 }
 
-/// A message or note that was found.
+/// A matching message or note.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct HitView {
     #[schema(value_type = String)]
@@ -111,11 +113,11 @@ pub struct HitView {
     pub author: Option<AgentId>,
     /// Current state of the session's conversation.
     pub state: SessionState,
-    /// The agent who has the conversation, or had it last.
+    /// The current or last assigned agent.
     #[schema(value_type = Option<String>)]
     pub agent: Option<AgentId>,
     pub labels: Vec<String>,
-    /// A piece of the text. Put the parts together in this order.
+    /// An excerpt of the text. Concatenate the parts in order.
     pub snippet: Vec<PartView>,
 }
 
@@ -123,11 +125,11 @@ pub struct HitView {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct PartView {
     pub text: String,
-    /// True when this part matches the search.
+    /// Whether this part matches the search.
     pub found: bool,
 }
 
-/// The filters of a search, in the same form for `GET /v1/search` and for saved views.
+/// Search filters, used by both `GET /v1/search` and saved views.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Filters {
@@ -137,11 +139,11 @@ pub struct Filters {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub by: Option<By>,
-    /// Only texts from this time or later, in milliseconds since 1970.
+    /// Match only text written at or after this time, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub from: Option<u64>,
-    /// Only texts from before this time, in milliseconds since 1970.
+    /// Match only text written before this time, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub to: Option<u64>,
@@ -173,7 +175,7 @@ fn state_filter() -> RefOr<Schema> {
     let text = || ObjectBuilder::new().schema_type(SchemaType::new(Type::String));
     let one = text().enum_values(Some(["open", "waiting", "snoozed", "closed"]));
     let several = text().pattern(Some("^(open|waiting|snoozed|closed)(,(open|waiting|snoozed|closed))*$"));
-    let about = "Only sessions in this state, or in one of these, such as `open,waiting`.";
+    let about = "Filter by one or more states, such as `open,waiting`.";
     AnyOfBuilder::new().item(one).item(several).description(Some(about)).into()
 }
 
@@ -183,7 +185,9 @@ fn state_filter() -> RefOr<Schema> {
 pub fn ratings(min: Option<u8>, max: Option<u8>) -> Result<Option<(u8, u8)>, Problem> {
     let (low, high) = (min.unwrap_or(1), max.unwrap_or(SCORE_MAX));
     if low < 1 || high > SCORE_MAX || low > high {
-        return Err(Problem::bad_request("rating_min and rating_max are 1 to 5, and the first is not the larger"));
+        return Err(Problem::bad_request(
+            "rating_min and rating_max must be 1 to 5, and rating_min must not exceed rating_max",
+        ));
     }
     Ok((min.is_some() || max.is_some()).then_some((low, high)))
 }
@@ -200,10 +204,10 @@ impl Filters {
         match read {
             Some(Ok(Ok(()))) => {}
             Some(Ok(Err(error))) => return Err(Problem::bad_request(error.to_string())),
-            Some(Err(_)) | None => return Err(Problem::unavailable("this node is stopping")),
+            Some(Err(_)) | None => return Err(Problem::unavailable("this node is shutting down")),
         }
         if self.label.as_ref().is_some_and(|label| label.len() > chat::limits::LABEL_BYTES_MAX) {
-            return Err(Problem::bad_request("no label is that long"));
+            return Err(Problem::bad_request("label is too long"));
         }
         Ok(SearchAsk {
             site,
@@ -232,11 +236,13 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
         query.into_inner();
     let limit = limit.unwrap_or(LIMIT_DEFAULT);
     if !(1..=LIMIT_MAX).contains(&limit) {
-        return Err(Problem::bad_request("limit is 1 to 100"));
+        return Err(Problem::bad_request("limit must be 1 to 100"));
     }
     let after = match after {
         None => None,
-        Some(text) => Some(place_of(&text).ok_or_else(|| Problem::bad_request("after is not the next of a page"))?),
+        Some(text) => Some(
+            place_of(&text).ok_or_else(|| Problem::bad_request("after must be the `next` value of an earlier page"))?,
+        ),
     };
     let ms = |time: QueryTime| time.ms(&TimeZone::UTC);
     let (from, to) = (from.map(ms), to.map(ms));
@@ -253,7 +259,9 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
                     Ok(page)
                 }
                 ShardReply::Refused(refused) => Err(refusal(&refused)),
-                _ => Err(Problem::unavailable(format!("{shard} has no leader or no index just now, try again"))),
+                _ => Err(Problem::unavailable(format!(
+                    "{shard} has no leader or no search index right now: try again in a moment"
+                ))),
             }
         }
     });

@@ -24,7 +24,7 @@ use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A conversation that the agent has.
+/// A conversation assigned to the agent.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct OpenOfMine {
     #[schema(value_type = String)]
@@ -38,7 +38,7 @@ pub struct OfferOfMine {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub offer: u64,
-    /// When the offer ends, in milliseconds since 1970. Then another agent is asked.
+    /// When the offer expires, in milliseconds since 1970. The conversation is then offered to another agent.
     pub until_ms: u64,
 }
 
@@ -55,7 +55,8 @@ pub struct MentionOfMine {
 pub struct SeatOfMine {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
-    /// True when the agent has a console connected. Without one, they get no conversations, whatever their state is.
+    /// Whether the agent has a console connected. Disconnected agents are not assigned conversations, regardless of
+    /// their status.
     pub connected: bool,
     /// The state that the agent has set.
     pub state: State,
@@ -89,7 +90,7 @@ pub async fn seat_here(node: &ClusterNode, agent: AgentId) -> Result<SeatOfMine,
 fn me(caller: &Caller) -> Result<AgentId, Problem> {
     match caller.who {
         Who::Agent { agent, .. } => Ok(agent),
-        Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "a key has no seat")),
+        Who::Key { .. } => Err(Problem::new(StatusCode::FORBIDDEN, "API keys do not have a seat: sign in as an agent")),
     }
 }
 
@@ -207,7 +208,7 @@ async fn mine(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversa
     let agent = me(caller)?;
     let view = settled(app, session, Holder::Is(agent)).await?;
     if view.agent.is_none() && view.conversation.is_some() {
-        return Err(Problem::unavailable("the conversation is on its way to you: look again in a moment"));
+        return Err(Problem::unavailable("the conversation is still being assigned to you: check again in a moment"));
     }
     Ok(Json(view.shown))
 }
@@ -227,14 +228,14 @@ async fn at_desk(
     Ok(session)
 }
 
-/// How far the agent has received and read a session.
+/// The agent's delivery and read positions in a session.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CursorBody {
-    /// Number of the newest event that has arrived; at least `read`.
+    /// The sequence number of the latest event received. Must be at least `read`.
     #[serde(default)]
     pub received: u64,
-    /// Number of the newest event that the agent has read. The visitor sees it.
+    /// The sequence number of the latest event read. The visitor sees this as a read receipt.
     #[serde(default)]
     pub read: u64,
 }

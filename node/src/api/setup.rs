@@ -28,11 +28,12 @@ const LINK_KNOWN_WITHIN: Duration = Duration::from_secs(3);
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SetupBody {
-    /// The link that the first start showed, or its part behind `#start=`.
+    /// The setup link printed at first startup, or the part of it after `#start=`.
     link: String,
-    /// Name of your site, 1 to 64 letters, digits or -_.@. If the site exists, like `demo`, you become its owner.
+    /// Your site's name: 1 to 64 letters, digits or -_.@. If the site already exists, such as `demo`, you become its
+    /// owner.
     site: String,
-    /// Name of your login, 1 to 64 letters, digits or -_.@
+    /// Your username: 1 to 64 letters, digits or -_.@
     name: String,
     /// Your password: at least 8 characters, and not a common one.
     #[schema(max_length = 1024, format = "password", write_only)]
@@ -51,7 +52,7 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
     let created = create_owner(&app, &link, site, name, password).await;
     claim.end(&app, created.is_ok()).await;
     let (agent, site) = created?;
-    tracing::info!(%agent, %site, "the first owner was created by the setup link");
+    tracing::info!(%agent, %site, "the first owner was created using the setup link");
     log_in_after_password(&app, (agent, site, AgentRole::Owner), &request, SETUP_PATH).await
 }
 
@@ -71,27 +72,28 @@ async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Resul
     }
     let address = crate::util::client_address::of(request, &app.trusted_proxies);
     let attempt = app.logins.admit(Account::Setup, address, Instant::now());
-    let attempt = attempt.map_err(|wait| too_many("too many wrong links", wait))?;
+    let attempt = attempt.map_err(|wait| too_many("too many invalid links", wait))?;
     let node = app.cluster.clone();
     let is_current = app.on_raft(async move { node.meta_catch_up(LINK_KNOWN_WITHIN).await }).await;
     if is_current != Some(true) {
         app.logins.undo(&attempt);
-        return Err(Problem::unavailable("this node cannot tell just now whether the link is valid, try again"));
+        return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
     }
     if is_valid()? {
         app.logins.undo(&attempt);
         return Ok(());
     }
-    tracing::warn!(address = %audit::address_text(address), "somebody sent a wrong setup link");
+    tracing::warn!(address = %audit::address_text(address), "received an invalid setup link");
     Err(unusable(app))
 }
 
 /// Says why the link cannot be used, and what to do instead.
 fn unusable(app: &App) -> Problem {
     Problem::refused(match read_meta(app, setup_link::has_owner) {
-        Ok(true) => "this cluster has an owner already: log in at /console/, or ask the owner for an account",
+        Ok(true) => "this cluster already has an owner: sign in at /console/, or ask the owner for an account",
         _ => {
-            "this link was used already, or has expired: create a new one with `everdesk admin setup-links create` on a node"
+            "this link has already been used or has expired: create a new one with `everdesk \
+                admin setup-links create` on a node"
         }
     })
 }
@@ -107,7 +109,7 @@ impl Claim {
     /// Another request uses the link, or has used it.
     async fn of(app: &App, link: TokenHash) -> Result<Claim, Problem> {
         let mut holder = [0; 16];
-        getrandom::fill(&mut holder).map_err(|_| Problem::fault("no randomness"))?;
+        getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
         let holder = u128::from_le_bytes(holder);
         // The keys of operators begin with the site 0.
         let mut key = link;
@@ -115,7 +117,7 @@ impl Claim {
         match propose(app, MetaCommand::BeginOnce { key, request: link, holder }).await? {
             MetaReply::Once(OnceState::Go) => Ok(Claim { key, holder }),
             MetaReply::Once(OnceState::Held) => {
-                Err(Problem::conflict("somebody is using this link right now: try again in a minute"))
+                Err(Problem::conflict("this link is being used by another request: try again in a minute"))
             }
             MetaReply::Once(OnceState::Answered(_) | OnceState::Other) => Err(unusable(app)),
             _ => Err(unexpected()),
@@ -145,7 +147,7 @@ async fn create_owner(
     }
     let known = read_meta(app, |state| state.site_by_name(&site).map(|(site, _)| (site, state.is_closed(site))))?;
     let site = match known {
-        Some((_, true)) => return Err(Problem::refused("site: this site is closed, choose another name")),
+        Some((_, true)) => return Err(Problem::refused("site: this site is closed: choose another name")),
         Some((site, false)) => site,
         None => match propose(app, MetaCommand::AddSite { name: site }).await? {
             MetaReply::Site { site } => site,

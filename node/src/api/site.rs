@@ -18,13 +18,13 @@ use utoipa::ToSchema;
 /// Length of a new identity key, in bytes.
 const KEY_BYTES: usize = 32;
 
-/// Whether visitors must prove who they are.
+/// Whether identity verification is required for visitors.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Identity {
-    /// Visitors may prove who they are.
+    /// Identity verification is optional.
     Optional,
-    /// Visitors without a proof are refused.
+    /// Unverified visitors are rejected.
     Required,
 }
 
@@ -46,33 +46,33 @@ impl From<Identity> for IdentityMode {
     }
 }
 
-/// The settings to change. What you leave out stays as it is.
+/// The settings to update. Omitted fields are unchanged.
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettingsBody {
-    /// Days after which the events of closed conversations are erased; 0: never.
+    /// Days before the events of closed conversations are erased. 0 keeps them forever.
     #[serde(default)]
     #[schema(maximum = 36500)]
     pub retention_days: Option<u32>,
     #[serde(default)]
     pub identity: Option<Identity>,
-    /// Days after which the events of closed conversations are moved to the archive; 0: never.
+    /// Days before the events of closed conversations are archived. 0 disables archiving.
     #[serde(default)]
     #[schema(maximum = 36500)]
     pub archive_after_days: Option<u32>,
-    /// Hours after which a file that was sent in a message is moved to the archive; 0: at once; null: never.
+    /// Hours before an attachment is archived. 0 archives it immediately, and null disables archiving.
     #[serde(default, deserialize_with = "told")]
     #[schema(value_type = Option<u32>, maximum = 876000)]
     pub archive_files_after_hours: Option<Option<u32>>,
-    /// Days after which an unused login of an agent ends; 0: never.
+    /// Days of inactivity before an agent's login expires. 0 disables this limit.
     #[serde(default)]
     #[schema(maximum = 36500)]
     pub login_idle_days: Option<u32>,
-    /// Days after which every login of an agent ends, used or not; 0: never.
+    /// Days before an agent's login expires, regardless of activity. 0 disables this limit.
     #[serde(default)]
     #[schema(maximum = 36500)]
     pub login_max_days: Option<u32>,
-    /// True keeps visitors logged in when you remove the identity key that proved who they are.
+    /// Whether visitors stay signed in after you remove the identity key that verified them.
     #[serde(default)]
     pub keep_logins_of_removed_keys: Option<bool>,
 }
@@ -86,13 +86,13 @@ fn told<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Option<u32>>, D::Er
 pub struct SettingsView {
     pub retention_days: u32,
     pub archive_after_days: u32,
-    /// Hours after which files are moved to the archive; null when they stay on the nodes.
+    /// Hours after which files are moved to the archive, or null if they stay on the nodes.
     pub archive_files_after_hours: Option<u32>,
     pub login_idle_days: u32,
     pub login_max_days: u32,
     pub keep_logins_of_removed_keys: bool,
     pub identity: Identity,
-    /// Names of the keys with which the site signs who its visitors are.
+    /// The names of the site's identity verification keys.
     pub identity_keys: Vec<String>,
 }
 
@@ -120,7 +120,7 @@ fn may_shorten(caller: &Caller) -> Result<(), Problem> {
     match &caller.who {
         Who::Key { scopes, .. } if !scopes.iter().any(|scope| scope == erase) => Err(Problem::new(
             StatusCode::FORBIDDEN,
-            format!("a shorter retention_days erases: this needs {erase}, too"),
+            format!("shortening retention_days erases data, so it also requires {erase}"),
         )),
         _ => Ok(()),
     }
@@ -174,13 +174,14 @@ pub struct OfKey {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MadeIdentityKey {
     pub name: String,
-    /// Sign with this text as it stands: it is the secret of HS256 and the key of HMAC-SHA256. It is shown only here, so store it now.
+    /// The secret for HS256 and HMAC-SHA256. Use the string as is, without decoding it. It is returned only once, so
+    /// store it now.
     pub secret: String,
 }
 
 pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<OfKey>) -> Answer<MadeIdentityKey> {
     let mut key = [0; KEY_BYTES];
-    getrandom::fill(&mut key).map_err(|_| Problem::fault("no randomness"))?;
+    getrandom::fill(&mut key).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let name = of.name.clone();
     let key = SecretBytes(key.to_vec());
     let secret = visitor_identity::shown(&key);

@@ -38,7 +38,7 @@ p{margin:.125rem 0;white-space:pre-wrap;overflow-wrap:anywhere}.note{background:
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Format {
-    /// A web page that can be printed.
+    /// A printable web page.
     Html,
     Json,
 }
@@ -49,19 +49,19 @@ pub struct TranscriptQuery {
     /// Format of the transcript: `html` (the default) or `json`.
     #[param(inline, nullable = false)]
     format: Option<Format>,
-    /// True includes the notes between agents.
+    /// Set to true to include private notes.
     #[param(nullable = false)]
     notes: Option<bool>,
 }
 
-/// What was said in a session.
+/// The transcript of a session.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Transcript {
     /// Name of the site.
     pub site: String,
     #[schema(value_type = String)]
     pub session: SessionId,
-    /// True when older messages are missing, because the session is too long.
+    /// Whether older messages were omitted because the session is too long.
     pub cut: bool,
     pub lines: Vec<Line>,
 }
@@ -71,14 +71,14 @@ pub struct Line {
     pub seq: u64,
     /// When it was written (RFC 3339).
     pub at: String,
-    /// Who wrote it: the name of an agent, `visitor` or `system`.
+    /// The author: an agent's name, `visitor` or `system`.
     pub from: String,
-    /// The text after the last edit; null when it was taken back.
+    /// The text after the last edit, or null if the message was unsent.
     pub text: Option<String>,
-    /// Names of the files that were sent with it.
+    /// The names of the attached files.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<String>,
-    /// True for a note between agents.
+    /// Whether this is a private note.
     pub note: bool,
 }
 
@@ -163,7 +163,7 @@ impl Transcript {
     pub fn html(&self, clock: &SiteClock) -> String {
         let line = |line: &Line| {
             let text = line.text.as_deref().map_or_else(
-                || "<p><i>taken back</i></p>".to_owned(),
+                || "<p><i>This message was unsent.</i></p>".to_owned(),
                 |text| {
                     format!("<p dir=\"auto\"{}>{}</p>", if line.note { " class=\"note\"" } else { "" }, escaped(text))
                 },
@@ -176,7 +176,7 @@ impl Transcript {
         };
         let title = escaped(&format!("{} {}", self.site, self.session));
         let lines: String = self.lines.iter().map(line).collect();
-        let cut = if self.cut { "<p>There is more before this.</p>\n" } else { "" };
+        let cut = if self.cut { "<p>Earlier messages are not included.</p>\n" } else { "" };
         format!(
             "<!doctype html>\n<html><head><meta charset=\"utf-8\"><title>{title}</title><style>{STYLE}</style></head>\n<body><h1>{title}</h1>\n{cut}<ol>\n{lines}</ol></body></html>\n"
         )

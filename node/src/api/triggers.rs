@@ -25,20 +25,20 @@ pub struct TriggerView {
     pub rule: Rule,
 }
 
-/// A trigger with its counts.
+/// A trigger with its statistics.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct CountedTrigger {
     #[serde(flatten)]
     pub trigger: TriggerView,
-    /// How often the trigger has written to a visitor.
+    /// How many times the trigger has sent its message.
     pub spoken: u64,
-    /// How often the visitor wrote within a day, before anything else was said.
+    /// How many times the visitor replied within a day, before any other message was sent.
     pub answered: u64,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct TriggersView {
-    /// The triggers, in the order of their names.
+    /// The triggers, sorted by name.
     pub triggers: Vec<CountedTrigger>,
 }
 
@@ -68,7 +68,7 @@ pub async fn set(
     let name = resources::checked_title(&of.name)?.to_owned();
     // Pages name the trigger that fires, and a longer name is refused there.
     if name.len() > TRIGGER_BYTES_MAX {
-        return Err(Problem::refused("the name of a trigger has at most 64 bytes"));
+        return Err(Problem::refused("a trigger name must be at most 64 bytes"));
     }
     if let Some(fault) = rule.fault() {
         return Err(Problem::refused(fault));
@@ -76,7 +76,7 @@ pub async fn set(
     // Two people who add the last one at the same time may exceed the limit by one. That does no harm.
     let all: Vec<(String, Rule)> = resources::all(&app, site, ItemKind::Trigger).await?;
     if all.iter().filter(|(known, _)| !is_same(known, &name)).count() >= TRIGGERS_MAX {
-        return Err(Problem::refused("a site has at most 100 triggers"));
+        return Err(Problem::refused("a site can have at most 100 triggers"));
     }
     let name = resources::put(&app, site, ItemKind::Trigger, name, Some(&rule)).await?;
     Ok(Json(TriggerView { name, rule }))

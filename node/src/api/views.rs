@@ -27,13 +27,13 @@ struct Kept {
 pub struct ViewView {
     pub name: String,
     pub filters: Filters,
-    /// True when only you can see and use the view.
+    /// Whether this is a personal view that only you can see and use.
     pub mine: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Views {
-    /// The views by name, your own first.
+    /// The views, sorted by name, with personal views first.
     pub views: Vec<ViewView>,
 }
 
@@ -42,7 +42,7 @@ pub struct Views {
 pub struct ViewBody {
     /// The filters of the view, as for `GET /v1/search`.
     pub filters: Filters,
-    /// True makes the view for yourself only.
+    /// Set to true to create a personal view.
     #[serde(default)]
     pub mine: bool,
 }
@@ -50,7 +50,7 @@ pub struct ViewBody {
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct WhoseQuery {
-    /// True removes your own view.
+    /// Set to true to remove your personal view.
     #[param(nullable = false)]
     mine: Option<bool>,
 }
@@ -72,10 +72,10 @@ fn agent_of(caller: &Caller) -> Option<AgentId> {
 fn name_for(caller: &Caller, name: &str, mine: bool) -> Result<String, Problem> {
     let name = resources::checked_title(name)?;
     match (mine, agent_of(caller)) {
-        (true, None) => Err(Problem::refused("a key has none of its own")),
+        (true, None) => Err(Problem::refused("API keys cannot have personal views")),
         (true, Some(agent)) => Ok(format!("{agent}/{name}")),
         (false, _) if caller.role() < AgentRole::Supervisor => {
-            let detail = "only supervisors change what others use, too: say mine";
+            let detail = "only supervisors can change shared views: set mine to true for a personal one";
             Err(Problem::new(StatusCode::FORBIDDEN, detail))
         }
         (false, _) => Ok(format!("/{name}")),

@@ -35,7 +35,7 @@ const EXPORT_EVENTS_MAX: usize = 10_000;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BlockBody {
-    /// How many seconds the visitor is blocked. Without it, the visitor is blocked until you unblock them.
+    /// How many seconds to block the visitor for. If omitted, the block lasts until you remove it.
     #[serde(default)]
     #[schema(minimum = 1, maximum = 315_360_000)]
     pub for_s: Option<u64>,
@@ -58,7 +58,7 @@ pub async fn block(
     let until_ms = match body.for_s {
         None => u64::MAX >> 1,
         Some(seconds) if (1..=BLOCK_S_MAX).contains(&seconds) => now_ms() + seconds * 1_000,
-        Some(_) => return Err(Problem::refused("a block lasts 1 to 315360000 seconds")),
+        Some(_) => return Err(Problem::refused("for_s must be 1 to 315360000 seconds")),
     };
     set_block(&app, site, &path.session, Some(until_ms)).await
 }
@@ -92,19 +92,20 @@ async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Export {
     pub session: Conversation,
-    /// Sessions that the visitor had before they proved who they are, oldest first.
+    /// The visitor's sessions from before they were verified, oldest first.
     pub earlier: Vec<Conversation>,
-    /// All events, oldest first: those of `earlier`, then those of `session`. They have the form that agents get, see `event` in docs/PROTOCOL.md.
+    /// All events, oldest first: those of `earlier`, then those of `session`. They use the format that agents receive.
+    /// See `event` in docs/PROTOCOL.md.
     #[schema(value_type = Vec<Object>)]
     pub events: Vec<client::Event<'static>>,
-    /// Send this as `after` to get the next part; null when this is the last.
+    /// Pass this as `after` to get the next page. Null on the last page.
     pub next: Option<String>,
 }
 
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct ExportQuery {
-    /// Return the part after this one: the `next` of the part before.
+    /// The pagination cursor: the `next` value of the previous page.
     #[param(pattern = "^(0|[1-9][0-9]{0,3})-(0|[1-9][0-9]{0,18})$", nullable = false)]
     after: Option<String>,
 }
@@ -122,7 +123,7 @@ pub async fn export(
     query: actix_web::web::Query<ExportQuery>,
 ) -> Answer<Export> {
     let view = view_of(&app, site, &path.visitor).await?;
-    let wrong = || Problem::bad_request("after: not the `next` of an export");
+    let wrong = || Problem::bad_request("after: must be the `next` value of an export");
     let place = query.after.as_deref().map_or(Ok((0, 0)), |text| place_of(text).ok_or_else(wrong));
     let (mut number, mut after) = place?;
     let mut views = Vec::new();
@@ -169,7 +170,7 @@ pub async fn end_logins(app: Data<App>, Tenant(site): Tenant, path: Path<OfVisit
 pub struct Erased {
     #[schema(value_type = Vec<String>)]
     pub erased: Vec<VisitorId>,
-    /// Ids for which this site has no visitor.
+    /// The IDs that do not match a visitor of this site.
     pub unknown: Vec<String>,
 }
 
@@ -190,7 +191,7 @@ pub struct EraseBody {
 /// Erases several visitors in the same way. Repeating it does no harm.
 pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<EraseBody>) -> Answer<Erased> {
     if !(1..=ERASE_MAX).contains(&body.visitors.len()) {
-        return Err(Problem::refused("1 to 100 visitors at once"));
+        return Err(Problem::refused("send 1 to 100 visitors per request"));
     }
     let mut told = Erased { erased: Vec::new(), unknown: Vec::new() };
     for visitor in &body.visitors {

@@ -32,24 +32,24 @@ const COUNTED_PAGES_MAX: usize = 16;
 const LAGS_MAX: usize = 100;
 
 fn kinds() -> RefOr<Schema> {
-    words(EVENT_KINDS.into_iter(), 0, "The kinds of events to send. Without any, all are sent.")
+    words(EVENT_KINDS.into_iter(), 0, "The kinds of events to send. If empty, all events are sent.")
 }
 
-/// Where to send the events of a site, and which ones.
+/// A webhook's URL and the events it subscribes to.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Webhook {
-    /// The address to which every event is posted.
+    /// The URL that events are posted to.
     #[schema(min_length = 1, max_length = 2048, example = "https://crm.example.com/everdesk")]
     pub url: String,
     #[serde(default)]
     #[schema(schema_with = kinds)]
     pub kinds: Vec<String>,
-    /// Seconds after which an event that could not be delivered becomes a dead letter.
+    /// Seconds before an undeliverable event becomes a dead letter.
     #[serde(default = "give_up_s")]
     #[schema(minimum = 1, maximum = 604800)]
     pub give_up_s: u32,
-    /// False pauses the webhook: events wait until it is true again.
+    /// Set to false to pause the webhook. Events are held until you resume it.
     #[serde(default = "is_on")]
     pub on: bool,
 }
@@ -70,7 +70,7 @@ pub struct WebhookView {
     pub name: String,
     #[serde(flatten)]
     pub rules: Webhook,
-    /// False after the cluster was restored from a backup. Create a new secret then: nothing is delivered without one.
+    /// False after the cluster is restored from a backup. Rotate the secret to resume deliveries.
     pub has_secret: bool,
 }
 
@@ -83,17 +83,18 @@ pub struct Webhooks {
 pub struct MadeWebhook {
     #[schema(value_type = String, example = "w1")]
     pub webhook: WebhookId,
-    /// The secret with which deliveries are signed, if the webhook is new. It is shown only here, so store it now.
+    /// The signing secret. It is returned only when the webhook is created, so store it now.
     #[schema(example = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD")]
     pub secret: Option<String>,
-    /// True when events from now on are delivered. False when a shard had no leader just now: its events are delivered once it has one.
+    /// Whether delivery has started on all shards. If false, a shard has no leader, and its events are delivered once
+    /// it has one.
     pub begun: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct WebhookSecret {
-    /// The new secret, which signs deliveries from now on. For a day, they are signed with the old one, too. It is shown only here, so store it
-    /// now.
+    /// The new signing secret. For one day, deliveries are also signed with the old secret. It is returned only once,
+    /// so store it now.
     #[schema(example = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD")]
     pub secret: String,
 }
@@ -102,18 +103,19 @@ pub struct WebhookSecret {
 pub struct WebhookStanding {
     #[serde(flatten)]
     pub view: WebhookView,
-    /// Number of events that wait for this webhook. When it is more than 10,000 events behind, those of other sites and kinds may be counted, too.
+    /// The number of events pending for this webhook. Above 10,000, the count may include events of other sites and
+    /// kinds.
     pub behind: u64,
-    /// Sessions whose events wait because one could not be delivered: the first 100.
+    /// The first 100 sessions whose events are held up by a failed delivery.
     pub lags: Vec<LagView>,
-    /// Number of all such sessions.
+    /// The total number of such sessions.
     pub lags_total: usize,
     pub dead: usize,
     /// Number of dead letters that were deleted to make room for newer ones.
     pub dropped: u64,
-    /// Number of events that were deleted before the receiver answered again.
+    /// The number of events that were deleted before the receiver recovered.
     pub missed: u64,
-    /// Shards that could not be asked, because they have no leader just now.
+    /// The shards that could not be queried because they currently have no leader.
     #[schema(value_type = Vec<String>)]
     pub silent: Vec<ShardId>,
 }
@@ -122,12 +124,12 @@ pub struct WebhookStanding {
 pub struct LagView {
     #[schema(value_type = String)]
     pub session: SessionId,
-    /// Number of the first event that waits.
+    /// The sequence number of the first pending event.
     pub seq: u64,
-    /// How many events wait.
+    /// The number of pending events.
     pub waiting: u64,
     pub tries: u32,
-    /// When the first delivery failed, in milliseconds since 1970; null when none was tried.
+    /// When the first delivery failed, in milliseconds since 1970, or null if none was tried.
     pub since_ms: Option<u64>,
     pub why: String,
 }
@@ -145,17 +147,17 @@ pub struct DeadLetterView {
     #[schema(value_type = String)]
     pub session: SessionId,
     pub seq: u64,
-    /// When delivery was given up, in milliseconds since 1970.
+    /// When delivery was abandoned, in milliseconds since 1970.
     pub at_ms: u64,
     pub why: String,
-    /// True while the event is being delivered again.
+    /// Whether the event is being replayed.
     pub replays: bool,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ReplayBody {
-    /// The dead letter to deliver again. Without it, all are delivered again.
+    /// The dead letter to replay. If omitted, all dead letters are replayed.
     #[serde(default)]
     #[schema(pattern = "^g[0-9]{1,10}-[0-9]{1,20}$", example = "g3-17", nullable = false)]
     pub letter: Option<String>,
@@ -230,7 +232,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, sees: SeesAddresses) -> 
 
 fn draw() -> Result<SecretBytes, Problem> {
     let mut secret = vec![0; SECRET_BYTES];
-    getrandom::fill(&mut secret).map_err(|_| Problem::fault("the system gives no random numbers"))?;
+    getrandom::fill(&mut secret).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     Ok(SecretBytes(secret))
 }
 
@@ -242,13 +244,16 @@ pub async fn set(
 ) -> Answer<MadeWebhook> {
     let Webhook { url, mut kinds, give_up_s, on } = body.into_inner();
     let parsed =
-        url.parse().map_err(|_| Problem::refused("url is not a URL: use one like https://example.com/hook"))?;
+        url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
     app.admin.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
     kinds.sort_unstable();
     kinds.dedup();
     if let Some(unknown) = kinds.iter().find(|kind| !EVENT_KINDS.contains(&kind.as_str())) {
-        return Err(Problem::refused(format!("kinds: there is no kind {unknown:?}, only {}", EVENT_KINDS.join(", "))));
+        return Err(Problem::refused(format!(
+            "kinds: unknown kind {unknown:?}: choose from {}",
+            EVENT_KINDS.join(", ")
+        )));
     }
     let rules = WebhookRules { url, kinds, give_up_s, on };
     let secret = draw()?;
@@ -381,7 +386,7 @@ async fn change(app: &Data<App>, webhook: WebhookId, shard: ShardId, change: Web
     match call_shard(app, shard, ShardCall::Propose(Command::Webhook { webhook, change })).await {
         // A shard that does not know the webhook has no dead letters of it either.
         ShardReply::Done | ShardReply::Refused(_) => Ok(()),
-        _ => Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment"))),
+        _ => Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment"))),
     }
 }
 
@@ -399,7 +404,7 @@ pub async fn replay(
         }
         None => {
             if !in_every_shard(&app, webhook, &WebhookChange::Replay { letter: None }).await {
-                return Err(Problem::unavailable("a shard has no leader just now: try again in a moment"));
+                return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
             }
         }
     }

@@ -151,20 +151,26 @@ async fn ask_within<T: DeserializeOwned>(app: &App, to: NodeId, ask: &Ask, withi
     let cluster = app.cluster.clone();
     let answer = app.on_raft(async move { cluster.ask_node(to, question, within).await }).await;
     let Some(Ok(bytes)) = answer else {
-        return Err(Problem::unavailable(format!("{to} does not answer: check that it runs, or try again")));
+        return Err(Problem::unavailable(format!("{to} is not responding: check that it is running, or try again")));
     };
     understood(to, &bytes)
 }
 
 fn written(ask: &Ask) -> Result<Vec<u8>, Problem> {
-    serde_json::to_vec(ask).map_err(|_| Problem::fault("the request to the other node cannot be encoded"))
+    serde_json::to_vec(ask).map_err(|_| Problem::fault("failed to encode the request to the other node"))
 }
 
 fn understood<T: DeserializeOwned>(to: NodeId, bytes: &[u8]) -> Result<T, Problem> {
-    let told: Told = serde_json::from_slice(bytes)
-        .map_err(|_| Problem::unavailable(format!("the answer of {to} cannot be read: it may run another version")))?;
-    serde_json::from_value(told?)
-        .map_err(|_| Problem::unavailable(format!("the answer of {to} cannot be read: it may run another version")))
+    let told: Told = serde_json::from_slice(bytes).map_err(|_| {
+        Problem::unavailable(format!(
+            "the response from {to} could not be decoded: it may be running a different version"
+        ))
+    })?;
+    serde_json::from_value(told?).map_err(|_| {
+        Problem::unavailable(format!(
+            "the response from {to} could not be decoded: it may be running a different version"
+        ))
+    })
 }
 
 /// Like `ask`, for callers on the cluster's own runtime. `None` when the node does not answer or does not know the question.
@@ -230,5 +236,5 @@ pub fn members(cluster: &ClusterNode) -> Vec<NodeId> {
 pub fn leader_of(app: &App, shard: ShardId) -> Result<NodeId, Problem> {
     app.cluster
         .leader_of(shard)
-        .ok_or_else(|| Problem::unavailable(format!("{shard} has no leader just now: try again in a moment")))
+        .ok_or_else(|| Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")))
 }

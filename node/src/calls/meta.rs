@@ -21,7 +21,7 @@ pub(crate) async fn propose(app: &App, command: MetaCommand) -> Result<MetaReply
     match app.on_raft(async move { node.meta_propose(command, META_WITHIN).await }).await {
         Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),
         Some(MetaReply::Unknown | MetaReply::NotLeader { .. }) | None => {
-            Err(Problem::unavailable("the meta group has no leader just now: try again in a moment"))
+            Err(Problem::unavailable("the meta group has no leader right now: try again in a moment"))
         }
         Some(reply) => Ok(reply),
     }
@@ -42,5 +42,5 @@ pub(crate) fn read_meta<T>(app: &App, read: impl FnOnce(&cluster::meta::MetaStat
 }
 
 pub(crate) fn unexpected() -> Problem {
-    Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "the meta group gave an unexpected answer")
+    Problem::new(StatusCode::INTERNAL_SERVER_ERROR, "the meta group returned an unexpected response")
 }

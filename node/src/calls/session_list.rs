@@ -42,10 +42,10 @@ pub struct SessionLine {
     #[schema(value_type = String)]
     pub visitor: VisitorId,
     pub state: SessionState,
-    /// The agent of the open conversation, or of the last one.
+    /// The current or last assigned agent.
     #[schema(value_type = Option<String>)]
     pub agent: Option<AgentId>,
-    /// Number of the newest event.
+    /// The sequence number of the latest event.
     pub head: u64,
 }
 
@@ -61,10 +61,11 @@ pub struct SessionsFound {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Sessions {
     pub sessions: Vec<SessionLine>,
-    /// Send this as `after` to get the next page; null when there are no more. A page may be short or empty and still not be the last.
+    /// Pass this as `after` to get the next page. Null on the last page. A short or empty page is not necessarily the
+    /// last.
     #[schema(value_type = Option<String>)]
     pub next: Option<SessionId>,
-    /// Shards that had no leader just now. Their sessions are missing.
+    /// The shards that currently have no leader. Their sessions are missing.
     #[schema(value_type = Vec<String>)]
     pub missing: Vec<ShardId>,
 }

@@ -21,11 +21,11 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SessionState {
-    /// A conversation is open, and an agent has it.
+    /// A conversation is open and assigned to an agent.
     Open,
-    /// A conversation is open, and waits for an agent.
+    /// A conversation is open and waiting for an agent.
     Waiting,
-    /// A conversation is open but snoozed: no agent has it, and it is not in the queue.
+    /// A conversation is open but snoozed. It is neither assigned nor queued.
     Snoozed,
     /// No conversation is open.
     Closed,
@@ -53,14 +53,14 @@ impl From<SessionState> for Standing {
     }
 }
 
-/// How far the visitor or the agent has received and read the session: numbers of events.
+/// The delivery and read positions of the visitor or agent, as event sequence numbers.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
 pub struct CursorView {
     pub received: u64,
     pub read: u64,
 }
 
-/// Something that a page said about its visitor.
+/// A fact that a page reported about its visitor.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct FactView {
     pub name: String,
@@ -97,24 +97,24 @@ pub struct RatingView {
     pub score: u8,
 }
 
-/// A trigger that has written to the visitor.
+/// A trigger that has sent a message to the visitor.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct PromptView {
     pub trigger: String,
-    /// When it last wrote, in milliseconds since 1970.
+    /// When the trigger last fired, in milliseconds since 1970.
     pub at_ms: u64,
-    /// The number of the browser's visit in which it wrote; 0 when the browser does not count visits.
+    /// The number of the visit during which it fired, or 0 if the browser does not count visits.
     pub visit: u64,
 }
 
-/// An invitation by which an agent wrote first.
+/// An agent's invitation to chat.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct InvitationView {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
     /// Number of the invitation's event.
     pub seq: u64,
-    /// Until when the visitor can accept, in milliseconds since 1970.
+    /// When the invitation expires, in milliseconds since 1970.
     pub until_ms: u64,
 }
 
@@ -126,48 +126,48 @@ pub struct Conversation {
     #[schema(value_type = String)]
     pub visitor: VisitorId,
     pub state: SessionState,
-    /// Number of the open conversation within the session; null when none is open.
+    /// Number of the open conversation within the session, or null if none is open.
     pub conversation: Option<u64>,
     /// Number of conversations so far.
     #[serde(default)]
     pub conversations: u64,
-    /// The team that the last conversation waited for or was given to; null for any agent.
+    /// The team that the latest conversation was queued for or assigned to, or null for any agent.
     #[serde(default)]
     #[schema(value_type = Option<String>, example = "t2")]
     pub team: Option<TeamId>,
-    /// The agent who has the open conversation.
+    /// The agent assigned to the open conversation.
     #[schema(value_type = Option<String>)]
     pub agent: Option<AgentId>,
     #[schema(value_type = Option<String>)]
     pub last_agent: Option<AgentId>,
-    /// Number of the newest event.
+    /// The sequence number of the latest event.
     pub head: u64,
     pub labels: Vec<String>,
-    /// Attributes that people and systems have set for the visitor and the conversation.
+    /// The attributes that agents and integrations have set on the visitor and the conversation.
     pub attributes: AttributesView,
     /// The visitor's last rating.
     pub rating: Option<RatingView>,
-    /// Until when the visitor is blocked, in milliseconds since 1970.
+    /// When the visitor's block ends, in milliseconds since 1970.
     pub blocked_until_ms: Option<u64>,
-    /// True when the visitor has proved who they are.
+    /// Whether the visitor's identity is verified.
     pub identified: bool,
-    /// Sessions that the visitor had before they proved who they are, oldest first.
+    /// The visitor's sessions from before they were verified, oldest first.
     #[schema(value_type = Vec<String>)]
     pub merged: Vec<SessionId>,
-    /// The session into which this one was merged when the visitor proved who they are.
+    /// The session that this one was merged into when the visitor was verified.
     #[schema(value_type = Option<String>)]
     pub merged_into: Option<SessionId>,
     /// All events up to this number were erased.
     pub erased: u64,
-    /// What the page said about the visitor.
+    /// The facts that the page reported about the visitor.
     pub facts: Vec<FactView>,
-    /// The channel by which the visitor writes.
+    /// The channel that the visitor uses.
     pub channel: ChannelName,
-    /// Triggers that have written to the visitor.
+    /// The triggers that have sent a message to the visitor.
     pub prompts: Vec<PromptView>,
     /// The last invitation that the visitor has neither accepted nor declined. It may have expired.
     pub invitation: Option<InvitationView>,
-    /// Until when the conversation is snoozed, in milliseconds since 1970.
+    /// When the snooze ends, in milliseconds since 1970.
     pub snoozed_until_ms: Option<u64>,
     pub visitor_cursor: CursorView,
     pub agent_cursor: CursorView,
@@ -190,9 +190,9 @@ pub struct SessionView {
     /// Nodes with clients that follow the session.
     #[schema(value_type = Vec<String>)]
     pub followed_by: Vec<NodeId>,
-    /// True when the session's actor is running. Otherwise the next call starts it.
+    /// Whether the session's actor is running. Otherwise the next call starts it.
     pub active: bool,
-    /// What the people of the site see, too.
+    /// The fields that the site API also returns.
     #[serde(flatten)]
     pub shown: Conversation,
 }

@@ -137,7 +137,7 @@ impl Charge {
         if self.app.bodies.add(self.sender.get(), self.network, part.len()) || self.bytes.get() <= SMALL_BYTES_MAX {
             return Ok(part);
         }
-        Err(self.refuse(ErrorCode::Overloaded, "too many request bodies are in transfer: try again in a moment"))
+        Err(self.refuse(ErrorCode::Overloaded, "too many request bodies are being uploaded: try again in a moment"))
     }
 
     fn refuse(&self, code: ErrorCode, message: &'static str) -> PayloadError {
@@ -162,7 +162,9 @@ fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<By
         let left = sender.time_max().saturating_sub(started.elapsed());
         let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {
             Ok(part) => part?.and_then(|part| charge.add(part)),
-            Err(_) => Err(charge.refuse(sender.late_code(), "the body did not arrive in time: send it again")),
+            Err(_) => {
+                Err(charge.refuse(sender.late_code(), "timed out waiting for the request body: send the request again"))
+            }
         };
         Some((part, (payload, charge)))
     });

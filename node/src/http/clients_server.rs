@@ -61,7 +61,7 @@ fn configure(client: &TcpStream) {
     // With Nagle's algorithm a frame would wait until the client's kernel acknowledges the one before, which it delays by 40 ms or more.
     let set = client.set_nodelay(true).and_then(|()| cluster::transport::end_untaken_after(client, UNTAKEN_MAX));
     if let Err(error) = set {
-        tracing::debug!(%error, "a client's connection had ended already");
+        tracing::debug!(%error, "a client connection was already closed");
     }
 }
 

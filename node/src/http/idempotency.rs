@@ -98,7 +98,12 @@ async fn carry_out<B: MessageBody + 'static>(
     let (head, body) = response.into_parts();
     let bytes = match to_bytes_limited(body, ANSWER_BYTES_MAX).await {
         Ok(Ok(bytes)) => bytes,
-        _ => return Ok(ServiceResponse::new(request, Problem::fault("the answer could not be read").error_response())),
+        _ => {
+            return Ok(ServiceResponse::new(
+                request,
+                Problem::fault("the response could not be read").error_response(),
+            ));
+        }
     };
     // A text that is too long to be stored is repeated as an empty body.
     let text = std::str::from_utf8(&bytes).ok().map(|text| if text.len() <= ONCE_BODY_BYTES_MAX { text } else { "" });
@@ -110,7 +115,7 @@ async fn carry_out<B: MessageBody + 'static>(
         .then(|| OnceAnswer { status: status.as_u16(), body: text.filter(|_| !is_told_once).map(str::to_owned) });
     // The write itself is done: failing to store its answer must not turn it into a failure.
     if let Err(error) = propose(app, MetaCommand::EndOnce { key, holder, answer }).await {
-        tracing::warn!(%error, "the answer to a write with a key was not kept");
+        tracing::warn!(%error, "failed to store the response to an idempotent request");
     }
     Ok(ServiceResponse::new(request, head.set_body(BoxBody::new(bytes))))
 }
@@ -145,7 +150,7 @@ pub fn key_of(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     let Some(value) = headers.get(HEADER) else { return Ok(None) };
     let is_key =
         |text: &&str| (1..=KEY_BYTES_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
-    let wrong = || Problem::bad_request("an Idempotency-Key has 1 to 255 printable characters without blanks");
+    let wrong = || Problem::bad_request("Idempotency-Key must be 1 to 255 printable characters with no spaces");
     value.to_str().ok().filter(is_key).map(Some).ok_or_else(wrong)
 }
 
@@ -166,15 +171,15 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
     let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", what.as_bytes(), b"\n", &body]);
     put_back(request, body);
     let mut holder = [0; 16];
-    getrandom::fill(&mut holder).map_err(|_| Problem::fault("no randomness"))?;
+    getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let holder = u128::from_le_bytes(holder);
     match propose(app, MetaCommand::BeginOnce { key, request: fingerprint, holder }).await? {
         MetaReply::Once(OnceState::Go) => Ok(Begun::Go { key, holder }),
         MetaReply::Once(OnceState::Held) => {
-            Err(Problem::conflict("a request with this Idempotency-Key is under way").of_kind("in-progress"))
+            Err(Problem::conflict("a request with this Idempotency-Key is already in progress").of_kind("in-progress"))
         }
         MetaReply::Once(OnceState::Other) => {
-            Err(Problem::refused("this Idempotency-Key was used for another request").of_kind("key-reused"))
+            Err(Problem::refused("this Idempotency-Key was already used for a different request").of_kind("key-reused"))
         }
         MetaReply::Once(OnceState::Answered(answer)) => Ok(Begun::Answered(answer)),
         _ => Err(unexpected()),
@@ -184,7 +189,8 @@ async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest
 /// Answers a repetition with the first answer.
 fn again(answer: OnceAnswer) -> HttpResponse {
     let Some(body) = answer.body else {
-        let detail = "this was done already, and its secret is told only once; revoke what it made, and make a new one";
+        let detail = "this request already succeeded, and its secret is returned only once: revoke \
+            what it created and create a new one";
         return Problem::conflict(detail).of_kind("told-once").error_response();
     };
     let status = actix_web::http::StatusCode::from_u16(answer.status).unwrap_or_default();

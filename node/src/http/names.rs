@@ -82,10 +82,10 @@ fn team_named(teams: &[TeamView], name: &str) -> Result<TeamId, Problem> {
 fn only<T: Copy + Display>(found: &[T], kind: &str, name: &str) -> Result<T, Problem> {
     match found {
         [one] => Ok(*one),
-        [] => Err(Problem::not_found(format!("no {kind} is called {name:?}"))),
+        [] => Err(Problem::not_found(format!("no {kind} is named {name:?}"))),
         several => {
             let ids: Vec<String> = several.iter().map(T::to_string).collect();
-            Err(Problem::not_found(format!("more than one {kind} is called {name:?}: use an id, {}", ids.join(" or "))))
+            Err(Problem::not_found(format!("more than one {kind} is named {name:?}: use an ID, {}", ids.join(" or "))))
         }
     }
 }
@@ -121,7 +121,7 @@ async fn to_ids(app: &App, site: SiteId, body: &mut Value) -> Result<(), Problem
         Ok(())
     })?;
     if logins > LOGINS_MAX {
-        return Err(Problem::refused("a body has at most 100 logins: use the ids of agents"));
+        return Err(Problem::refused("a request body can contain at most 100 usernames: use agent IDs instead"));
     }
     let teams = if names_team { desk_of(app, site).await?.teams } else { Vec::new() };
     let mut to_id = |kind: Kind, text: &mut String| -> Result<(), Problem> {
@@ -176,8 +176,8 @@ mod tests {
         assert_eq!(team_named(&teams, "sales").unwrap(), TeamId(1));
         assert_eq!(team_named(&teams, "kundendienst süd").unwrap(), TeamId(2));
         let several = team_named(&teams, "care").unwrap_err();
-        assert!(several.status == 404 && several.detail.ends_with("use an id, t3 or t4"), "{several}");
-        assert_eq!(team_named(&teams, "nobody").unwrap_err().detail, "no team is called \"nobody\"");
+        assert!(several.status == 404 && several.detail.ends_with("use an ID, t3 or t4"), "{several}");
+        assert_eq!(team_named(&teams, "nobody").unwrap_err().detail, "no team is named \"nobody\"");
     }
 
     #[test]

@@ -19,8 +19,8 @@ use utoipa::openapi::{
 
 /// The OpenAPI document of the admin API.
 pub fn document() -> OpenApi {
-    let about = "Each route names the least role of the token that it needs. See docs/ADMIN.md.";
-    of_table("Everdesk admin API", about, &table(), |route| format!("Least role: {}.", role_name(route.access)))
+    let about = "Each route lists the minimum role that its token must have. See docs/ADMIN.md.";
+    of_table("Everdesk admin API", about, &table(), |route| format!("Minimum role: {}.", role_name(route.access)))
 }
 
 /// The OpenAPI document of a table of routes. `needs` says in a sentence who may use a route.
@@ -149,16 +149,16 @@ fn reference(shape: &Shape) -> Ref {
 fn meaning(status: u16) -> &'static str {
     match status {
         400 => "The request is malformed",
-        401 => "No valid token",
-        403 => "The token's role is too small, or the site does not allow it",
-        404 => "There is no such thing",
-        409 => "It is under way already, or its secret was told",
+        401 => "The token is missing or invalid",
+        403 => "The token lacks the required role, or the site does not allow this action",
+        404 => "The resource was not found",
+        409 => "The request is already in progress, or its secret was already returned",
         413 => "The body is too large",
         415 => "The body is not application/json",
         429 => "Too many requests: try again later",
-        422 => "The rules say no",
-        501 => "This build or machine cannot do it",
-        503 => "Not just now: try again",
+        422 => "The request is well-formed but not allowed",
+        501 => "This build or machine does not support the request",
+        503 => "Temporarily unavailable: try again",
         _ => "Refused",
     }
 }
@@ -196,7 +196,7 @@ fn key_parameter() -> Parameter {
         .name("Idempotency-Key")
         .parameter_in(ParameterIn::Header)
         .required(Required::False)
-        .description(Some("A repetition under the same key gets the first answer, at any node, for 24 hours."))
+        .description(Some("A retry with the same key returns the original response, on any node, for 24 hours."))
         .schema(Some(schema))
         .build()
 }

@@ -23,7 +23,7 @@ pub fn limit(asked: Option<u32>) -> Result<usize, Problem> {
 /// # Errors
 /// 400: it is not an id of this kind.
 pub fn id_of<T: std::str::FromStr>(name: &str, asked: Option<&str>) -> Result<Option<T>, Problem> {
-    asked.map(|text| text.parse().map_err(|_| Problem::bad_request(format!("{name} is not a valid id")))).transpose()
+    asked.map(|text| text.parse().map_err(|_| Problem::bad_request(format!("{name} is not a valid ID")))).transpose()
 }
 
 /// Removes the extra entry that was read to see whether there are more; true if there are.

@@ -14,16 +14,17 @@ pub const PROBLEM_JSON: &str = "application/problem+json";
 /// How long a client should wait after a 503, in milliseconds.
 const RETRY_AFTER_MS: u64 = 500;
 
-/// Why a request was refused.
+/// The reason a request failed.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct Problem {
-    /// `about:blank` when the status says enough, otherwise a name for programs, such as `urn:everdesk:problem:in-progress`.
+    /// A machine-readable error type, such as `urn:everdesk:problem:in-progress`, or `about:blank` if the status code
+    /// is sufficient.
     #[serde(rename = "type")]
     pub kind: String,
     pub title: String,
     #[schema(minimum = 400, maximum = 599)]
     pub status: u16,
-    /// What went wrong, in words for people.
+    /// A human-readable description of the error.
     pub detail: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

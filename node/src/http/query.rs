@@ -45,7 +45,10 @@ impl FromStr for QueryTime {
         let time = text.parse().map(QueryTime::At).ok();
         let time = time.or_else(|| with_offset().ok().map(|at| QueryTime::At(since_1970(at))));
         time.or_else(|| text.parse().ok().map(QueryTime::Local)).ok_or_else(|| {
-            format!("`{text}` is no time: use a date like 2026-12-17, a time like 2026-12-17T08:00:00Z, or milliseconds since 1970")
+            format!(
+                "`{text}` is not a valid time: use a date like 2026-12-17, a time like \
+                2026-12-17T08:00:00Z, or milliseconds since 1970"
+            )
         })
     }
 }

@@ -67,9 +67,9 @@ impl Open {
     /// Who may use the route, as text for people.
     pub fn who(self) -> &'static str {
         match self {
-            Open::Everybody => "everybody",
+            Open::Everybody => "anyone",
             Open::Visitors => "a visitor with their token",
-            Open::Readers => "everybody with a signed address, or a token that may read the session",
+            Open::Readers => "anyone with a signed URL, or with a token that can read the session",
         }
     }
 }

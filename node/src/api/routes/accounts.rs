@@ -14,7 +14,7 @@ pub fn of_accounts() -> Vec<Route<Access>> {
             "/v1/me/password",
             own,
             "me set-password",
-            "Set your own password; every earlier login ends",
+            "Change your password and revoke all earlier logins",
             || web::put().to(accounts::set_password),
         )
         .audited()
@@ -22,23 +22,23 @@ pub fn of_accounts() -> Vec<Route<Access>> {
         .answers::<accounts::LoggedIn>(200)
         .also(&[429])
         .secret(),
-        Route::get("/v1/me/logins", own, "me logins", "Where you are logged in", || web::get().to(accounts::logins))
+        Route::get("/v1/me/logins", own, "me logins", "List your logins", || web::get().to(accounts::logins))
             .answers::<accounts::Logins>(200),
-        Route::delete("/v1/me/logins", own, "me log-out-everywhere", "Log out everywhere", || {
+        Route::delete("/v1/me/logins", own, "me log-out-everywhere", "Sign out everywhere", || {
             web::delete().to(accounts::end_own_logins)
         })
         .daily(),
-        Route::delete("/v1/me/logins/{login}", own, "me log-out", "End one login; current: the one that asks", || {
-            web::delete().to(accounts::end_login)
-        })
-        .daily(),
-        Route::put(
-            "/v1/agents/{agent}/suspended",
-            people,
-            "agents suspend",
-            "Suspend somebody, or let them back in",
-            || web::put().to(accounts::suspend),
+        Route::delete(
+            "/v1/me/logins/{login}",
+            own,
+            "me log-out",
+            "Revoke one of your logins (use current for this one)",
+            || web::delete().to(accounts::end_login),
         )
+        .daily(),
+        Route::put("/v1/agents/{agent}/suspended", people, "agents suspend", "Suspend or reinstate an agent", || {
+            web::put().to(accounts::suspend)
+        })
         .audited()
         .takes::<accounts::SuspendBody>()
         .answers::<accounts::SuspendBody>(200),
@@ -46,11 +46,11 @@ pub fn of_accounts() -> Vec<Route<Access>> {
             "/v1/agents/{agent}",
             people,
             "agents remove",
-            "Remove somebody; conversations keep the name",
+            "Remove an agent (conversations keep their name)",
             || web::delete().to(accounts::remove),
         )
         .audited(),
-        Route::delete("/v1/agents/{agent}/logins", people, "agents log-out", "End every login of somebody", || {
+        Route::delete("/v1/agents/{agent}/logins", people, "agents log-out", "Sign an agent out everywhere", || {
             web::delete().to(accounts::end_logins)
         })
         .audited(),
@@ -58,7 +58,7 @@ pub fn of_accounts() -> Vec<Route<Access>> {
             "/v1/agents/{agent}/link",
             Access::new(Admin, Scope::Nothing),
             "agents link",
-            "Make a link by which somebody sets a new password",
+            "Create a password link for an agent",
             || web::post().to(password_links::make_link),
         )
         .audited()

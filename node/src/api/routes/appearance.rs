@@ -19,7 +19,7 @@ fn of_the_site() -> Vec<Route<Access>> {
             "/v1/appearance",
             Access::new(Admin, Scope::ReadDesk),
             "appearance show",
-            "How the site looks to visitors, and which pages may embed its widget",
+            "Get the widget's appearance and allowed origins",
             || web::get().to(appearance::show),
         )
         .answers::<appearance::Appearance>(200),
@@ -27,7 +27,7 @@ fn of_the_site() -> Vec<Route<Access>> {
             "/v1/appearance",
             Access::new(Admin, Scope::WriteDesk),
             "appearance set",
-            "Set how the site looks to visitors",
+            "Set the widget's appearance",
             || web::put().to(appearance::set),
         )
         .takes::<appearance::Appearance>()
@@ -38,7 +38,7 @@ fn of_the_site() -> Vec<Route<Access>> {
             "/v1/appearance/pages",
             Access::new(Admin, Scope::ReadDesk),
             "appearance pages",
-            "The pages that loaded the widget last",
+            "List the pages that recently loaded the widget",
             || web::get().to(embedding_pages::list),
         )
         .answers::<embedding_pages::EmbeddingPagesView>(200),
@@ -49,11 +49,11 @@ fn of_agents() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     let write = Access::new(Admin, Scope::WritePeople);
     vec![
-        Route::get("/v1/me/profile", own, "me profile", "The name and picture that visitors see of oneself", || {
+        Route::get("/v1/me/profile", own, "me profile", "Get your display name and picture", || {
             web::get().to(profile::mine)
         })
         .answers::<profile::ProfileView>(200),
-        Route::put("/v1/me/profile", own, "me set-profile", "Set the name that visitors see of oneself", || {
+        Route::put("/v1/me/profile", own, "me set-profile", "Set your display name", || {
             web::put().to(profile::set_mine)
         })
         .daily()
@@ -63,7 +63,7 @@ fn of_agents() -> Vec<Route<Access>> {
             "/v1/me/picture",
             own,
             "me set-picture",
-            "Set one's picture; the body is an image, or empty to have none",
+            "Set your picture (send an image, or an empty body to remove it)",
             || web::put().to(profile::set_my_picture),
         )
         .takes_file()
@@ -73,17 +73,13 @@ fn of_agents() -> Vec<Route<Access>> {
             "/v1/agents/{agent}/profile",
             Access::new(Viewer, Scope::ReadPeople),
             "agents profile",
-            "The name and picture that visitors see of an agent",
+            "Get an agent's display name and picture",
             || web::get().to(profile::show),
         )
         .answers::<profile::ProfileView>(200),
-        Route::put(
-            "/v1/agents/{agent}/profile",
-            write,
-            "agents set-profile",
-            "Set the name that visitors see of an agent",
-            || web::put().to(profile::set),
-        )
+        Route::put("/v1/agents/{agent}/profile", write, "agents set-profile", "Set an agent's display name", || {
+            web::put().to(profile::set)
+        })
         .audited()
         .takes::<profile::ProfileBody>()
         .answers::<profile::ProfileView>(200),
@@ -91,7 +87,7 @@ fn of_agents() -> Vec<Route<Access>> {
             "/v1/agents/{agent}/picture",
             write,
             "agents set-picture",
-            "Set an agent's picture; the body is an image of up to 5 MiB, or empty to have none",
+            "Set an agent's picture (send an image of up to 5 MiB, or an empty body to remove it)",
             || web::put().to(profile::set_picture),
         )
         .takes_file()

@@ -13,11 +13,11 @@ pub(crate) fn of_labels() -> Vec<Route<Access>> {
             "/v1/labels",
             Access::new(Viewer, Scope::ReadDesk),
             "labels list",
-            "Labels that the site wants to be used, and their colours",
+            "List the site's labels and their colors",
             || web::get().to(labels::list),
         )
         .answers::<labels::Labels>(200),
-        Route::put("/v1/labels/{label}", write, "labels set", "Make a label, or change its colour", || {
+        Route::put("/v1/labels/{label}", write, "labels set", "Create or update a label", || {
             web::put().to(labels::set)
         })
         .audited()
@@ -27,7 +27,7 @@ pub(crate) fn of_labels() -> Vec<Route<Access>> {
             "/v1/labels/{label}",
             write,
             "labels remove",
-            "Remove a label from the list; conversations keep it",
+            "Remove a label from the list (conversations keep it)",
             || web::delete().to(labels::remove),
         )
         .audited(),

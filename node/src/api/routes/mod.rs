@@ -46,29 +46,25 @@ pub fn table() -> Vec<Route<Access>> {
 fn of_lists() -> Vec<Route<Access>> {
     let read = Access::new(Viewer, Scope::ReadConversations);
     vec![
-        Route::get("/v1/conversations", read, "conversations list", "Find conversations", || {
+        Route::get("/v1/conversations", read, "conversations list", "List conversations", || {
             web::get().to(conversations::list)
         })
         .query::<conversations::ConversationsQuery>()
         .answers::<conversations::Conversations>(200),
-        Route::get("/v1/inbox", read, "inbox list", "Conversations as a list shows them, sorted and filtered", || {
+        Route::get("/v1/inbox", read, "inbox list", "List inbox rows, sorted and filtered", || {
             web::get().to(inbox::list)
         })
         .query::<inbox::InboxQuery>()
         .answers::<inbox::InboxView>(200),
-        Route::get(
-            "/v1/inbox/counts",
-            read,
-            "inbox counts",
-            "How many conversations wait, are open and are snoozed",
-            || web::get().to(inbox::counts),
-        )
+        Route::get("/v1/inbox/counts", read, "inbox counts", "Count waiting, open and snoozed conversations", || {
+            web::get().to(inbox::counts)
+        })
         .answers::<inbox::InboxCounts>(200),
         Route::get(
             "/v1/inbox/lines",
             read,
             "inbox lines",
-            "What lists show of these sessions, also of visitors who have not written yet",
+            "Get inbox rows by session, including visitors with no messages",
             || web::get().to(inbox::lines),
         )
         .query::<inbox::LinesQuery>()
@@ -84,7 +80,7 @@ fn of_conversations() -> Vec<Route<Access>> {
             "/v1/conversations/{session}",
             read,
             "conversations show",
-            "One session and its conversation",
+            "Get a session and its conversation",
             || web::get().to(conversations::one),
         )
         .answers::<conversations::Conversation>(200),
@@ -92,7 +88,7 @@ fn of_conversations() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/events",
             read,
             "conversations history",
-            "What happened in a session",
+            "List a session's events",
             || web::get().to(conversations::events),
         )
         .query::<conversations::HistoryQuery>()
@@ -101,7 +97,7 @@ fn of_conversations() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/events",
             write,
             "conversations send",
-            "Say something, or do what else people do in a session",
+            "Send a message, note or other action",
             || web::post().to(conversation_writes::send),
         )
         .daily()
@@ -112,7 +108,7 @@ fn of_conversations() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/transcript",
             read,
             "conversations transcript",
-            "What was said in a session, to be kept or printed",
+            "Get a transcript",
             || web::get().to(transcript::transcript),
         )
         .query::<transcript::TranscriptQuery>()
@@ -121,7 +117,7 @@ fn of_conversations() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/close",
             write,
             "conversations close",
-            "End the open conversation",
+            "Close the open conversation",
             || web::post().to(conversation_writes::close),
         )
         .daily()
@@ -131,7 +127,7 @@ fn of_conversations() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/transfer",
             write,
             "conversations transfer",
-            "Give the open conversation to an agent, a team or whoever is free, with a note",
+            "Transfer the open conversation",
             || web::post().to(conversation_writes::transfer),
         )
         .daily()
@@ -147,7 +143,7 @@ fn of_files() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/attachments",
             write,
             "conversations upload",
-            "Upload a file, to be sent with a message; the body is the file",
+            "Upload an attachment (send the file as the body)",
             || web::post().to(crate::attachments::of_agent),
         )
         .query::<crate::attachments::UploadQuery>()
@@ -162,20 +158,18 @@ fn of_search() -> Vec<Route<Access>> {
     let read = Access::new(Viewer, Scope::ReadConversations);
     let write = Access::new(Agent, Scope::WriteDesk);
     vec![
-        Route::get("/v1/search", read, "search", "Find what was said, the newest first", || {
+        Route::get("/v1/search", read, "search", "Search messages and notes, newest first", || {
             web::get().to(search::search)
         })
         .query::<search::SearchQuery>()
         .answers::<search::SearchView>(200),
-        Route::get("/v1/views", read, "views list", "What people look for again and again: one's own, of all", || {
-            web::get().to(views::list)
-        })
-        .answers::<views::Views>(200),
+        Route::get("/v1/views", read, "views list", "List personal and shared views", || web::get().to(views::list))
+            .answers::<views::Views>(200),
         Route::put(
             "/v1/views/{name}",
             write,
             "views set",
-            "Make or change a saved view; what others use, too, is for supervisors",
+            "Create or update a saved view (shared views require a supervisor)",
             || web::put().to(views::set),
         )
         .audited()
@@ -197,28 +191,24 @@ fn of_the_desk() -> Vec<Route<Access>> {
             "/v1/events",
             Access::new(Supervisor, Scope::ReadEvents),
             "events list",
-            "What happened at the site, from a cursor on",
+            "List the site's events from a cursor",
             || web::get().to(events::list),
         )
         .query::<events::EventsQuery>()
         .answers::<events::Events>(200)
         .also(&[410]),
-        Route::get("/v1/desk", read, "desk show", "Teams, seats and rules, and how many wait", || {
+        Route::get("/v1/desk", read, "desk show", "Get teams, seats, routing rules and queue length", || {
             web::get().to(desk::show)
         })
         .answers::<desk::DeskView>(200),
-        Route::get("/v1/queue", read, "desk queue", "Who waits", || web::get().to(desk::queue))
+        Route::get("/v1/queue", read, "desk queue", "List queued conversations", || web::get().to(desk::queue))
             .query::<desk::QueueQuery>()
             .answers::<desk::QueueView>(200),
-        Route::get("/v1/rules", read, "desk rules", "How conversations are routed", || web::get().to(rules::show))
+        Route::get("/v1/rules", read, "desk rules", "Get the routing rules", || web::get().to(rules::show))
             .answers::<rules::Rules>(200),
-        Route::put(
-            "/v1/rules",
-            write,
-            "desk set-rules",
-            "Set how conversations are routed; what is left out stays",
-            || web::put().to(rules::set_rules),
-        )
+        Route::put("/v1/rules", write, "desk set-rules", "Update the routing rules", || {
+            web::put().to(rules::set_rules)
+        })
         .audited()
         .takes::<rules::RulesBody>()
         .answers::<rules::Rules>(200)
@@ -227,13 +217,13 @@ fn of_the_desk() -> Vec<Route<Access>> {
             "/v1/rules/dry-run",
             Access::new(Agent, Scope::ReadDesk),
             "desk dry-run",
-            "Who would get a conversation now; nothing changes",
+            "Preview how a conversation would be routed",
             || web::post().to(dry_run::dry_run),
         )
         .daily()
         .takes::<dry_run::DryRunBody>()
         .answers::<dry_run::DryRunView>(200),
-        Route::put("/v1/teams/{team}", write, "teams set", "Make a team, or change it; what is left out stays", || {
+        Route::put("/v1/teams/{team}", write, "teams set", "Create or update a team", || {
             web::put().to(desk_changes::set_team)
         })
         .audited()
@@ -243,13 +233,9 @@ fn of_the_desk() -> Vec<Route<Access>> {
             web::delete().to(desk::remove_team)
         })
         .audited(),
-        Route::put(
-            "/v1/seats/{agent}",
-            write,
-            "seats set",
-            "Set an agent's capacity, teams and skills; what is left out stays",
-            || web::put().to(desk_changes::set_seat),
-        )
+        Route::put("/v1/seats/{agent}", write, "seats set", "Update an agent's capacity, teams and skills", || {
+            web::put().to(desk_changes::set_seat)
+        })
         .audited()
         .takes::<desk_changes::SeatChange>()
         .answers::<desk::Seat>(200),
@@ -262,7 +248,7 @@ fn of_resources() -> Vec<Route<Access>> {
     let shared = Access::new(Supervisor, Scope::WriteDesk);
     let run = Access::new(Agent, Scope::WriteConversations);
     vec![
-        Route::get("/v1/canned", read, "canned list", "Canned replies: one's own, of teams, of all", || {
+        Route::get("/v1/canned", read, "canned list", "List personal, team and shared canned replies", || {
             web::get().to(canned::list)
         })
         .answers::<canned::CannedReplies>(200),
@@ -270,7 +256,7 @@ fn of_resources() -> Vec<Route<Access>> {
             "/v1/canned/{shortcut}",
             write,
             "canned set",
-            "Make or change a canned reply; what others use, too, is for supervisors",
+            "Create or update a canned reply (shared replies require a supervisor)",
             || web::put().to(canned::set),
         )
         .audited()
@@ -285,14 +271,14 @@ fn of_resources() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/canned/{shortcut}",
             Access::new(Agent, Scope::ReadConversations),
             "canned fill",
-            "A canned reply with its variables filled",
+            "Get a canned reply with its variables filled in",
             || web::get().to(canned::filled),
         )
         .query::<canned::TeamQuery>()
         .answers::<canned::Filled>(200),
-        Route::get("/v1/macros", read, "macros list", "Every macro", || web::get().to(macros::list))
+        Route::get("/v1/macros", read, "macros list", "List macros", || web::get().to(macros::list))
             .answers::<macros::Macros>(200),
-        Route::put("/v1/macros/{name}", shared, "macros set", "Make a macro, or change it", || {
+        Route::put("/v1/macros/{name}", shared, "macros set", "Create or update a macro", || {
             web::put().to(macros::set)
         })
         .audited()
@@ -302,13 +288,9 @@ fn of_resources() -> Vec<Route<Access>> {
             web::delete().to(macros::remove)
         })
         .audited(),
-        Route::post(
-            "/v1/conversations/{session}/macros/{name}",
-            run,
-            "macros run",
-            "Do what a macro says, in a session",
-            || web::post().to(macros::run),
-        )
+        Route::post("/v1/conversations/{session}/macros/{name}", run, "macros run", "Run a macro in a session", || {
+            web::post().to(macros::run)
+        })
         .daily()
         .answers::<macros::MacroDone>(200),
     ]
@@ -317,23 +299,16 @@ fn of_resources() -> Vec<Route<Access>> {
 fn of_people() -> Vec<Route<Access>> {
     let me = Access::new(Viewer, Scope::ReadConversations);
     vec![
-        Route::get("/v1/me", me, "me show", "Who asks", || web::get().to(people::me)).answers::<people::Me>(200),
-        Route::get(
-            "/v1/agents",
-            Access::new(Viewer, Scope::ReadPeople),
-            "agents list",
-            "Every agent of the site",
-            || web::get().to(people::agents),
-        )
+        Route::get("/v1/me", me, "me show", "Get the current agent or API key", || web::get().to(people::me))
+            .answers::<people::Me>(200),
+        Route::get("/v1/agents", Access::new(Viewer, Scope::ReadPeople), "agents list", "List agents", || {
+            web::get().to(people::agents)
+        })
         .query::<people::PeopleQuery>()
         .answers::<crate::api::agents::Agents>(200),
-        Route::post(
-            "/v1/agents",
-            Access::new(Admin, Scope::WritePeople),
-            "agents add",
-            "Add an agent; without a password they set one by a link",
-            || web::post().to(people::add_agent),
-        )
+        Route::post("/v1/agents", Access::new(Admin, Scope::WritePeople), "agents add", "Add an agent", || {
+            web::post().to(people::add_agent)
+        })
         .audited()
         .takes::<people::NewPerson>()
         .answers::<crate::api::agents::MadeAgent>(200),
@@ -341,39 +316,35 @@ fn of_people() -> Vec<Route<Access>> {
             "/v1/agents/{agent}/role",
             Access::new(Admin, Scope::Nothing),
             "agents set-role",
-            "Set what an agent may do, up to one's own role",
+            "Change an agent's role",
             || web::put().to(people::set_role),
         )
         .audited()
         .takes::<crate::api::agents::RoleBody>()
         .answers::<crate::api::agents::RoleBody>(200),
-        Route::get(
-            "/v1/keys",
-            Access::new(Admin, Scope::Nothing),
-            "keys list",
-            "Every key, without its secret",
-            || web::get().to(keys::list),
-        )
+        Route::get("/v1/keys", Access::new(Admin, Scope::Nothing), "keys list", "List API keys", || {
+            web::get().to(keys::list)
+        })
         .answers::<keys::Keys>(200),
-        Route::get(
-            "/v1/audit",
-            Access::new(Admin, Scope::ReadAudit),
-            "audit list",
-            "What the site's administrators did, in a chain of hashes",
-            || web::get().to(audit::of_site),
-        )
+        Route::get("/v1/audit", Access::new(Admin, Scope::ReadAudit), "audit list", "List audit log entries", || {
+            web::get().to(audit::of_site)
+        })
         .query::<audit::AuditQuery>()
         .answers::<audit::AuditView>(200),
-        Route::post("/v1/keys", Access::new(Admin, Scope::Nothing), "keys create", "Make a key", || {
+        Route::post("/v1/keys", Access::new(Admin, Scope::Nothing), "keys create", "Create an API key", || {
             web::post().to(keys::create)
         })
         .audited()
         .takes::<keys::NewKey>()
         .answers::<keys::MadeKey>(201)
         .secret(),
-        Route::delete("/v1/keys/{name}", Access::new(Admin, Scope::Nothing), "keys revoke", "Revoke a key", || {
-            web::delete().to(keys::revoke)
-        })
+        Route::delete(
+            "/v1/keys/{name}",
+            Access::new(Admin, Scope::Nothing),
+            "keys revoke",
+            "Revoke an API key",
+            || web::delete().to(keys::revoke),
+        )
         .audited(),
     ]
 }

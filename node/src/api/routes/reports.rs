@@ -10,13 +10,9 @@ pub fn of_reports() -> Vec<Route<Access>> {
     // Figures about colleagues are for supervisors and those above them, and for viewers.
     let read = Access::new(Viewer, Scope::ReadReports).but_agents();
     vec![
-        Route::get(
-            "/v1/reports/summary",
-            read,
-            "reports summary",
-            "What happened at the site, in figures, as JSON or CSV",
-            || web::get().to(reports::summary),
-        )
+        Route::get("/v1/reports/summary", read, "reports summary", "Get a report as JSON or CSV", || {
+            web::get().to(reports::summary)
+        })
         .query::<reports::ReportQuery>()
         .answers::<report_rows::ReportView>(200),
     ]

@@ -9,29 +9,25 @@ use proto::log::command::AgentRole::Agent;
 pub fn of_one_s_seat() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     vec![
-        Route::get("/v1/me/seat", own, "me seat", "One's own state, conversations, offers and mentions", || {
+        Route::get("/v1/me/seat", own, "me seat", "Get your status, conversations, offers and mentions", || {
             web::get().to(seat::show)
         })
         .answers::<seat::SeatOfMine>(200),
-        Route::put("/v1/me/seat", own, "me set-seat", "Say that one is online, busy or away", || {
+        Route::put("/v1/me/seat", own, "me set-seat", "Set your status to online, busy or away", || {
             web::put().to(seat::set)
         })
         .daily()
         .takes::<seat::SeatBody>()
         .answers::<seat::SeatOfMine>(200),
-        Route::delete(
-            "/v1/me/mentions/{session}/{seq}",
-            own,
-            "me dismiss",
-            "A note that mentions one was seen to",
-            || web::delete().to(seat::dismiss),
-        )
+        Route::delete("/v1/me/mentions/{session}/{seq}", own, "me dismiss", "Dismiss a mention", || {
+            web::delete().to(seat::dismiss)
+        })
         .daily(),
         Route::post(
             "/v1/conversations/{session}/accept",
             own,
             "conversations accept",
-            "Take a conversation that is offered",
+            "Accept an offered conversation",
             || web::post().to(seat::accept),
         )
         .daily()
@@ -41,7 +37,7 @@ pub fn of_one_s_seat() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/decline",
             own,
             "conversations decline",
-            "Leave a conversation that is offered to somebody else",
+            "Decline an offered conversation",
             || web::post().to(seat::decline),
         )
         .daily()
@@ -51,13 +47,13 @@ pub fn of_one_s_seat() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/take",
             own,
             "conversations take",
-            "Take a conversation out of the queue",
+            "Assign a queued conversation to yourself",
             || web::post().to(seat::take),
         )
         .daily()
         .takes::<seat::TakeBody>()
         .answers::<conversations::Conversation>(200),
-        Route::put("/v1/conversations/{session}/cursor", own, "conversations read", "How far one has read", || {
+        Route::put("/v1/conversations/{session}/cursor", own, "conversations read", "Set your read position", || {
             web::put().to(seat::cursor)
         })
         .daily()
@@ -67,7 +63,7 @@ pub fn of_one_s_seat() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/typing",
             own,
             "conversations typing",
-            "One is writing, or not any more",
+            "Set the typing indicator",
             || web::put().to(seat::typing),
         )
         .daily()
@@ -79,17 +75,17 @@ pub fn of_one_s_seat() -> Vec<Route<Access>> {
 pub fn of_notices() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     vec![
-        Route::get("/v1/me/push", own, "me push", "The key with which a browser subscribes to one's notices", || {
+        Route::get("/v1/me/push", own, "me push", "Get the public key for push notifications", || {
             web::get().to(notices::show)
         })
         .answers::<notices::PushView>(200),
-        Route::put("/v1/me/push", own, "me set-push", "Get notices in the browser of this login", || {
+        Route::put("/v1/me/push", own, "me set-push", "Enable push notifications for this login", || {
             web::put().to(notices::set)
         })
         .daily()
         .takes::<notices::PushBody>()
         .answers::<notices::PushView>(200),
-        Route::delete("/v1/me/push", own, "me remove-push", "Get no more notices in the browser of this login", || {
+        Route::delete("/v1/me/push", own, "me remove-push", "Disable push notifications for this login", || {
             web::delete().to(notices::remove)
         })
         .daily(),

@@ -16,7 +16,7 @@ pub fn of_visitors() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/attributes",
             write,
             "conversations set-attributes",
-            "Set attributes of the visitor or the conversation",
+            "Set visitor or conversation attributes",
             || web::put().to(attributes::set_values),
         )
         .takes::<attributes::ValuesBody>()
@@ -26,7 +26,7 @@ pub fn of_visitors() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/block",
             Access::new(Supervisor, Scope::WriteConversations),
             "conversations block",
-            "Take nothing from the visitor, for a time or for good",
+            "Block a visitor temporarily or permanently",
             || web::put().to(visitors::block),
         )
         .takes::<visitors::BlockBody>()
@@ -36,7 +36,7 @@ pub fn of_visitors() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/block",
             Access::new(Supervisor, Scope::WriteConversations),
             "conversations unblock",
-            "Take what the visitor sends again",
+            "Unblock a visitor",
             || web::delete().to(visitors::unblock),
         )
         .answers::<conversations::Conversation>(200)
@@ -45,7 +45,7 @@ pub fn of_visitors() -> Vec<Route<Access>> {
             "/v1/visitors/online",
             Access::new(Viewer, Scope::ReadConversations),
             "visitors online",
-            "Who is on the site now, where, and what they saw",
+            "List online visitors and the pages they viewed",
             || web::get().to(online::list),
         )
         .query::<online::OnlineQuery>()
@@ -63,7 +63,7 @@ fn of_what_is_kept() -> Vec<Route<Access>> {
             "/v1/visitors/{visitor}/export",
             Access::new(Admin, Scope::ReadConversations),
             "visitors export",
-            "Everything that is kept of a visitor",
+            "Export a visitor's data",
             || web::get().to(visitors::export),
         )
         .query::<visitors::ExportQuery>()
@@ -72,27 +72,19 @@ fn of_what_is_kept() -> Vec<Route<Access>> {
             "/v1/visitors/{visitor}/logins",
             Access::new(Supervisor, Scope::WriteConversations),
             "visitors log-out",
-            "Log a visitor out on every device",
+            "Sign a visitor out on all devices",
             || web::delete().to(visitors::end_logins),
         )
         .audited(),
-        Route::post(
-            "/v1/visitors/erase",
-            erase,
-            "visitors erase-many",
-            "Erase what was said and is known of these visitors",
-            || web::post().to(visitors::erase_many),
-        )
+        Route::post("/v1/visitors/erase", erase, "visitors erase-many", "Erase the data of several visitors", || {
+            web::post().to(visitors::erase_many)
+        })
         .takes::<visitors::EraseBody>()
         .answers::<visitors::Erased>(200)
         .audited(),
-        Route::delete(
-            "/v1/visitors/{visitor}",
-            erase,
-            "visitors erase",
-            "Erase what was said and is known of a visitor",
-            || web::delete().to(visitors::erase),
-        )
+        Route::delete("/v1/visitors/{visitor}", erase, "visitors erase", "Erase a visitor's data", || {
+            web::delete().to(visitors::erase)
+        })
         .answers::<visitors::Erased>(200)
         .audited(),
     ]
@@ -106,7 +98,7 @@ pub fn of_reach() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/invite",
             write,
             "conversations invite",
-            "Write first to a visitor who is on the site; the visitor's answer is yours",
+            "Invite an online visitor to chat with you",
             || web::post().to(invitations::invite),
         )
         .takes::<invitations::InviteBody>()
@@ -117,7 +109,7 @@ pub fn of_reach() -> Vec<Route<Access>> {
             "/v1/triggers",
             Access::new(Agent, Scope::ReadDesk),
             "triggers list",
-            "What is said to visitors before they write, and how often it was",
+            "List triggers and their statistics",
             || web::get().to(triggers::list),
         )
         .answers::<triggers::TriggersView>(200),
@@ -125,7 +117,7 @@ pub fn of_reach() -> Vec<Route<Access>> {
             "/v1/triggers/{name}",
             Access::new(Supervisor, Scope::WriteDesk),
             "triggers set",
-            "Make a trigger, or change it",
+            "Create or update a trigger",
             || web::put().to(triggers::set),
         )
         .takes::<crate::triggers::Rule>()
@@ -135,7 +127,7 @@ pub fn of_reach() -> Vec<Route<Access>> {
             "/v1/triggers/{name}",
             Access::new(Supervisor, Scope::WriteDesk),
             "triggers remove",
-            "Remove a trigger and its counts",
+            "Remove a trigger and its statistics",
             || web::delete().to(triggers::remove),
         )
         .audited(),
@@ -149,7 +141,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
             "/v1/attributes",
             Access::new(Viewer, Scope::ReadDesk),
             "attributes list",
-            "Every attribute, and its type",
+            "List attribute definitions",
             || web::get().to(attributes::list),
         )
         .answers::<attributes::Attributes>(200),
@@ -157,7 +149,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
             "/v1/attributes/{whose}/{name}",
             write,
             "attributes set",
-            "Make an attribute of visitors or conversations, or change it",
+            "Create or update an attribute definition",
             || web::put().to(attributes::set),
         )
         .takes::<attributes::AttributeBody>()
@@ -171,7 +163,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
             "/v1/blocklist",
             Access::new(Supervisor, Scope::ReadDesk),
             "blocklist list",
-            "Networks and words that are not let through",
+            "List blocked networks and words",
             || web::get().to(blocklist::list),
         )
         .answers::<blocklist::BlocklistView>(200),
@@ -179,7 +171,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
             "/v1/blocklist/{name}",
             Access::new(Supervisor, Scope::WriteDesk),
             "blocklist set",
-            "Let a network or a word through no longer",
+            "Add a blocklist entry",
             || web::put().to(blocklist::set),
         )
         .takes::<crate::site::blocklist::Blocked>()
@@ -189,7 +181,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
             "/v1/blocklist/{name}",
             Access::new(Supervisor, Scope::WriteDesk),
             "blocklist remove",
-            "Let it through again",
+            "Remove a blocklist entry",
             || web::delete().to(blocklist::remove),
         )
         .audited(),
@@ -203,7 +195,7 @@ pub fn of_settings() -> Vec<Route<Access>> {
             "/v1/settings",
             Access::new(Admin, Scope::ReadDesk),
             "settings show",
-            "What holds for the whole site",
+            "Get the site settings",
             || web::get().to(site::show),
         )
         .answers::<site::SettingsView>(200),
@@ -211,21 +203,19 @@ pub fn of_settings() -> Vec<Route<Access>> {
             "/v1/storage",
             Access::new(Admin, Scope::ReadDesk),
             "storage show",
-            "Get the storage use and quota",
+            "Get storage usage and quota",
             || web::get().to(crate::site::storage_quota::show),
         )
         .answers::<crate::site::storage_quota::StorageView>(200),
-        Route::put("/v1/settings", write, "settings set", "Set what holds for the whole site", || {
-            web::put().to(site::set)
-        })
-        .takes::<site::SettingsBody>()
-        .answers::<site::SettingsView>(200)
-        .audited(),
+        Route::put("/v1/settings", write, "settings set", "Update the site settings", || web::put().to(site::set))
+            .takes::<site::SettingsBody>()
+            .answers::<site::SettingsView>(200)
+            .audited(),
         Route::put(
             "/v1/identity-keys/{name}",
             Access::new(Admin, Scope::Nothing),
             "identity-keys set",
-            "Draw a key with which the site signs who its visitors are",
+            "Generate a key for identity verification",
             || web::put().to(site::make_key),
         )
         .answers::<site::MadeIdentityKey>(200)
@@ -250,49 +240,43 @@ pub fn of_mail() -> Vec<Route<Access>> {
             "/v1/conversations/{session}/transcript/mail",
             Access::new(Agent, Scope::WriteConversations),
             "conversations mail-transcript",
-            "Send what was said by e-mail",
+            "Email a transcript",
             || web::post().to(mail::transcript),
         )
         .takes::<mail::TranscriptBody>()
         .also(&[429])
         .daily(),
-        Route::get("/v1/mail", read, "mail show", "Whether and how the site writes e-mails", || {
-            web::get().to(mail::show)
+        Route::get("/v1/mail", read, "mail show", "Get the email settings", || web::get().to(mail::show))
+            .answers::<mail::MailView>(200),
+        Route::put("/v1/mail", write, "mail set", "Update the email settings", || web::put().to(mail::set))
+            .takes::<mail::MailBody>()
+            .answers::<mail::MailView>(200)
+            .also(&[412])
+            .audited(),
+        Route::post("/v1/mail/test", write, "mail test", "Send a test email", || web::post().to(mail::test))
+            .takes::<mail::TestBody>()
+            .also(&[429])
+            .answers::<mail::Tested>(200)
+            .audited(),
+        Route::get("/v1/mail/queue", read, "mail queue", "List pending and undeliverable emails", || {
+            web::get().to(mail::queue)
         })
-        .answers::<mail::MailView>(200),
-        Route::put("/v1/mail", write, "mail set", "Set whether and how the site writes e-mails", || {
-            web::put().to(mail::set)
-        })
-        .takes::<mail::MailBody>()
-        .answers::<mail::MailView>(200)
-        .also(&[412])
-        .audited(),
-        Route::post("/v1/mail/test", write, "mail test", "Send an e-mail now, and tell what the server said", || {
-            web::post().to(mail::test)
-        })
-        .takes::<mail::TestBody>()
-        .also(&[429])
-        .answers::<mail::Tested>(200)
-        .audited(),
-        Route::get(
-            "/v1/mail/queue",
-            read,
-            "mail queue",
-            "E-mails that wait, and those that could not be delivered",
-            || web::get().to(mail::queue),
-        )
         .answers::<mail::Queue>(200),
         Route::post(
             "/v1/mail/queue/{session}/{number}/retry",
             write,
             "mail retry",
-            "Send an e-mail after all that could not be delivered",
+            "Retry an undeliverable email",
             || web::post().to(mail::retry),
         )
         .audited(),
-        Route::delete("/v1/mail/queue/{session}/{number}", write, "mail forget", "Drop such an e-mail", || {
-            web::delete().to(mail::forget)
-        })
+        Route::delete(
+            "/v1/mail/queue/{session}/{number}",
+            write,
+            "mail forget",
+            "Discard an undeliverable email",
+            || web::delete().to(mail::forget),
+        )
         .audited(),
     ]
 }
@@ -303,7 +287,7 @@ pub fn of_replies() -> Vec<Route<Access>> {
             mail_replies::PATH,
             Access::new(Supervisor, Scope::ReceiveMail),
             "mail receive",
-            "Take an answer that a visitor sent by e-mail; the body is the raw e-mail",
+            "Receive a visitor's email reply (send the raw email as the body)",
             || web::post().to(mail_replies::receive),
         )
         .takes_file()

@@ -11,17 +11,13 @@ pub(super) fn of_webhooks() -> Vec<Route<Access>> {
     let read = Access::new(Admin, Scope::ReadWebhooks);
     let write = Access::new(Admin, Scope::WriteWebhooks);
     vec![
-        Route::get("/v1/webhooks", read, "webhooks list", "Every webhook", || web::get().to(webhooks::list))
+        Route::get("/v1/webhooks", read, "webhooks list", "List webhooks", || web::get().to(webhooks::list))
             .answers::<webhooks::Webhooks>(200),
-        Route::get(
-            "/v1/webhooks/{name}",
-            read,
-            "webhooks show",
-            "One webhook, and how far its deliveries have come",
-            || web::get().to(webhooks::show),
-        )
+        Route::get("/v1/webhooks/{name}", read, "webhooks show", "Get a webhook and its delivery status", || {
+            web::get().to(webhooks::show)
+        })
         .answers::<webhooks::WebhookStanding>(200),
-        Route::put("/v1/webhooks/{name}", write, "webhooks set", "Make a webhook, or change it", || {
+        Route::put("/v1/webhooks/{name}", write, "webhooks set", "Create or update a webhook", || {
             web::put().to(webhooks::set)
         })
         .audited()
@@ -36,34 +32,34 @@ pub(super) fn of_webhooks() -> Vec<Route<Access>> {
             "/v1/webhooks/{name}/secret",
             write,
             "webhooks rotate",
-            "Draw a new secret; the one before signs, too, for a day",
+            "Rotate the signing secret (the old one stays valid for a day)",
             || web::post().to(webhooks::rotate),
         )
         .audited()
         .answers::<webhooks::WebhookSecret>(200)
         .secret(),
-        Route::get("/v1/webhooks/{name}/dead", read, "webhooks dead", "Events that could not be delivered", || {
-            web::get().to(webhooks::dead)
-        })
+        Route::get(
+            "/v1/webhooks/{name}/dead",
+            read,
+            "webhooks dead",
+            "List dead letters (events that could not be delivered)",
+            || web::get().to(webhooks::dead),
+        )
         .answers::<webhooks::DeadLetters>(200),
         Route::get(
             "/v1/webhooks/{name}/deliveries",
             read,
             "webhooks deliveries",
-            "The last deliveries, and how the receiver answered",
+            "List recent deliveries and their responses",
             || web::get().to(delivery_log::list),
         )
         .answers::<delivery_log::Deliveries>(200),
-        Route::post(
-            "/v1/webhooks/{name}/replay",
-            write,
-            "webhooks replay",
-            "Deliver a dead letter after all, or all of them",
-            || web::post().to(webhooks::replay),
-        )
+        Route::post("/v1/webhooks/{name}/replay", write, "webhooks replay", "Replay one or all dead letters", || {
+            web::post().to(webhooks::replay)
+        })
         .audited()
         .takes::<webhooks::ReplayBody>(),
-        Route::delete("/v1/webhooks/{name}/dead/{letter}", write, "webhooks forget", "Drop a dead letter", || {
+        Route::delete("/v1/webhooks/{name}/dead/{letter}", write, "webhooks forget", "Discard a dead letter", || {
             web::delete().to(webhooks::forget)
         })
         .audited(),
