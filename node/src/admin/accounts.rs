@@ -23,7 +23,7 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct SitesQuery {
-    /// Return the sites after this one: the `next` of the page before.
+    /// Return the sites after this one. Use `next` from the previous page.
     #[param(pattern = "^site(0|[1-9][0-9]{0,9})$", nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -41,7 +41,7 @@ pub struct SiteView {
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Sites {
     pub sites: Vec<SiteView>,
-    /// Send this as `after` to get the next page; null when there are no more sites.
+    /// Pass this as `after` to get the next page. Null on the last page.
     #[schema(value_type = Option<String>)]
     pub next: Option<SiteId>,
 }
@@ -80,7 +80,7 @@ pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<MadeSite> {
         Some((site, known)) if known == name => return Ok(Json(MadeSite { site })),
         Some((_, known)) => {
             return Err(Problem::conflict(format!(
-                "there is a site {known} already, and letter case does not tell sites apart: choose another name"
+                "the site {known} already exists, and site names are case-insensitive: choose another name"
             )));
         }
         None => {}
@@ -94,7 +94,7 @@ pub async fn add_site(app: Data<App>, body: Json<NewSite>) -> Answer<MadeSite> {
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CloseBody {
-    /// True closes the site: visitors, agents and keys are refused, and conversations are kept. False opens it again.
+    /// True closes the site: requests from visitors, agents and API keys are rejected, and conversations are kept. False reopens it.
     pub closed: bool,
 }
 
@@ -110,7 +110,7 @@ pub struct AgentsQuery {
     /// Return only the agents of the site with this name.
     #[param(min_length = 1, max_length = 64, pattern = "^[A-Za-z0-9_.@-]+$", nullable = false)]
     site: Option<String>,
-    /// Return the agents after this one: the `next` of the page before.
+    /// Return the agents after this one. Use `next` from the previous page.
     #[param(pattern = "^a(0|[1-9][0-9]{0,18})$", nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
@@ -134,7 +134,7 @@ pub struct NewAgent {
     /// 1 to 64 characters: letters, digits or -_.@
     #[schema(min_length = 1, max_length = 64, example = "ann")]
     pub name: String,
-    /// The password: at least 8 characters, and not a common one. If the agent exists, this replaces the old one.
+    /// The password. It must have at least 8 characters and must not be a common password. If the agent exists, it replaces the current one.
     #[schema(max_length = 1024, format = "password", write_only)]
     pub password: String,
 }

@@ -8,11 +8,11 @@ use proto::log::command::Role::{Admin, Viewer};
 
 pub fn of_agents() -> Vec<Route> {
     vec![
-        Route::get("/admin/v1/agents", Viewer, "agents list", "List the agents", || web::get().to(accounts::agents))
+        Route::get("/admin/v1/agents", Viewer, "agents list", "List agents", || web::get().to(accounts::agents))
             .query::<accounts::AgentsQuery>()
             .answers::<Agents>(200)
             .also(&[404]),
-        Route::post("/admin/v1/agents", Admin, "agents add", "Add an agent, or set a new password", || {
+        Route::post("/admin/v1/agents", Admin, "agents add", "Add an agent or reset their password", || {
             web::post().to(accounts::add_agent)
         })
         .audited()
@@ -22,7 +22,7 @@ pub fn of_agents() -> Vec<Route> {
             "/admin/v1/agents/{agent}/suspended",
             Admin,
             "agents suspend",
-            "Suspend an agent, or let them back in",
+            "Suspend or reactivate an agent",
             || web::put().to(accounts::suspend),
         )
         .audited()
@@ -32,25 +32,29 @@ pub fn of_agents() -> Vec<Route> {
             "/admin/v1/agents/{agent}",
             Admin,
             "agents remove",
-            "Remove an agent. Conversations keep the name",
+            "Remove an agent. Their name stays in past conversations",
             || web::delete().to(accounts::remove),
         )
         .audited(),
-        Route::delete("/admin/v1/agents/{agent}/logins", Admin, "agents log-out", "End all logins of an agent", || {
-            web::delete().to(accounts::end_logins)
-        })
+        Route::delete(
+            "/admin/v1/agents/{agent}/logins",
+            Admin,
+            "agents log-out",
+            "Sign an agent out everywhere",
+            || web::delete().to(accounts::end_logins),
+        )
         .audited(),
         Route::post(
             "/admin/v1/agents/{agent}/link",
             Admin,
             "agents link",
-            "Create a link with which an agent sets a new password",
+            "Create a password reset link for an agent",
             || web::post().to(accounts::make_link),
         )
         .audited()
         .answers::<crate::api::MadeLink>(200)
         .secret(),
-        Route::put("/admin/v1/agents/{agent}/role", Admin, "agents set-role", "Set what an agent may do", || {
+        Route::put("/admin/v1/agents/{agent}/role", Admin, "agents set-role", "Set an agent's role", || {
             web::put().to(accounts::set_role)
         })
         .audited()

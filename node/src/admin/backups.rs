@@ -14,11 +14,11 @@ use utoipa::ToSchema;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewBackup {
-    /// Where to store the backup: a directory of this node, or `s3://BUCKET/PREFIX`.
+    /// Backup location: a directory on this node, or `s3://BUCKET/PREFIX`.
     to: String,
     #[serde(default)]
     full: bool,
-    /// Most MiB of rows to read per second.
+    /// Maximum read rate, in MiB of rows per second.
     #[serde(default)]
     #[schema(minimum = 1)]
     rate_mib_s: Option<u32>,
@@ -38,7 +38,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
     let opened = Place::open(&to, true).and_then(|place| Ok((place, backup::new_id(now_ms())?)));
     let (place, id) = opened.map_err(|error| Problem::refused(told(&error)))?;
     let Some(job) = app.backups.begin(id, to) else {
-        return Err(Problem::conflict("this node is making a backup already: wait for its end"));
+        return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));
     };
     let order = Order { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
     let (node, maker, running) = (app.cluster.clone(), app.cluster.clone(), job.clone());
@@ -46,7 +46,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
         let made = backup::create(node, place, order, running.clone()).await;
         *running.state.lock() = match made {
             Ok(manifest) => {
-                tracing::info!(id = running.id, bytes = manifest.bytes(), "backup made");
+                tracing::info!(id = running.id, bytes = manifest.bytes(), "backup created");
                 backup::remember(&maker, &running.to);
                 JobState::Done(Box::new(manifest))
             }
@@ -87,7 +87,7 @@ pub struct BackupView {
     /// Why the backup failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
-    /// How long the backup took, once it is done.
+    /// Duration of the backup in milliseconds, once it has finished.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub took_ms: Option<u64>,
 }
@@ -97,7 +97,7 @@ pub struct LastBackup {
     pub backup: Option<BackupView>,
 }
 
-/// The newest backup of this node, running or finished; `null` when there was none since the node started.
+/// This node's most recent backup, running or finished. Null if there has been none since the node started.
 pub async fn last(app: Data<App>) -> Answer<LastBackup> {
     Ok(Json(LastBackup { backup: app.backups.last().map(|job| shown(&job)) }))
 }

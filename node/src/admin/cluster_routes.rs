@@ -7,19 +7,19 @@ use proto::log::command::Role::{Admin, Monitor, Operator};
 
 pub fn of_nodes() -> Vec<Route> {
     vec![
-        Route::get("/admin/v1/cluster", Monitor, "cluster show", "Show the cluster as this node sees it", || {
+        Route::get("/admin/v1/cluster", Monitor, "cluster show", "Get the cluster status as seen by this node", || {
             web::get().to(nodes::cluster)
         })
         .answers::<nodes::ClusterView>(200),
-        Route::get("/admin/v1/nodes", Monitor, "nodes list", "List the nodes", || web::get().to(nodes::list))
+        Route::get("/admin/v1/nodes", Monitor, "nodes list", "List nodes", || web::get().to(nodes::list))
             .answers::<nodes::Nodes>(200),
-        Route::get("/admin/v1/nodes/{node}", Monitor, "nodes show", "Show one node", || web::get().to(nodes::one))
+        Route::get("/admin/v1/nodes/{node}", Monitor, "nodes show", "Get a node", || web::get().to(nodes::one))
             .answers::<nodes::NodeView>(200),
         Route::get(
             "/admin/v1/nodes/{node}/figures",
             Monitor,
             "nodes figures",
-            "Show sockets, messages, CPU, memory and disk of a node over the last ten minutes",
+            "Get a node's connection, message, CPU, memory and disk metrics for the last ten minutes",
             || web::get().to(figures::show),
         )
         .answers::<figures::NodeFigures>(200),
@@ -27,7 +27,7 @@ pub fn of_nodes() -> Vec<Route> {
             "/admin/v1/nodes/{node}/state",
             Operator,
             "nodes set-state",
-            "Drain a node, remove it, or let it serve again",
+            "Drain a node, remove it, or return it to service",
             || web::put().to(nodes::set_state),
         )
         .audited()
@@ -37,7 +37,7 @@ pub fn of_nodes() -> Vec<Route> {
             "/admin/v1/replicas/{replica}/move",
             Operator,
             "replicas move",
-            "Replace a replica by a new one on another node",
+            "Move a replica to another node",
             || web::post().to(nodes::move_replica),
         )
         .audited()
@@ -48,21 +48,17 @@ pub fn of_nodes() -> Vec<Route> {
 
 pub fn of_shards() -> Vec<Route> {
     vec![
-        Route::get(
-            "/admin/v1/shards",
-            Monitor,
-            "shards list",
-            "List the shards, with the state of each replica",
-            || web::get().to(shards::list),
-        )
+        Route::get("/admin/v1/shards", Monitor, "shards list", "List shards and the state of their replicas", || {
+            web::get().to(shards::list)
+        })
         .answers::<shards::Shards>(200),
-        Route::get("/admin/v1/shards/{shard}", Monitor, "shards show", "Show one shard", || web::get().to(shards::one))
+        Route::get("/admin/v1/shards/{shard}", Monitor, "shards show", "Get a shard", || web::get().to(shards::one))
             .answers::<shards::ShardView>(200),
         Route::post(
             "/admin/v1/shards/{shard}/leader",
             Operator,
             "shards lead",
-            "Make another node the leader of a shard",
+            "Transfer a shard's leadership to another node",
             || web::post().to(shards::set_leader),
         )
         .audited()
@@ -72,7 +68,7 @@ pub fn of_shards() -> Vec<Route> {
             "/admin/v1/history/leaders",
             Monitor,
             "history leaders",
-            "Show who led each shard when, and for how long nobody did",
+            "List leader changes and leaderless periods",
             || web::get().to(history::leaders),
         )
         .answers::<history::LeaderChanges>(200),
@@ -82,17 +78,11 @@ pub fn of_shards() -> Vec<Route> {
 /// Who asks, how machines join, and how the first owner does.
 pub fn of_newcomers() -> Vec<Route> {
     vec![
-        Route::get("/admin/v1/me", Monitor, "me show", "Show what your token or password may do", || {
-            web::get().to(tokens::me)
+        Route::get("/admin/v1/me", Monitor, "me show", "Get the caller's role", || web::get().to(tokens::me))
+            .answers::<tokens::Operator>(200),
+        Route::post("/admin/v1/join-tokens", Admin, "join-tokens create", "Create a join token for one node", || {
+            web::post().to(tokens::create_join)
         })
-        .answers::<tokens::Operator>(200),
-        Route::post(
-            "/admin/v1/join-tokens",
-            Admin,
-            "join-tokens create",
-            "Create a token with which one machine can join",
-            || web::post().to(tokens::create_join),
-        )
         .audited()
         .answers::<tokens::JoinToken>(200)
         .secret(),
@@ -100,7 +90,7 @@ pub fn of_newcomers() -> Vec<Route> {
             "/admin/v1/setup-links",
             Admin,
             "setup-links create",
-            "Create a link for the first owner of a cluster that has none",
+            "Create a setup link for the cluster's first owner",
             || web::post().to(setup_links::create),
         )
         .audited()

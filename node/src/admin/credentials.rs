@@ -16,18 +16,18 @@ use utoipa::ToSchema;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewCredential {
-    /// The new secret; leave it out to get a random one. A password has at least 8 characters and is not a common one. A token has at least 32 characters.
+    /// The new secret. Omit it to generate a random one. A password must have at least 8 characters and must not be a common password. A token must have at least 32 characters.
     #[schema(max_length = 1024, format = "password", write_only, nullable = false)]
     #[serde(default)]
     pub secret: Option<String>,
 }
 
-/// A credential that was just replaced.
+/// A rotated credential.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct RenewedCredential {
     /// `password` or `founder-token`.
     pub name: String,
-    /// The new secret, which is shown only once; null if you sent it yourself.
+    /// The new secret. It is shown only once. Null if you provided it.
     pub secret: Option<String>,
 }
 
@@ -37,7 +37,7 @@ pub async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>
     let secret = match name.as_str() {
         "password" => renew_password(&app, given).await?,
         "founder-token" => renew_founder_token(&app, given).await?,
-        _ => return Err(Problem::not_found("no such credential: there are `password` and `founder-token`")),
+        _ => return Err(Problem::not_found("no such credential: use `password` or `founder-token`")),
     };
     let secret = (!is_given).then(|| secret.expose().to_owned());
     Ok(Json(RenewedCredential { name: name.into_inner(), secret }))
@@ -45,7 +45,7 @@ pub async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>
 
 async fn renew_password(app: &Data<App>, given: Option<String>) -> Result<Secret, Problem> {
     let secret = given.map_or_else(secrets::mint_password, |text| Ok(Secret::new(text)));
-    let secret = secret.map_err(|_| Problem::fault("the system gives no random numbers"))?;
+    let secret = secret.map_err(|_| Problem::fault("cannot generate random numbers"))?;
     let password = passwords::hash_new(app, Queue::Operators, secret.expose().to_owned()).await?;
     propose(app, MetaCommand::SetOperatorPassword { password }).await?;
     Ok(secret)
@@ -54,11 +54,13 @@ async fn renew_password(app: &Data<App>, given: Option<String>) -> Result<Secret
 async fn renew_founder_token(app: &Data<App>, given: Option<String>) -> Result<Secret, Problem> {
     let secret = match given {
         Some(text) => secrets::checked_admin_token(&text).map_err(Problem::refused)?,
-        None => secrets::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?,
+        None => secrets::mint_plain_token("admin").map_err(|_| Problem::fault("cannot generate random numbers"))?,
     };
     let token = secret.hash();
     if crate::calls::meta::read_meta(app, |state| state.is_void(&token))? {
-        return Err(Problem::refused("this token was replaced before: whoever has it would be let in again"));
+        return Err(Problem::refused(
+            "this token was used before, and reusing it would restore access for anyone who has it: choose another one",
+        ));
     }
     propose(app, MetaCommand::SetFounderToken { token }).await?;
     Ok(secret)

@@ -53,11 +53,11 @@ pub struct Drills {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DrillKind {
-    /// The leader of `shard` sends nothing, so the other replicas elect a new one.
+    /// Silences the leader of `shard`, so that the other replicas elect a new one.
     Leader,
-    /// Nothing passes between `node` and `peer`.
+    /// Blocks all traffic between `node` and `peer`.
     Link,
-    /// Each sync of the log of `node` takes `delay_ms` longer.
+    /// Delays each log sync on `node` by `delay_ms`.
     Disk,
 }
 
@@ -82,7 +82,7 @@ pub struct DrillBody {
     pub delay_ms: Option<u64>,
 }
 
-/// What happened to one shard, seen by linearizable reads from the node that runs the drill.
+/// The effect on one shard, measured with linearizable reads from the node that runs the drill.
 #[derive(Debug, Clone, Serialize, ToSchema)]
 pub struct ShardSeen {
     #[schema(value_type = String, example = "g1")]
@@ -93,10 +93,10 @@ pub struct ShardSeen {
     pub leader_after: Option<NodeId>,
     pub epoch_before: u64,
     pub epoch_after: u64,
-    /// Number of test reads that were answered.
+    /// Number of test reads that succeeded.
     pub answered: u64,
     pub unanswered: u64,
-    /// The longest time without an answer, in milliseconds.
+    /// The longest time without a successful read, in milliseconds.
     pub gap_ms: u64,
 }
 
@@ -104,7 +104,7 @@ pub struct ShardSeen {
 #[derive(Debug, Clone, Serialize, ToSchema)]
 pub struct DrillReport {
     pub kind: DrillKind,
-    /// The node that had the fault.
+    /// The node where the fault was injected.
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
     /// When it started, in milliseconds since 1970.
@@ -115,7 +115,7 @@ pub struct DrillReport {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Reports {
-    /// The reports of the node that was asked, newest last.
+    /// The reports stored on this node, oldest first.
     pub drills: Vec<DrillReport>,
 }
 
@@ -132,11 +132,11 @@ pub fn cause(local: &Local, node: &Arc<ClusterNode>, fault: &Fault) -> Result<()
         return Err(not_allowed());
     }
     let lasts = |for_ms: u64| Duration::from_millis(for_ms.min(*FOR_MS.end()));
-    tracing::warn!(?fault, "an administrator causes a fault for a drill");
+    tracing::warn!(?fault, "injecting a fault for a drill");
     match *fault {
         Fault::Mute { shard, for_ms } => node.transport.mute(shard, lasts(for_ms)),
         Fault::Pause { peer, for_ms } => {
-            let peer = node.transport.peer(peer).ok_or_else(|| Problem::refused("these nodes have no link"))?;
+            let peer = node.transport.peer(peer).ok_or_else(|| Problem::refused("these nodes are not connected"))?;
             peer.pause(lasts(for_ms));
         }
         Fault::SlowDisk { delay_ms, for_ms } => {
@@ -153,26 +153,28 @@ fn plan(app: &App, body: &DrillBody) -> Result<(NodeId, Fault, Vec<ShardId>), Pr
         return Err(Problem::refused("for_ms must be 100 to 20000"));
     }
     let node = |id: Option<NodeId>, what: &str| {
-        let id = id.ok_or_else(|| Problem::refused(format!("this kind needs `{what}`")))?;
+        let id = id.ok_or_else(|| Problem::refused(format!("this kind of drill requires `{what}`")))?;
         known(app, &id.to_string()).map_err(|_| Problem::refused(format!("`{what}`: no such node")))
     };
     let all = (1..=app.cluster.shards).map(ShardId).collect();
     match body.kind {
         DrillKind::Leader => {
             let shard = body.shard.filter(|shard| *shard != META_SHARD && shard.0 <= app.cluster.shards);
-            let shard = shard.ok_or_else(|| Problem::refused("this kind needs `shard`, one that holds sessions"))?;
+            let shard = shard
+                .ok_or_else(|| Problem::refused("this kind of drill requires `shard`, which must be a data shard"))?;
             Ok((leader_of(app, shard)?, Fault::Mute { shard, for_ms }, vec![shard]))
         }
         DrillKind::Link => {
             let (node, peer) = (node(body.node, "node")?, node(body.peer, "peer")?);
             if node == peer {
-                return Err(Problem::refused("a node has no link to itself"));
+                return Err(Problem::refused("`node` and `peer` must be different nodes"));
             }
             Ok((node, Fault::Pause { peer, for_ms }, all))
         }
         DrillKind::Disk => {
             let delay_ms = body.delay_ms.filter(|delay| DELAY_MS.contains(delay));
-            let delay_ms = delay_ms.ok_or_else(|| Problem::refused("this kind needs `delay_ms`, 1 to 2000"))?;
+            let delay_ms =
+                delay_ms.ok_or_else(|| Problem::refused("this kind of drill requires `delay_ms`, from 1 to 2000"))?;
             Ok((node(body.node, "node")?, Fault::SlowDisk { delay_ms, for_ms }, all))
         }
     }
@@ -188,7 +190,7 @@ pub async fn run(app: Data<App>, body: Json<DrillBody>) -> Answer<DrillReport> {
         .drills
         .running
         .try_lock()
-        .map_err(|_| Problem::unavailable("a drill is running already: wait for its end"))?;
+        .map_err(|_| Problem::unavailable("a drill is already running: wait for it to finish"))?;
     let (node, fault, shards) = plan(&app, &body)?;
     let started_ms = now_ms();
     let until = Instant::now() + Duration::from_millis(body.for_ms) + LOOK_ON;

@@ -1,6 +1,6 @@
 //! The route that erases a site: closes it, then erases what it holds. Its name stays taken, so that no link or snippet of the old site ever leads to
 //! another one.
-//! Invariant: every step may be repeated, so that whoever was cut off goes on.
+//! Invariant: every step is idempotent, so an interrupted erasure can be resumed.
 
 use crate::api::desk::{desk_of, set};
 use crate::api::{change_account, forget_visitor, remove_profile, remove_resources};
@@ -29,7 +29,7 @@ const ERASED_TOGETHER: usize = 16;
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct EraseQuery {
-    /// Go on after this session: the `next` of the answer before.
+    /// Resume after this session. Use `next` from the previous response.
     #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
     after: Option<String>,
 }
@@ -38,7 +38,7 @@ pub struct EraseQuery {
 pub struct SiteErased {
     /// Number of sessions that this request erased.
     pub erased: usize,
-    /// Repeat the request with this as `after` to erase the rest; null when nothing is left.
+    /// Repeat the request with this as `after` to continue erasing. Null when everything is erased.
     #[schema(value_type = Option<String>)]
     pub next: Option<SessionId>,
 }
@@ -50,7 +50,7 @@ pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery
         SessionsAsk { site: Some(site), state: None, agent: None, visitor: None, after, limit: SESSIONS_AT_ONCE };
     let found = found_in(&app, asked).await;
     if let Some(shard) = found.missing.first() {
-        return Err(Problem::unavailable(format!("{shard} has no leader just now: try again in a moment")));
+        return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }
     let (app, erased) = (&*app, found.sessions.len());
     let forget = |session: SessionId| async move { forget_visitor(app, &of(app, session).await?).await };

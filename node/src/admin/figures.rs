@@ -1,4 +1,4 @@
-//! Tells the figures of a node over the last ten minutes.
+//! Returns a node's metrics for the last ten minutes.
 
 use super::nodes::known;
 use crate::app::App;
@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 pub struct NodeFigures {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
-    /// One entry for every 5 seconds of the last ten minutes, oldest first. A node that was restarted begins anew.
+    /// One sample for every 5 seconds of the last ten minutes, oldest first. A restart clears the samples.
     pub figures: Vec<NodeFigure>,
 }
 

@@ -24,7 +24,7 @@ use std::time::Instant;
 /// The caller, as found by the token or password.
 #[derive(Debug, Clone)]
 pub struct Bearer {
-    /// The name that stands in the audit log.
+    /// The name that is recorded in the audit log.
     pub who: String,
     pub role: Role,
     /// Differs for each token.
@@ -47,7 +47,7 @@ impl Guard for Role {
             if let Some(route) = route {
                 audit::refused(&app, route, &Actor::unknown(), &request, 401);
             }
-            let denied = Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is needed");
+            let denied = Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required");
             return Ok(request.into_response(denied.error_response()));
         };
         let Some(route) = route else { return next.call(request).await };
@@ -55,7 +55,7 @@ impl Guard for Role {
         if bearer.role < route.access {
             audit::refused(&app, route, &actor, &request, 403);
             let detail = format!(
-                "this needs the role {}, and the token has the role {}",
+                "this request requires the role {}, but the token has the role {}",
                 role_name(route.access),
                 role_name(bearer.role)
             );
@@ -110,7 +110,7 @@ async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer>
     let turn = app.logins.turn(attempt.queue()).await?;
     let verified = turn.run(move || secrets::verify_password(&password, Some(&stored))).await;
     if !matches!(verified, Some(Ok(true))) {
-        tracing::warn!(address = %crate::audit::address_text(address), "somebody sent a wrong admin password");
+        tracing::warn!(address = %crate::audit::address_text(address), "received a wrong admin password");
         return None;
     }
     app.logins.passed(&attempt, Instant::now());

@@ -1,5 +1,5 @@
-//! Tells who led each shard when, put together from what each node saw itself.
-//! Invariant: what the leader itself says counts more than what others saw of it.
+//! Builds the leader history of each shard from the observations of all nodes.
+//! Invariant: a leader's own record takes precedence over what other nodes observed.
 
 use crate::app::App;
 use crate::calls::ask::{Ask, ask_heard};
@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 /// Longest wait for what another node remembers.
 const REMEMBERED_WITHIN: Duration = Duration::from_secs(2);
 
-/// A node began to lead a shard.
+/// A period in which one node led a shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct LeaderChange {
     /// `g0` is the meta group.
@@ -27,20 +27,20 @@ pub struct LeaderChange {
     pub node: NodeId,
     /// The Raft term of the leader.
     pub epoch: u64,
-    /// When it began to lead, in milliseconds since 1970.
+    /// When the node became leader, in milliseconds since 1970.
     pub from_ms: u64,
-    /// When it stopped, in milliseconds since 1970; null while it leads.
+    /// When its leadership ended, in milliseconds since 1970. Null for the current leader.
     pub until_ms: Option<u64>,
-    /// For how many milliseconds nobody led the shard before; null when the leader before is not remembered.
+    /// How long the shard had no leader before this one, in milliseconds. Null if the previous leader is unknown.
     pub gap_ms: Option<u64>,
 }
 
-/// How far back a node remembers.
+/// How far back a node's history goes.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct NodeMemory {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
-    /// When the node's process started, in milliseconds since 1970: it forgot what was before. Null when it does not answer.
+    /// When the node's process started, in milliseconds since 1970. It has no earlier history. Null if the node does not respond.
     pub since_ms: Option<u64>,
 }
 
@@ -48,7 +48,7 @@ pub struct NodeMemory {
 pub struct LeaderChanges {
     /// The last 1,000 changes, oldest first.
     pub changes: Vec<LeaderChange>,
-    /// Which nodes the changes come from. What only one node saw is missing if that node was restarted since, or does not answer.
+    /// The nodes that reported the changes. A change that only one node observed is missing if that node has restarted or does not respond.
     pub nodes: Vec<NodeMemory>,
 }
 

@@ -17,14 +17,14 @@ pub const FILTER_BYTES_MAX: usize = 256;
 pub struct LogView {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
-    /// What the node logs: `level` or `target=level`, separated by commas.
+    /// The node's log filter: `level` or `target=level`, separated by commas.
     pub filter: String,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LogBody {
-    /// What to log, in the form of `everdesk start --log`. Null restores the filter of the node's start.
+    /// The log filter, in the same format as `everdesk start --log`. Null restores the filter that the node started with.
     #[schema(max_length = 256, example = "debug,openraft=error")]
     pub filter: Option<String>,
 }
@@ -38,7 +38,7 @@ pub async fn set(app: Data<App>, node: Path<String>, body: Json<LogBody>) -> Ans
     let node = known(&app, &node)?;
     let filter = body.into_inner().filter;
     if filter.as_ref().is_some_and(|filter| filter.len() > FILTER_BYTES_MAX) {
-        return Err(crate::http::problem::Problem::refused("a log filter must have at most 256 bytes"));
+        return Err(crate::http::problem::Problem::refused("a log filter must be at most 256 bytes"));
     }
     Ok(Json(LogView { node, filter: ask(&app, node, &Ask::SetLogFilter { filter }).await? }))
 }

@@ -22,17 +22,17 @@ use utoipa::ToSchema;
 pub enum StepName {
     /// The author's node received the message.
     Accepted,
-    /// The message is on the disks of a quorum, and applied at the leader.
+    /// The message was written to disk by a quorum and applied on the leader.
     Committed,
     /// The leader queued the message for other nodes.
     Routed,
-    /// The ack is queued for the author.
+    /// The acknowledgment was queued for the author.
     Acked,
-    /// The message is queued for a receiver.
+    /// The message was queued for a recipient.
     Delivered,
-    /// The receiver has the message.
+    /// The recipient received the message.
     Received,
-    /// The receiver has read the message.
+    /// The recipient read the message.
     Read,
 }
 
@@ -45,17 +45,17 @@ pub struct StepView {
     pub node: NodeId,
     /// When it happened, in milliseconds since 1970, by that node's clock.
     pub at_ms: u64,
-    /// Whom the step is about: `visitor`, an agent such as `a1`, or null.
+    /// The participant that the step refers to: `visitor`, an agent ID such as `a1`, or null.
     pub party: Option<String>,
     /// The Raft term of the leader that committed the message.
     pub term: Option<u64>,
     /// Index of the log entry; null when an earlier leader proposed it.
     pub index: Option<u64>,
-    /// To how many nodes the leader sent the message. The author's own node gets it with the answer instead.
+    /// Number of nodes that the leader pushed the message to. The author's node receives it in the response instead.
     pub nodes: Option<u32>,
 }
 
-/// How one message passed through the cluster.
+/// The path of one message through the cluster.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MessageTrace {
     #[schema(value_type = String)]
@@ -65,13 +65,13 @@ pub struct MessageTrace {
     pub shard: ShardId,
     /// The kind of event, e.g. `message`, `assigned` or `closed`.
     pub event: String,
-    /// Who wrote the message or did the act; null for other events.
+    /// The author of the message or action. Null for other events.
     pub from: Option<String>,
     /// When the leader proposed the event, in milliseconds since 1970. This time is stored with it.
     pub ts_ms: u64,
     pub visitor_cursor: CursorView,
     pub agent_cursor: CursorView,
-    /// The steps that the nodes remember, in order of time. Each node remembers its last 65,536 steps.
+    /// The recorded steps, oldest first. Each node keeps its last 65,536 steps.
     pub steps: Vec<StepView>,
 }
 
@@ -102,7 +102,9 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
     let call = ShardCall::History { session, page: Page::After(seq - 1), limit: 1, site: None };
     let event = match call_shard(&app, view.shard, call).await {
         ShardReply::History { events, .. } => events.into_iter().find(|event| event.seq == seq),
-        _ => return Err(Problem::unavailable(format!("{} has no leader just now: try again in a moment", view.shard))),
+        _ => {
+            return Err(Problem::unavailable(format!("{} has no leader right now: try again in a moment", view.shard)));
+        }
     };
     let event = event.ok_or_else(|| Problem::not_found("no such message"))?;
     let (name, from) = match &event.body {

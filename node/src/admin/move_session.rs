@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MoveSession {
-    /// The agent who gets the conversation. They must work for the session's site and be online.
+    /// The agent to assign the conversation to. They must belong to the session's site and be online.
     #[schema(min_length = 1, max_length = 64, example = "a17")]
     pub agent: String,
 }
@@ -50,7 +50,7 @@ pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<Move
     let site = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.site))?;
     let site = site.ok_or_else(|| Problem::not_found("no such agent"))?;
     if view.site != site {
-        return Err(Problem::refused(format!("{agent} works for {site}, and the session belongs to {}", view.site)));
+        return Err(Problem::refused(format!("{agent} belongs to {site}, but the session belongs to {}", view.site)));
     }
     if view.state == SessionState::Closed {
         return Err(closed());

@@ -21,7 +21,7 @@ use utoipa::ToSchema;
 /// Longest wait for the warnings of another node.
 const WARNINGS_WITHIN: Duration = Duration::from_millis(500);
 
-/// The state that a node should have.
+/// The desired state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum State {
@@ -55,10 +55,10 @@ pub struct NodeView {
     pub client: String,
     /// Address of this API, `host:port`.
     pub admin: String,
-    /// True when the node that was asked hears from this one, or is this one.
+    /// True if this is the responding node, or if the responding node can reach it.
     pub up: bool,
     pub state: State,
-    /// True when the leader of the meta group has not reached the node for a long time.
+    /// True if the meta group's leader has been unable to reach the node for longer than `dead_after_s`.
     pub dead: bool,
     pub zone: String,
 }
@@ -71,12 +71,12 @@ pub struct Nodes {
 /// The cluster as one node sees it.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct ClusterView {
-    /// The node that was asked.
+    /// The responding node.
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
-    /// Id of the cluster, 32 hexadecimal digits.
+    /// The cluster's ID, as 32 hexadecimal digits.
     pub cluster: String,
-    /// Id of the cluster that was originally founded. Unlike `cluster`, it stays the same after a recovery or restore. 32 hexadecimal digits.
+    /// The cluster's original ID, as 32 hexadecimal digits. Unlike `cluster`, it does not change after a recovery or restore.
     pub name: Option<String>,
     /// True when every shard has a leader that the node can reach.
     pub ready: bool,
@@ -95,7 +95,7 @@ fn view(node: NodeStatus) -> NodeView {
 async fn all(app: &Data<App>) -> Result<Vec<NodeView>, Problem> {
     let node = app.cluster.clone();
     let status = app.on_raft(async move { node.status() }).await;
-    let status = status.ok_or_else(|| Problem::unavailable("this node is stopping: ask another one"))?;
+    let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     Ok(status.nodes.into_iter().map(view).collect())
 }
 
@@ -126,7 +126,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards }))
 }
 
-/// Who does not hear a node that another one hears, by what each node says that it does not hear. A node that nobody hears is down.
+/// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.
 fn cut_links(unheard: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, NodeId)> {
     let is_heard = |to: &NodeId| unheard.iter().any(|(node, silent)| node != to && !silent.contains(to));
     let pairs = unheard.iter().flat_map(|(node, silent)| silent.iter().map(move |to| (*node, *to)));
@@ -152,10 +152,10 @@ pub async fn one(app: Data<App>, node: Path<String>) -> Answer<NodeView> {
 /// 404: there is no such node.
 pub fn known(app: &App, node: &str) -> Result<NodeId, Problem> {
     let known = node.parse::<NodeId>().ok().filter(|node| app.cluster.wanted_of(*node).is_some());
-    known.ok_or_else(|| Problem::not_found("no such node: `everdesk status` lists the nodes"))
+    known.ok_or_else(|| Problem::not_found("no such node: run `everdesk status` to list the nodes"))
 }
 
-/// The state that an operator can set. A node that is leaving is removed by itself at the end.
+/// The state to set. A node that is leaving is removed automatically once its replicas have moved.
 #[derive(Debug, Clone, Copy, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Wanted {
@@ -175,7 +175,7 @@ pub struct NodeStateView {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
     pub state: State,
-    /// What you should do next, if anything.
+    /// The recommended next step, if any.
     pub next: Option<String>,
 }
 
@@ -183,7 +183,7 @@ pub struct NodeStateView {
 fn left_to_do(app: &App, node: NodeId, state: NodeState) -> Option<String> {
     let has_token = app.cluster.with_meta(|state| state.founder_token_at()).flatten() == Some(node);
     (has_token && state == NodeState::Leaving).then(|| {
-        format!("{node} has the founder's token, which is valid at every node: replace it with `everdesk admin credentials renew founder-token`")
+        format!("{node} has the founder token, which is valid on every node: rotate it with `everdesk admin credentials renew founder-token`")
     })
 }
 
@@ -207,14 +207,14 @@ pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateB
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MoveBody {
-    /// The node that gets the new replica.
+    /// The destination node.
     #[schema(value_type = String, pattern = "^n[1-9][0-9]{0,8}$", example = "n4")]
     pub to: NodeId,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Moved {
-    /// The new replica. The old one is removed once this one votes.
+    /// The new replica. The old one is removed once the new one becomes a voter.
     #[schema(value_type = String, example = "r12")]
     pub replica: ReplicaId,
     #[schema(value_type = String, example = "n4")]
@@ -229,7 +229,7 @@ pub async fn move_replica(
     let replica = replica.parse::<ReplicaId>().map_err(|_| Problem::not_found("no such replica"))?;
     let node = body.to;
     if app.cluster.wanted_of(node).is_none_or(|state| state == NodeState::Removed) {
-        return Err(Problem::refused(format!("there is no node {node}: `everdesk status` lists them")));
+        return Err(Problem::refused(format!("there is no node {node}: run `everdesk status` to list the nodes")));
     }
     match propose(&app, MetaCommand::MoveReplica { replica, to: node }).await? {
         MetaReply::Replica { replica } => Ok(HttpResponse::Accepted().json(Moved { replica, node })),

@@ -24,7 +24,7 @@ pub const TYPES: &[&str] = &["application/octet-stream", "text/plain"];
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Form {
-    /// Gzipped protobuf for `go tool pprof EVERDESK FILE`, which reads the function names from the program.
+    /// Gzipped protobuf for `go tool pprof EVERDESK FILE`, which reads function names from the binary.
     Pprof,
     /// One stack per line with function names, for flame graphs.
     Folded,
@@ -54,7 +54,7 @@ fn seconds(asked: Option<u64>) -> Result<Duration, Problem> {
 }
 
 fn busy() -> Problem {
-    Problem::unavailable("a profile is being taken already: wait for its end")
+    Problem::unavailable("another profile is already being captured: wait for it to finish")
 }
 
 /// Shows where the program spends its time.
@@ -71,13 +71,13 @@ pub async fn cpu(app: Data<App>, query: Query<CpuQuery>) -> Result<HttpResponse,
     let is_folded = query.format == Some(Form::Folded);
     // Looking up the function names takes seconds.
     let made = web::block(move || if is_folded { folded(&guard).map(String::into_bytes) } else { pprof_of(&guard) });
-    let bytes = made.await.map_err(|_| Problem::fault("the profile could not be taken"))?.map_err(no_profile)?;
+    let bytes = made.await.map_err(|_| Problem::fault("cannot capture the profile"))?.map_err(no_profile)?;
     let kind = if is_folded { "text/plain; charset=utf-8" } else { "application/octet-stream" };
     Ok(HttpResponse::Ok().content_type(kind).body(bytes))
 }
 
 fn no_profile(error: pprof::Error) -> Problem {
-    Problem::fault(format!("the profile could not be taken: {error}"))
+    Problem::fault(format!("cannot capture the profile: {error}"))
 }
 
 /// Writes plain addresses. The reader's tool finds the names in the program.
@@ -111,15 +111,15 @@ fn folded(guard: &ProfilerGuard<'_>) -> pprof::Result<String> {
 pub async fn heap(app: Data<App>, query: Query<HeapQuery>) -> Result<HttpResponse, Problem> {
     let seconds = seconds(query.seconds)?;
     let _one = app.admin.profiling.try_lock().map_err(|_| busy())?;
-    let missing = || Problem::new(StatusCode::NOT_IMPLEMENTED, "this build cannot take heap profiles");
+    let missing = || Problem::new(StatusCode::NOT_IMPLEMENTED, "this build does not support heap profiles");
     let control = jemalloc_pprof::PROF_CTL.as_ref().ok_or_else(missing)?;
-    let failed = |_| Problem::fault("the heap profile could not be taken");
+    let failed = |_| Problem::fault("cannot capture the heap profile");
     let active = Active(control.clone());
     control.lock().await.activate().map_err(failed)?;
     tokio::time::sleep(seconds).await;
     let dumped = control.lock().await.dump_pprof();
     drop(active);
-    let bytes = dumped.map_err(|error| Problem::fault(format!("the profile could not be taken: {error}")))?;
+    let bytes = dumped.map_err(|error| Problem::fault(format!("cannot capture the profile: {error}")))?;
     Ok(HttpResponse::Ok().content_type("application/octet-stream").body(bytes))
 }
 

@@ -54,18 +54,18 @@ fn of_accounts() -> Vec<Route> {
             "/admin/v1/api-tokens",
             Admin,
             "api-tokens list",
-            "List the tokens for this API, without their secrets",
+            "List admin API tokens, without their secrets",
             || web::get().to(tokens::list),
         )
         .answers::<tokens::Tokens>(200),
-        Route::post("/admin/v1/api-tokens", Admin, "api-tokens create", "Create a token for this API", || {
+        Route::post("/admin/v1/api-tokens", Admin, "api-tokens create", "Create an admin API token", || {
             web::post().to(tokens::create)
         })
         .audited()
         .takes::<tokens::NewToken>()
         .answers::<tokens::MadeToken>(201)
         .secret(),
-        Route::delete("/admin/v1/api-tokens/{name}", Admin, "api-tokens revoke", "Revoke an API token", || {
+        Route::delete("/admin/v1/api-tokens/{name}", Admin, "api-tokens revoke", "Revoke an admin API token", || {
             web::delete().to(tokens::revoke)
         })
         .audited(),
@@ -73,23 +73,23 @@ fn of_accounts() -> Vec<Route> {
             "/admin/v1/credentials/{name}",
             Admin,
             "credentials renew",
-            "Replace the admin `password` or the `founder-token` at every node",
+            "Rotate the admin `password` or the `founder-token` on all nodes",
             || web::post().to(credentials::renew),
         )
         .audited()
         .takes::<credentials::NewCredential>()
         .answers::<credentials::RenewedCredential>(200)
         .secret(),
-        Route::get("/admin/v1/sites", Monitor, "sites list", "List the sites", || web::get().to(accounts::sites))
+        Route::get("/admin/v1/sites", Monitor, "sites list", "List sites", || web::get().to(accounts::sites))
             .query::<accounts::SitesQuery>()
             .answers::<accounts::Sites>(200),
-        Route::post("/admin/v1/sites", Admin, "sites add", "Add a site. If the name exists, nothing changes", || {
+        Route::post("/admin/v1/sites", Admin, "sites add", "Add a site if it does not exist", || {
             web::post().to(accounts::add_site)
         })
         .audited()
         .takes::<accounts::NewSite>()
         .answers::<accounts::MadeSite>(200),
-        Route::put("/admin/v1/sites/{site}/closed", Admin, "sites close", "Close a site, or open it again", || {
+        Route::put("/admin/v1/sites/{site}/closed", Admin, "sites close", "Close or reopen a site", || {
             web::put().to(accounts::close_site)
         })
         .audited()
@@ -99,7 +99,7 @@ fn of_accounts() -> Vec<Route> {
             "/admin/v1/sites/{site}",
             Admin,
             "sites erase",
-            "Close a site and erase its conversations, people, keys and settings",
+            "Close a site and erase its conversations, accounts, API keys and settings",
             || web::delete().to(erase_site::erase),
         )
         .audited()
@@ -110,22 +110,14 @@ fn of_accounts() -> Vec<Route> {
 
 fn of_the_audit_log() -> Vec<Route> {
     vec![
-        Route::get(
-            "/admin/v1/audit",
-            Viewer,
-            "audit operators",
-            "List what operators did, with a hash for each entry",
-            || web::get().to(audit::of_operators),
-        )
+        Route::get("/admin/v1/audit", Viewer, "audit operators", "List the operators' audit log entries", || {
+            web::get().to(audit::of_operators)
+        })
         .query::<audit::AuditQuery>()
         .answers::<audit::AuditView>(200),
-        Route::get(
-            "/admin/v1/sites/{site}/audit",
-            Viewer,
-            "audit site",
-            "List what a site's administrators did, with a hash for each entry",
-            || web::get().to(audit::of_site),
-        )
+        Route::get("/admin/v1/sites/{site}/audit", Viewer, "audit site", "List a site's audit log entries", || {
+            web::get().to(audit::of_site)
+        })
         .query::<audit::AuditQuery>()
         .answers::<audit::AuditView>(200),
     ]
@@ -137,7 +129,7 @@ fn of_sessions() -> Vec<Route> {
             .query::<sessions::SessionsQuery>()
             .answers::<Sessions>(200)
             .also(&[404]),
-        Route::get("/admin/v1/sessions/{session}", Viewer, "sessions show", "Show one session", || {
+        Route::get("/admin/v1/sessions/{session}", Viewer, "sessions show", "Get a session", || {
             web::get().to(sessions::one)
         })
         .answers::<SessionView>(200),
@@ -145,7 +137,7 @@ fn of_sessions() -> Vec<Route> {
             "/admin/v1/sessions/{session}/close",
             Operator,
             "sessions close",
-            "Close the open conversation of a session",
+            "Close a session's open conversation",
             || web::post().to(sessions::close),
         )
         .audited()
@@ -154,7 +146,7 @@ fn of_sessions() -> Vec<Route> {
             "/admin/v1/sessions/{session}/move",
             Operator,
             "sessions move",
-            "Give the open conversation of a session to another agent",
+            "Transfer a session's open conversation to another agent",
             || web::post().to(move_session::move_session),
         )
         .audited()
@@ -164,7 +156,7 @@ fn of_sessions() -> Vec<Route> {
             "/admin/v1/sessions/{session}/messages/{seq}/trace",
             Viewer,
             "sessions trace",
-            "Show when a message was accepted, committed, routed, delivered and read",
+            "Trace a message from acceptance to delivery and reading",
             || web::get().to(message_trace::trace),
         )
         .answers::<message_trace::MessageTrace>(200),
@@ -177,7 +169,7 @@ fn of_desks() -> Vec<Route> {
             "/admin/v1/sites/{site}/desk",
             Viewer,
             "desks show",
-            "Show a site's teams, seats and rules, and how many visitors wait",
+            "Get a site's teams, seats, routing rules and queue length",
             || web::get().to(desk::show),
         )
         .answers::<desk::DeskView>(200),
@@ -185,7 +177,7 @@ fn of_desks() -> Vec<Route> {
             "/admin/v1/sites/{site}/events",
             Viewer,
             "events list",
-            "Read the events of a site, from a cursor on",
+            "List a site's events after a cursor",
             || web::get().to(events::list),
         )
         .query::<events::EventsQuery>()
@@ -195,23 +187,19 @@ fn of_desks() -> Vec<Route> {
             "/admin/v1/sites/{site}/queue",
             Viewer,
             "desks queue",
-            "List the visitors who wait at a site",
+            "List the visitors in a site's queue",
             || web::get().to(desk::queue),
         )
         .query::<desk::QueueQuery>()
         .answers::<desk::QueueView>(200),
-        Route::put(
-            "/admin/v1/sites/{site}/rules",
-            Operator,
-            "desks set-rules",
-            "Set how a site routes conversations",
-            || web::put().to(rules::set_rules),
-        )
+        Route::put("/admin/v1/sites/{site}/rules", Operator, "desks set-rules", "Set a site's routing rules", || {
+            web::put().to(rules::set_rules)
+        })
         .audited()
         .takes::<rules::RulesBody>()
         .answers::<rules::Rules>(200)
         .also(&[412]),
-        Route::put("/admin/v1/sites/{site}/teams/{team}", Operator, "teams set", "Create or change a team", || {
+        Route::put("/admin/v1/sites/{site}/teams/{team}", Operator, "teams set", "Create or update a team", || {
             web::put().to(desk::set_team)
         })
         .audited()
@@ -221,7 +209,7 @@ fn of_desks() -> Vec<Route> {
             "/admin/v1/sites/{site}/teams/{team}",
             Operator,
             "teams remove",
-            "Remove a team. Visitors who wait for it then wait for any agent",
+            "Remove a team. Its queued visitors can then be assigned to any agent",
             || web::delete().to(desk::remove_team),
         )
         .audited(),
@@ -240,7 +228,7 @@ fn of_desks() -> Vec<Route> {
 
 fn of_webhooks() -> Vec<Route> {
     vec![
-        Route::get("/admin/v1/sites/{site}/webhooks", Monitor, "webhooks list", "List the webhooks of a site", || {
+        Route::get("/admin/v1/sites/{site}/webhooks", Monitor, "webhooks list", "List a site's webhooks", || {
             web::get().to(webhooks::list)
         })
         .answers::<webhooks::Webhooks>(200),
@@ -248,7 +236,7 @@ fn of_webhooks() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}",
             Monitor,
             "webhooks show",
-            "Show one webhook and the state of its deliveries",
+            "Get a webhook and its delivery status",
             || web::get().to(webhooks::show),
         )
         .answers::<webhooks::WebhookStanding>(200),
@@ -256,7 +244,7 @@ fn of_webhooks() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}",
             Admin,
             "webhooks set",
-            "Create or change a webhook",
+            "Create or update a webhook",
             || web::put().to(webhooks::set),
         )
         .audited()
@@ -267,7 +255,7 @@ fn of_webhooks() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}",
             Admin,
             "webhooks remove",
-            "Remove a webhook and the events that wait for it",
+            "Remove a webhook and its pending events",
             || web::delete().to(webhooks::remove),
         )
         .audited(),
@@ -275,7 +263,7 @@ fn of_webhooks() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}/secret",
             Admin,
             "webhooks rotate",
-            "Replace the secret. For a day, deliveries are signed with the old one, too",
+            "Rotate a webhook's signing secret. Deliveries are also signed with the old secret for 24 hours",
             || web::post().to(webhooks::rotate),
         )
         .audited()
@@ -290,7 +278,7 @@ fn of_deliveries() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}/dead",
             Viewer,
             "webhooks dead",
-            "List the events that could not be delivered",
+            "List undelivered events",
             || web::get().to(webhooks::dead),
         )
         .answers::<webhooks::DeadLetters>(200),
@@ -298,7 +286,7 @@ fn of_deliveries() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}/deliveries",
             Viewer,
             "webhooks deliveries",
-            "List the last deliveries and how the receiver answered",
+            "List recent deliveries and their responses",
             || web::get().to(delivery_log::list),
         )
         .answers::<delivery_log::Deliveries>(200),
@@ -306,7 +294,7 @@ fn of_deliveries() -> Vec<Route> {
             "/admin/v1/sites/{site}/webhooks/{name}/replay",
             Operator,
             "webhooks replay",
-            "Deliver one undelivered event again, or all of them",
+            "Retry one or all undelivered events",
             || web::post().to(webhooks::replay),
         )
         .audited()
@@ -328,12 +316,12 @@ fn of_one_node() -> Vec<Route> {
             "/admin/v1/nodes/{node}/sockets",
             Viewer,
             "nodes sockets",
-            "List the open sockets of a node",
+            "List a node's client connections",
             || web::get().to(sockets::list),
         )
         .query::<sockets::SocketsQuery>()
         .answers::<sockets::Sockets>(200),
-        Route::get("/admin/v1/nodes/{node}/log", Viewer, "nodes log", "Show what a node logs", || {
+        Route::get("/admin/v1/nodes/{node}/log", Viewer, "nodes log", "Get a node's log filter", || {
             web::get().to(log::get)
         })
         .answers::<log::LogView>(200),
@@ -341,29 +329,21 @@ fn of_one_node() -> Vec<Route> {
             "/admin/v1/nodes/{node}/log",
             Operator,
             "nodes set-log",
-            "Change what a node logs, until it stops",
+            "Set a node's log filter until it restarts",
             || web::put().to(log::set),
         )
         .audited()
         .works_alone()
         .takes::<log::LogBody>()
         .answers::<log::LogView>(200),
-        Route::get(
-            "/admin/v1/profiles/cpu",
-            Operator,
-            "profiles cpu",
-            "Take a CPU profile of the node that you ask",
-            || web::get().to(profile::cpu),
-        )
+        Route::get("/admin/v1/profiles/cpu", Operator, "profiles cpu", "Capture a CPU profile of this node", || {
+            web::get().to(profile::cpu)
+        })
         .query::<profile::CpuQuery>()
         .sends(profile::TYPES),
-        Route::get(
-            "/admin/v1/profiles/heap",
-            Operator,
-            "profiles heap",
-            "Take a heap profile of the node that you ask",
-            || web::get().to(profile::heap),
-        )
+        Route::get("/admin/v1/profiles/heap", Operator, "profiles heap", "Capture a heap profile of this node", || {
+            web::get().to(profile::heap)
+        })
         .query::<profile::HeapQuery>()
         .sends(&["application/octet-stream"])
         .also(&[501]),
@@ -372,7 +352,7 @@ fn of_one_node() -> Vec<Route> {
 
 fn of_settings_and_drills() -> Vec<Route> {
     vec![
-        Route::get("/admin/v1/settings", Monitor, "settings list", "List the settings of the cluster", || {
+        Route::get("/admin/v1/settings", Monitor, "settings list", "List cluster settings", || {
             web::get().to(settings::list)
         })
         .answers::<settings::Settings>(200),
@@ -380,15 +360,15 @@ fn of_settings_and_drills() -> Vec<Route> {
             "/admin/v1/settings/watch",
             Monitor,
             "settings watch",
-            "Stream the settings: now, and after each change",
+            "Stream the current settings and every change",
             || web::get().to(settings::watch),
         )
         .sends(&["text/event-stream"]),
-        Route::get("/admin/v1/settings/{name}", Monitor, "settings show", "Show one setting", || {
+        Route::get("/admin/v1/settings/{name}", Monitor, "settings show", "Get a setting", || {
             web::get().to(settings::one)
         })
         .answers::<settings::SettingView>(200),
-        Route::put("/admin/v1/settings/{name}", Operator, "settings set", "Change a setting on all nodes", || {
+        Route::put("/admin/v1/settings/{name}", Operator, "settings set", "Update a setting on all nodes", || {
             web::put().to(settings::set)
         })
         .audited()
@@ -402,7 +382,7 @@ fn of_settings_and_drills() -> Vec<Route> {
             || web::delete().to(settings::unset),
         )
         .audited(),
-        Route::get("/admin/v1/drills", Monitor, "drills list", "List the last drills of the node that you ask", || {
+        Route::get("/admin/v1/drills", Monitor, "drills list", "List this node's recent drills", || {
             web::get().to(drills::list)
         })
         .answers::<drills::Reports>(200),
@@ -410,7 +390,7 @@ fn of_settings_and_drills() -> Vec<Route> {
             "/admin/v1/drills",
             Admin,
             "drills run",
-            "Cause a fault for a limited time, and report the fail-over",
+            "Inject a temporary fault and report on the failover",
             || web::post().to(drills::run),
         )
         .audited()
@@ -421,13 +401,9 @@ fn of_settings_and_drills() -> Vec<Route> {
 
 fn of_backups_and_builds() -> Vec<Route> {
     vec![
-        Route::get(
-            "/admin/v1/backups",
-            Monitor,
-            "backups last",
-            "Show the last backup of the node that you ask",
-            || web::get().to(backups::last),
-        )
+        Route::get("/admin/v1/backups", Monitor, "backups last", "Get this node's most recent backup", || {
+            web::get().to(backups::last)
+        })
         .answers::<backups::LastBackup>(200),
         Route::post("/admin/v1/backups", Admin, "backups create", "Start a backup", || web::post().to(backups::create))
             .audited()
@@ -437,7 +413,7 @@ fn of_backups_and_builds() -> Vec<Route> {
             "/admin/v1/upgrade",
             Monitor,
             "upgrade status",
-            "Show the format version in use, and those that the nodes support",
+            "Get the active format version and the versions that each node supports",
             || web::get().to(upgrade::show),
         )
         .answers::<upgrade::UpgradeView>(200),
@@ -445,7 +421,7 @@ fn of_backups_and_builds() -> Vec<Route> {
             "/admin/v1/upgrade/finalize",
             Admin,
             "upgrade finalize",
-            "Use the next format version from now on. This cannot be undone",
+            "Activate the next format version. This cannot be undone",
             || web::post().to(upgrade::finalize),
         )
         .audited()
@@ -454,7 +430,7 @@ fn of_backups_and_builds() -> Vec<Route> {
             "/admin/v1/certificates",
             Monitor,
             "certificates status",
-            "Show the certificate authorities, and which one signed each node's certificate",
+            "List the certificate authorities and the issuer of each node's certificate",
             || web::get().to(upgrade::certificates),
         )
         .answers::<upgrade::Certificates>(200),
@@ -462,7 +438,7 @@ fn of_backups_and_builds() -> Vec<Route> {
             "/admin/v1/certificates/renew",
             Admin,
             "certificates renew",
-            "Create a new certificate authority, and give each node a new certificate",
+            "Create a new certificate authority and reissue all node certificates",
             || web::post().to(upgrade::renew_certificates),
         )
         .audited()

@@ -25,12 +25,12 @@ pub struct SessionsQuery {
     site: Option<String>,
     #[param(inline, nullable = false)]
     state: Option<SessionState>,
-    /// Return only sessions whose open or last conversation belongs to this agent.
+    /// Return only sessions whose current or most recent conversation is assigned to this agent.
     #[param(min_length = 1, max_length = 64, nullable = false)]
     agent: Option<String>,
     #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
     visitor: Option<String>,
-    /// Return the sessions after this one: the `next` of the page before.
+    /// Return the sessions after this one. Use `next` from the previous page.
     #[param(pattern = "^[0-9a-f]{32}$", nullable = false)]
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]

@@ -44,49 +44,49 @@ const SETTINGS: &[Setting] = &[
         name: DEAD_AFTER,
         kind: Kind::Number { least: 1, most: 86_400 },
         default: None,
-        about: "Seconds after which an unreachable node counts as dead. Without a value, --dead-after-s of each node counts.",
+        about: "Seconds until an unreachable node is considered dead. If unset, each node uses its --dead-after-s flag.",
     },
     Setting {
         name: DRAIN_OVER,
         kind: Kind::Number { least: 0, most: 600 },
         default: Some("5"),
-        about: "Seconds over which a drained node disconnects its clients.",
+        about: "Seconds over which a draining node disconnects its clients.",
     },
     Setting {
         name: DRAIN_RETRY,
         kind: Kind::Number { least: 1, most: 60_000 },
         default: Some("50"),
-        about: "Milliseconds that those clients are told to wait before they connect elsewhere.",
+        about: "Milliseconds that clients of a draining node wait before they reconnect to another node.",
     },
     Setting {
         name: FINALIZE_AFTER,
         kind: Kind::Number { least: 0, most: 2_592_000 },
         default: Some("0"),
-        about: "Seconds after which a new format version is used automatically, once every node supports it. 0: never.",
+        about: "Seconds until a new format version is activated automatically, once every node supports it. 0 means never.",
     },
     Setting {
         name: JOIN_TOKEN_LIFE,
         kind: Kind::Number { least: 60, most: 604_800 },
         default: Some("900"),
-        about: "Seconds for which a new join token is valid.",
+        about: "Lifetime of new join tokens, in seconds.",
     },
     Setting {
         name: LOG_FILTER,
         kind: Kind::Filter,
         default: None,
-        about: "What every node logs. Without a value, --log of each node counts.",
+        about: "Log filter for all nodes. If unset, each node uses its --log flag.",
     },
     Setting {
         name: crate::session::IDLE,
         kind: Kind::Number { least: 5, most: 86_400 },
         default: Some("60"),
-        about: "Seconds without a call after which a session's actor leaves memory.",
+        about: "Seconds of inactivity before a session is unloaded from memory.",
     },
     Setting {
         name: crate::health::disk_watch::FREE_PERCENT_MIN,
         kind: Kind::Number { least: 0, most: 100 },
         default: Some("5"),
-        about: "Percent of free disk space below which a node warns, and refuses new visitors and uploads.",
+        about: "Percentage of free disk space below which a node warns and rejects new visitors and uploads.",
     },
     Setting {
         name: crate::rate_limits::MODE,
@@ -112,7 +112,7 @@ impl Setting {
                 Err(Problem::refused(format!("{} must be one of {}", self.name, choices.join(", "))))
             }
             Kind::Filter if value.len() > super::log::FILTER_BYTES_MAX => {
-                Err(Problem::refused("a log filter must have at most 256 bytes"))
+                Err(Problem::refused("a log filter must be at most 256 bytes"))
             }
             Kind::Filter => crate::telemetry::parse(value)
                 .map(drop)
@@ -131,7 +131,7 @@ pub(crate) fn check(name: &str, value: &str) -> Result<(), Problem> {
 fn of_name(name: &str) -> Result<&'static Setting, Problem> {
     known()
         .find(|setting| setting.name == name)
-        .ok_or_else(|| Problem::not_found("no such setting: `everdesk admin settings list` lists them"))
+        .ok_or_else(|| Problem::not_found("no such setting: run `everdesk admin settings list` to list the settings"))
 }
 
 /// The current value of a setting that is a number and has a default.
@@ -153,18 +153,18 @@ pub enum SettingType {
     Number,
     /// A log filter.
     Filter,
-    /// One of the words that `about` lists.
+    /// One of the values listed in `about`.
     Choice,
 }
 
-/// A setting of the cluster.
+/// A cluster setting.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
 pub struct SettingView {
     #[schema(example = "drain_over_s")]
     pub name: String,
-    /// The value that was set; null when nobody has set one.
+    /// The configured value. Null if the setting is unset.
     pub value: Option<String>,
-    /// The value that is used while none is set; null when each node's own flag decides.
+    /// The default value. Null if each node uses its own flag.
     pub default: Option<String>,
     #[serde(rename = "type")]
     pub kind: SettingType,
@@ -208,7 +208,7 @@ pub async fn one(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettingBody {
-    /// The new value. Numbers are sent as text, too.
+    /// The new value, as a string. Numbers are also sent as strings.
     #[schema(max_length = 256, example = "9")]
     pub value: String,
 }
@@ -231,8 +231,9 @@ pub async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, P
 pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = request.extensions().get::<Permit>().copied().ok_or_else(crate::calls::meta::unexpected)?;
     let place = app.admin.watchers.clone().try_acquire_owned();
-    let place = place
-        .map_err(|_| Problem::unavailable("too many clients watch the settings: close one, or try again later"))?;
+    let place = place.map_err(|_| {
+        Problem::unavailable("too many clients are watching the settings: close a stream, or try again later")
+    })?;
     let changes = app.cluster.watch_meta();
     let changes =
         changes.ok_or_else(|| Problem::unavailable("this node is still joining the cluster: try again in a moment"))?;
@@ -283,7 +284,7 @@ pub async fn follow_log_filter(app: Data<App>) {
             let set = app.cluster.with_meta(|state| state.setting(LOG_FILTER).map(str::to_owned)).flatten();
             if set != told {
                 if let Err(error) = crate::telemetry::set_filter(set.as_deref()) {
-                    tracing::warn!(error, "the setting log_filter cannot be read, so the filter stays as it was");
+                    tracing::warn!(error, "invalid log_filter setting; keeping the current filter");
                 }
                 told = set;
             }

@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MadeSetupLink {
-    /// Open this in a browser to create your site and your account. It works once, at every node.
+    /// Open this link in a browser to create your site and account. It can be used once, on any node.
     #[schema(example = "http://127.0.0.1:8080/admin/#start=setup....")]
     pub link: String,
     /// When the link expires, in milliseconds since 1970.
@@ -22,13 +22,13 @@ pub async fn create(app: Data<App>) -> Answer<MadeSetupLink> {
     catch_up(&app).await;
     if read_meta(&app, has_owner)? {
         return Err(Problem::refused(
-            "this cluster has an owner already: owners add people in /admin, and `everdesk agent add` adds an agent to any site",
+            "this cluster already has an owner: ask an owner to add teammates in /admin, or add an agent to any site with `everdesk agent add`",
         ));
     }
     let me = app.cluster.me;
     let client = read_meta(&app, |state| state.nodes.get(&me).map(|row| row.address.client.clone()))?;
-    let client = client.ok_or_else(|| Problem::unavailable("this node was removed: ask another one"))?;
-    let link = SetupLink::new().map_err(|_| Problem::fault("no randomness"))?;
+    let client = client.ok_or_else(|| Problem::unavailable("this node was removed: use another node"))?;
+    let link = SetupLink::new().map_err(|_| Problem::fault("cannot generate random numbers"))?;
     propose(&app, link.command()).await?;
     Ok(Json(MadeSetupLink { link: link.address(&client), until_ms: link.until_ms }))
 }

@@ -22,9 +22,9 @@ pub struct ReplicaView {
     pub replica: ReplicaId,
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
-    /// True when the replica votes; null when no node with a replica of the shard was asked.
+    /// True if the replica is a voter. Null if no node with a replica of the shard was queried.
     pub voter: Option<bool>,
-    /// Log entries that the replica is behind the leader; null when the shard has no leader or the replica's node is down.
+    /// Replication lag, in log entries. Null if the shard has no leader or the replica's node is down.
     pub lag: Option<u64>,
     /// Index of the last log entry that the replica has applied.
     pub applied: Option<u64>,
@@ -45,11 +45,11 @@ pub struct ShardView {
     pub leader: Option<NodeId>,
     /// The Raft term of the leader.
     pub epoch: u64,
-    /// Index of the last log entry that the node you asked has applied.
+    /// Index of the last log entry that the responding node has applied.
     pub applied: Option<u64>,
     /// State hash of that node's replica, 16 hexadecimal digits.
     pub state_hash: Option<String>,
-    /// True when the node you asked leads the shard and can serve it.
+    /// True if the responding node leads the shard and can serve it.
     pub serving: bool,
     pub replicas: Vec<ReplicaView>,
 }
@@ -113,7 +113,7 @@ fn view_of(status: ShardStatus) -> ShardView {
 pub async fn gather(app: &Data<App>) -> Result<(Vec<NodeStatus>, Vec<ShardView>), Problem> {
     let node = app.cluster.clone();
     let status = app.on_raft(async move { node.status() }).await;
-    let mut status = status.ok_or_else(|| Problem::unavailable("this node is stopping: ask another one"))?;
+    let mut status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let mut shards: Vec<ShardView> = status.shards.into_iter().map(view_of).collect();
     for (node, held) in ask_heard::<Vec<Held>>(app, || Ask::Held, HELD_WITHIN).await {
         for held in held {
@@ -164,7 +164,7 @@ fn known(app: &App, shard: &str) -> Result<ShardId, Problem> {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LeaderBody {
-    /// The node that becomes the leader. It needs a voting replica that has caught up.
+    /// The new leader. It must have a voting replica that has caught up.
     #[schema(value_type = String, pattern = "^n[1-9][0-9]{0,8}$", example = "n2")]
     pub to: NodeId,
 }
@@ -182,7 +182,7 @@ pub async fn set_leader(app: Data<App>, shard: Path<String>, body: Json<LeaderBo
     let shard = known(&app, &shard)?;
     let to = body.to;
     if !read_meta(&app, |state| state.nodes.contains_key(&to))? {
-        return Err(Problem::refused("no such node: `everdesk status` lists the nodes"));
+        return Err(Problem::refused("no such node: run `everdesk status` to list the nodes"));
     }
     let leader = leader_of(&app, shard)?;
     if leader != to {

@@ -16,47 +16,47 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct SocketsQuery {
-    /// Return the sockets after this one: the `next` of the page before.
+    /// Return the connections after this one. Use `next` from the previous page.
     #[param(minimum = 0, nullable = false)]
     after: Option<u64>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
     limit: Option<u32>,
 }
 
-/// Who is connected by a socket.
+/// The type of client on a connection.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum SocketKind {
-    /// Not known yet: the client has not said hello.
+    /// Unknown, because the client has not sent `hello` yet.
     New,
     Visitor,
     Agent,
 }
 
-/// A client's socket.
+/// A client connection.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct SocketView {
-    /// Number of the socket. It counts from 1 since the node's start.
+    /// The connection's number. Numbering restarts at 1 when the node starts.
     pub socket: u64,
     pub kind: SocketKind,
     /// The visitor's or agent's id.
     pub who: Option<String>,
     /// When it was opened, in milliseconds since 1970.
     pub since_ms: u64,
-    /// Number of sessions that the client follows.
+    /// Number of sessions that the client is subscribed to.
     pub sessions: u32,
-    /// Number of requests without an answer yet.
+    /// Number of pending requests.
     pub requests: u32,
-    /// Bytes that wait to be sent to the client.
+    /// Bytes queued for the client.
     pub waiting_bytes: u64,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct Sockets {
     pub sockets: Vec<SocketView>,
-    /// Number of all sockets of the node.
+    /// Total number of connections on the node.
     pub count: u64,
-    /// Send this as `after` to get the next page; null when there are no more.
+    /// Pass this as `after` to get the next page. Null on the last page.
     pub next: Option<u64>,
 }
 
@@ -95,7 +95,7 @@ pub async fn list(app: Data<App>, node: Path<String>, query: Query<SocketsQuery>
     let limit = limit(query.limit)?;
     let after = query.after.unwrap_or(0);
     if after > i64::MAX as u64 {
-        return Err(Problem::bad_request("after must be the `next` of an earlier answer"));
+        return Err(Problem::bad_request("after must be the `next` value of a previous response"));
     }
     Ok(Json(ask(&app, node, &Ask::Sockets { after, limit }).await?))
 }

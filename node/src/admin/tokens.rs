@@ -16,7 +16,7 @@ use proto::log::command::{MetaCommand, Role};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// A token with which one machine can join the cluster.
+/// A token that lets one node join the cluster.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct JoinToken {
     pub token: String,
@@ -24,7 +24,7 @@ pub struct JoinToken {
 }
 
 pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
-    let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("the system gives no random numbers"))?;
+    let secret = secrets::mint_plain_token("join").map_err(|_| Problem::fault("cannot generate random numbers"))?;
     let token = secrets::Secret::new(format!("{}.{}", secret.expose(), app.cluster.join_pins()));
     let expires_in_s = settings::number(&app.cluster, settings::JOIN_TOKEN_LIFE);
     let expires_ms = now_ms() + expires_in_s * 1_000;
@@ -32,17 +32,17 @@ pub async fn create_join(app: Data<App>) -> Answer<JoinToken> {
     Ok(Json(JoinToken { token: token.expose().to_owned(), expires_in_s }))
 }
 
-/// What a token may do. Each role may also do what the ones before it may.
+/// A token's role. Each role includes the permissions of the roles before it.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RoleName {
-    /// Sees the state of the cluster, and nothing that people wrote.
+    /// Can read the cluster's state, but no user content.
     Monitor,
-    /// Also reads everything else, including the conversations of every site.
+    /// Can read everything, including the conversations of every site.
     Viewer,
-    /// Also runs the cluster and its conversations.
+    /// Can also operate the cluster and manage conversations.
     Operator,
-    /// Also does everything else, e.g. creates tokens.
+    /// Can do everything, including creating tokens.
     Admin,
 }
 
@@ -68,10 +68,10 @@ impl From<Role> for RoleName {
     }
 }
 
-/// Who sends this request, and which node answers.
+/// The caller's role and the responding node.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Operator {
-    /// What the token or password of this request may do.
+    /// The role of the token or password used for this request.
     pub role: RoleName,
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
@@ -88,25 +88,25 @@ pub struct NewToken {
     #[schema(min_length = 1, max_length = 64, example = "ci")]
     pub name: String,
     pub role: RoleName,
-    /// Seconds until the token expires. Without it, the token is valid until you revoke it.
+    /// Seconds until the token expires. If omitted, the token is valid until you revoke it.
     #[schema(minimum = 1, maximum = 315_360_000)]
     #[serde(default)]
     pub expires_in_s: Option<u64>,
 }
 
-/// A token for the admin API that was just created.
+/// A newly created admin API token.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct MadeToken {
     pub name: String,
     pub role: RoleName,
-    /// The token. It is shown only here, so store it now.
+    /// The token. It is shown only once, so store it now.
     pub token: String,
 }
 
 pub async fn create(app: Data<App>, body: Json<NewToken>) -> Result<HttpResponse, Problem> {
     let NewToken { name, role, expires_in_s } = body.into_inner();
     let expires_ms = expires_ms(expires_in_s)?;
-    let token = secrets::mint_plain_token("admin").map_err(|_| Problem::fault("the system gives no random numbers"))?;
+    let token = secrets::mint_plain_token("admin").map_err(|_| Problem::fault("cannot generate random numbers"))?;
     let command =
         MetaCommand::CreateApiToken { token: token.hash(), name: name.clone(), role: role.into(), expires_ms };
     propose(&app, command).await?;

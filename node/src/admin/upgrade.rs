@@ -1,4 +1,4 @@
-//! The routes for upgrades and certificates. Invariant: a version is put in force only when every node speaks it.
+//! The routes for upgrades and certificates. Invariant: a version is activated only when every node supports it.
 
 use crate::app::App;
 use crate::calls::meta::META_WITHIN;
@@ -11,7 +11,7 @@ use proto::peer::MetaReply;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-/// The versions that a node's build speaks; null when the node has not said so yet.
+/// The format versions that a node supports. Null if the node has not reported them yet.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct NodeVersions {
     #[schema(value_type = String, example = "n1")]
@@ -29,19 +29,19 @@ pub struct ShardVersion {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct UpgradeView {
-    /// The version in force.
+    /// The active format version.
     pub version: Option<u16>,
-    /// The version that can be put in force now, if there is one.
+    /// The version that can be activated now, if any.
     pub next: Option<u16>,
     pub nodes: Vec<NodeVersions>,
     pub shards: Vec<ShardVersion>,
 }
 
-/// Shows the version in force, those that each node speaks, and the one that could be put in force.
+/// Returns the active version, the versions that each node supports, and the version that can be activated.
 pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
     let node = app.cluster.clone();
     let status = app.on_raft(async move { node.upgrade_status() }).await;
-    let status = status.ok_or_else(|| Problem::unavailable("this node is stopping: ask another one"))?;
+    let status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let nodes = status.nodes.into_iter().map(|(node, versions)| NodeVersions {
         node,
         min: versions.map(|one| one.min),
@@ -54,11 +54,11 @@ pub async fn show(app: Data<App>) -> Answer<UpgradeView> {
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Finalized {
-    /// The version that is now in force.
+    /// The version that is now active.
     pub version: Option<u16>,
 }
 
-/// Puts the next version in force.
+/// Activates the next version.
 pub async fn finalize(app: Data<App>) -> Answer<Finalized> {
     let node = app.cluster.clone();
     done(app.on_raft(async move { node.finalize(META_WITHIN).await }).await)?;
@@ -90,7 +90,7 @@ pub async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem>
 pub struct Certified {
     #[schema(value_type = String, example = "n1")]
     pub node: NodeId,
-    /// Number of the authority; null when it is not known yet.
+    /// The authority's number. Null if it is not known yet.
     pub authority: Option<u32>,
 }
 
@@ -116,6 +116,6 @@ fn done(reply: Option<MetaReply>) -> Result<(), Problem> {
     match reply {
         Some(MetaReply::Done) => Ok(()),
         Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),
-        _ => Err(Problem::unavailable("the meta group has no leader just now: try again in a moment")),
+        _ => Err(Problem::unavailable("the meta group has no leader right now: try again in a moment")),
     }
 }

@@ -29,19 +29,19 @@ pub enum Health {
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct Verdict {
     pub state: Health,
-    /// The same in a few sentences: what is down, what does not work, and what to do.
+    /// A short description of what is down, what is affected and what to do.
     pub summary: String,
     #[schema(value_type = Vec<String>, example = json!(["n2"]))]
     pub nodes_down: Vec<NodeId>,
-    /// Shards of which most voters are down. They work again once a majority is up.
+    /// Shards that have lost quorum. They recover once a majority of their voters is up.
     #[schema(value_type = Vec<String>, example = json!(["g3"]))]
     pub shards_without_majority: Vec<ShardId>,
     /// Shards that have a majority and are about to elect a leader.
     #[schema(value_type = Vec<String>, example = json!([]))]
     pub shards_electing: Vec<ShardId>,
-    /// Other things that need attention. A warning from one node begins with its name.
+    /// Other problems that need attention. A warning about one node starts with that node's ID.
     pub warnings: Vec<String>,
-    /// The causes of the warnings, for pages that say them in another language. Those of nodes with an earlier version are missing.
+    /// The warnings in structured form, for localization. Warnings from nodes that run an older version are omitted.
     pub causes: Vec<WarningView>,
     /// Recommended steps that do not affect the state.
     pub advice: Vec<String>,
@@ -49,9 +49,9 @@ pub struct Verdict {
 
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
 pub struct WarningView {
-    /// The sentence in `warnings`.
+    /// The matching entry in `warnings`.
     pub text: String,
-    /// The node that warns. `null`: the warning is about the whole cluster.
+    /// The node that reported the warning. Null if the warning applies to the whole cluster.
     #[schema(value_type = Option<String>, example = "n2")]
     pub node: Option<NodeId>,
     #[serde(flatten)]
@@ -89,17 +89,17 @@ pub fn judge(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) ->
     }
     if !shards_without_majority.is_empty() {
         let (lost, have) = (listed(&shards_without_majority), has_or_have(shards_without_majority.len()));
-        summary.push(format!("{lost} {have} no majority{}.", stops(&shards_without_majority)));
-        summary.push(format!("Start {} again.", one_of(&nodes_down)));
+        summary.push(format!("{lost} {have} lost quorum{}.", stops(&shards_without_majority)));
+        summary.push(format!("Restart {}.", one_of(&nodes_down)));
     }
     if !shards_electing.is_empty() {
         let have = has_or_have(shards_electing.len());
-        summary.push(format!("{} {have} no leader just now.", listed(&shards_electing)));
+        summary.push(format!("{} {have} no leader right now.", listed(&shards_electing)));
     }
     let serving = shards.len() - shards_without_majority.len() - shards_electing.len();
     summary.push(match (state, serving) {
-        (Health::Failing, 0) => "Nothing else works meanwhile; what was acknowledged is kept.".to_owned(),
-        (Health::Failing, _) => format!("The other {serving} of {} shards work.", shards.len()),
+        (Health::Failing, 0) => "No shard is available. Acknowledged data is preserved.".to_owned(),
+        (Health::Failing, _) => format!("The other {serving} of {} shards are available.", shards.len()),
         _ => works(nodes, shards, &nodes_down),
     });
     summary.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
@@ -127,25 +127,25 @@ pub async fn no_majority(node: &ClusterNode, shard: ShardId) -> Option<String> {
     }
     let (names, are) = (listed(&missing), is_or_are(missing.len()));
     (!missing.is_empty())
-        .then(|| format!("{shard} has no majority, as {names} {are} down: start {} again", one_of(&missing)))
+        .then(|| format!("{shard} has lost quorum because {names} {are} down: restart {}", one_of(&missing)))
 }
 
 /// What does not work while these shards have no majority.
 fn stops(lost: &[ShardId]) -> &'static str {
     match (lost.contains(&META_SHARD), lost.len()) {
-        (true, 1) => ": nothing can be administered",
-        (true, _) => ": nothing can be administered, and their conversations stand still",
-        (false, _) => ": their conversations stand still",
+        (true, 1) => ": administration is unavailable",
+        (true, _) => ": administration and the affected conversations are unavailable",
+        (false, _) => ": the affected conversations are unavailable",
     }
 }
 
 /// Every shard works: says whether another node may stop.
 fn works(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
     let up = nodes.iter().filter(|node| node.up && node.state == State::Active).count();
-    let all = format!("{up} of {} nodes serve, every one of {} shards has a leader.", nodes.len(), shards.len());
+    let all = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
     match down.is_empty() {
         true => all,
-        false => format!("{all} Start it again before another node stops."),
+        false => format!("{all} Restore the missing nodes before another one fails."),
     }
 }
 
@@ -207,7 +207,7 @@ mod tests {
         let told = judge(&nodes, &[shard(0, None), shard(1, None)], Vec::new());
         assert_eq!(told.state, Health::Failing);
         assert_eq!(told.shards_without_majority, [ShardId(0), ShardId(1)]);
-        for part in ["n1 and n2 are down", "g0 and g1 have no majority", "administered", "Start n1 or n2 again"] {
+        for part in ["n1 and n2 are down", "g0 and g1 have lost quorum", "administration", "Restart n1 or n2"] {
             assert!(told.summary.contains(part), "{}", told.summary);
         }
     }

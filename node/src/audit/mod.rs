@@ -96,7 +96,7 @@ fn bounded(target: &str) -> String {
 
 fn act_of<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceRequest) -> Result<AuditAct, Problem> {
     Ok(AuditAct {
-        act: draw_act().map_err(|_| Problem::fault("no randomness"))?,
+        act: draw_act().map_err(|_| Problem::fault("cannot generate random numbers"))?,
         phase: AuditPhase::Begun,
         who: actor.who.clone(),
         role: actor.role.to_owned(),
@@ -133,11 +133,16 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
     if let Some(why) = &no_majority
         && route.works_alone
     {
-        tracing::warn!(who = actor.who, route = route.path, why, "an act that the audit log does not hold");
+        tracing::warn!(
+            who = actor.who,
+            route = route.path,
+            why,
+            "performing an action that cannot be recorded in the audit log"
+        );
         return idempotency::pass_on(app, route, bearer, request, next).await;
     }
     if let Some(why) = no_majority {
-        return Ok(request.into_response(Problem::unavailable(format!("{why}; nothing was done")).error_response()));
+        return Ok(request.into_response(Problem::unavailable(format!("{why}; nothing was changed")).error_response()));
     }
     let (act, begun) = match begin(app, route, &actor, &mut request).await {
         Ok(begun) => begun,
@@ -172,9 +177,9 @@ async fn begin<A>(
     let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
     match app.on_raft(async move { write(&cluster, chain, first).await }).await {
         Some(Ok(seq)) => Ok((act, seq)),
-        Some(Err(Unwritten::Refused)) => Err(Problem::fault("the audit log does not take this")),
+        Some(Err(Unwritten::Refused)) => Err(Problem::fault("the audit log rejected the entry")),
         Some(Err(Unwritten::Unavailable)) | None => {
-            Err(Problem::unavailable("the audit log cannot be written just now, and nothing was done: try again"))
+            Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was changed: try again"))
         }
     }
 }
@@ -213,7 +218,7 @@ fn tell(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<tokio::task::Jo
                 Ok(_) => break,
                 Err(Unwritten::Unavailable) if Instant::now() < until => tokio::time::sleep(END_EVERY).await,
                 Err(error) => {
-                    tracing::warn!(%chain, ?error, "the audit log does not hear what became of an act");
+                    tracing::warn!(%chain, ?error, "cannot record the result of an action in the audit log");
                     metrics::counter!("chat_audit_untold_total").increment(1);
                     break;
                 }

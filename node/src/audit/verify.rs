@@ -8,23 +8,23 @@ use std::fmt;
 use std::str::FromStr;
 use utoipa::ToSchema;
 
-/// An entry of the audit log, with all texts from which its hash is computed.
+/// An audit log entry, with all the fields that its hash covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EntryView {
     /// The number of the entry in its chain: 1, 2, 3, ..., without gaps.
     pub seq: u64,
-    /// Milliseconds since 1970. Never less than in the entry before.
+    /// Milliseconds since 1970. Never earlier than the previous entry.
     pub ts_ms: u64,
-    /// The id of the act. All entries of one act have the same.
+    /// The action's ID, which is shared by all entries for that action.
     #[schema(example = "4f1c2b7a90de4c31a5b6c7d8e9f00112")]
     pub act: String,
-    /// `begun`: the act is about to be done. `done`: it was answered. `refused`: the caller lacked the rights. `told`: the act was logged in a
+    /// `begun`: the action is about to run. `done`: the action finished. `refused`: the caller lacked permission. `told`: the action was logged in a
     /// single entry, e.g. a login.
     #[schema(example = "begun")]
     pub phase: String,
     /// In a `done` entry, the `seq` of its `begun` entry; otherwise 0.
     pub begun: u64,
-    /// The HTTP status of the answer; 0 in a `begun` entry.
+    /// The HTTP status of the response. 0 in a `begun` entry.
     pub status: u16,
     #[schema(example = "agent:a17")]
     pub who: String,
@@ -40,7 +40,7 @@ pub struct EntryView {
     /// The path and query of the request.
     #[schema(example = "/v1/teams/t2")]
     pub target: String,
-    /// SHA-256 of the request's body. Empty if it had none, or one with a password.
+    /// SHA-256 of the request body. Empty if there was no body or if it contained a password.
     pub body_sha256: String,
     /// SHA-256 of the previous entry's hash and all fields above.
     pub hash: String,
@@ -69,7 +69,7 @@ impl fmt::Display for PointView {
 impl FromStr for PointView {
     type Err = &'static str;
     fn from_str(text: &str) -> Result<PointView, &'static str> {
-        let wrong = "a head is SEQ:HASH, as verify prints it";
+        let wrong = "a head must be SEQ:HASH, as printed by verify";
         let (seq, hash) = text.trim().split_once(':').ok_or(wrong)?;
         let seq = seq.parse().map_err(|_| wrong)?;
         let is_hash = hash.len() == 64 && hash.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
@@ -127,10 +127,10 @@ impl Verifier {
     /// The starting point is not valid, or is later than the saved head.
     pub fn new(chain: &str, cut: PointView, kept: Option<PointView>) -> Result<Verifier, Broken> {
         if cut.seq == 0 && cut != PointView::origin() {
-            return Err(Broken { seq: 0, why: "a chain begins with a hash of zeros".into() });
+            return Err(Broken { seq: 0, why: "a chain must start with an all-zero hash".into() });
         }
         if let Some(kept) = kept.as_ref().filter(|kept| kept.seq < cut.seq) {
-            let why = format!("the head that was kept is of {}; the log begins at {}", kept.seq, cut.seq + 1);
+            let why = format!("the saved head is entry {}, but the log starts at {}", kept.seq, cut.seq + 1);
             return Err(Broken { seq: cut.seq, why });
         }
         let mut verifier = Verifier { chain: chain.to_owned(), at: cut, ts_ms: 0, kept, found: false };
@@ -147,7 +147,7 @@ impl Verifier {
         match &self.kept {
             Some(kept) if kept.seq == self.at.seq => {
                 self.found = kept.hash == self.at.hash;
-                let why = "the log was written anew: this is not the entry of the head that was kept";
+                let why = "the log was rewritten: this entry does not match the saved head";
                 if self.found { Ok(()) } else { Err(self.broken(self.at.seq, why)) }
             }
             _ => Ok(()),
@@ -164,16 +164,16 @@ impl Verifier {
     pub fn next(&mut self, entry: &EntryView) -> Result<(), Broken> {
         let seq = self.at.seq + 1;
         if entry.seq != seq {
-            return Err(self.broken(seq, format!("entry {} stands in its place", entry.seq)));
+            return Err(self.broken(seq, format!("found entry {} instead", entry.seq)));
         }
         if entry.hash_after(&self.at.hash, &self.chain) != entry.hash {
-            return Err(self.broken(seq, "its hash is not that of its contents and of what is before it"));
+            return Err(self.broken(seq, "its hash does not match its contents and the previous hash"));
         }
         if entry.ts_ms < self.ts_ms {
-            return Err(self.broken(seq, "its time is before that of the entry before"));
+            return Err(self.broken(seq, "its timestamp is earlier than the previous entry's"));
         }
         if (entry.phase == "done") != (entry.begun != 0) || entry.begun >= seq {
-            return Err(self.broken(seq, "it ends what did not begin before it"));
+            return Err(self.broken(seq, "it has an invalid reference to a `begun` entry"));
         }
         self.ts_ms = entry.ts_ms;
         self.at = PointView { seq, hash: entry.hash.clone() };
@@ -186,12 +186,12 @@ impl Verifier {
     pub fn end(self, head: &PointView) -> Result<PointView, Broken> {
         if self.at != *head {
             return Err(
-                self.broken(self.at.seq + 1, format!("it is missing; the log says that it ends at {}", head.seq))
+                self.broken(self.at.seq + 1, format!("the entry is missing; the log claims to end at {}", head.seq))
             );
         }
         match &self.kept {
             Some(kept) if !self.found => {
-                Err(self.broken(self.at.seq + 1, format!("it is missing; there was an entry {} before", kept.seq)))
+                Err(self.broken(self.at.seq + 1, format!("the entry is missing; the saved head is entry {}", kept.seq)))
             }
             _ => Ok(self.at),
         }

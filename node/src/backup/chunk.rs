@@ -62,16 +62,16 @@ impl Chunk {
     /// # Errors
     /// Says how the bytes differ from what was stored.
     pub fn unpack(name: &str, packed: &[u8]) -> Result<Chunk, String> {
-        let len = zstd_safe::get_frame_content_size(packed).ok().flatten().ok_or("it is not compressed data")?;
+        let len = zstd_safe::get_frame_content_size(packed).ok().flatten().ok_or("the data is not compressed")?;
         if len > UNPACKED_BYTES_MAX {
-            return Err(format!("it would have {len} bytes"));
+            return Err(format!("invalid uncompressed size of {len} bytes"));
         }
-        let mut bytes = vec![0; usize::try_from(len).map_err(|_| "it is too long")?];
-        let got = zstd_safe::decompress(&mut bytes[..], packed).map_err(|_| "it cannot be decompressed")?;
+        let mut bytes = vec![0; usize::try_from(len).map_err(|_| "the uncompressed size is too large")?];
+        let got = zstd_safe::decompress(&mut bytes[..], packed).map_err(|_| "the data cannot be decompressed")?;
         bytes.truncate(got);
         let mut chunk = Chunk { rows: 0, bytes };
         if chunk.name() != name {
-            return Err("its SHA-256 is not its name".into());
+            return Err("its SHA-256 does not match its name".into());
         }
         let mut rows = 0;
         chunk.each(&mut |_, _| {
@@ -86,7 +86,7 @@ impl Chunk {
     /// # Errors
     /// The error of `row`, or a text if the bytes are not valid rows or the rows are out of order.
     pub fn each<E: From<String>>(&self, row: RowSink<'_, E>) -> Result<(), E> {
-        let cut = || E::from("its rows are cut short".to_owned());
+        let cut = || E::from("its rows are truncated".to_owned());
         let mut rest = &self.bytes[..];
         let mut before: &[u8] = &[];
         while !rest.is_empty() {

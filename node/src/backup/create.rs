@@ -49,7 +49,7 @@ pub async fn create(
     let work = Box::pin(run(&node, &place, order, &job, started_ms));
     let done = tokio::time::timeout(WITHIN, work).await;
     let unmarked = unmark(&place, Work::Backup, &job.id).await;
-    let manifest = done.map_err(|_| BackupError::Busy("it was not done in 12 hours".into()))??;
+    let manifest = done.map_err(|_| BackupError::Busy("the backup did not finish within 12 hours".into()))??;
     unmarked.map(|()| manifest)
 }
 
@@ -61,8 +61,9 @@ async fn run(
     started_ms: u64,
 ) -> Result<Manifest, BackupError> {
     let about = node.with_meta(|state| Some((state.name()?, state.cluster.as_ref()?.version))).flatten();
-    let (name, cluster_version) =
-        about.ok_or_else(|| BackupError::Busy("this node does not know its cluster yet".into()))?;
+    let (name, cluster_version) = about.ok_or_else(|| {
+        BackupError::Busy("this node has not loaded the cluster's state yet: try again in a moment".into())
+    })?;
     let mut known = HashSet::new();
     if !order.full {
         known.extend(referenced(place).await?);
@@ -132,7 +133,7 @@ impl Maker {
             tries += 1;
             match read {
                 Err(BackupError::Cut(error)) if tries < TRIES_MAX => {
-                    tracing::warn!(%shard, %error, "the group is cut anew");
+                    tracing::warn!(%shard, %error, "retrying with a new snapshot of the shard");
                     tokio::time::sleep(RETRY_AFTER).await;
                 }
                 read => return read,
@@ -143,7 +144,7 @@ impl Maker {
     async fn read(&self, cut: &mut OpenCut) -> Result<Group, BackupError> {
         let shard = cut.shard;
         let gone = |reason: &str| CutError { shard, reason: reason.into() };
-        let at = cut.applied.applied.ok_or_else(|| gone("nothing was applied yet"))?;
+        let at = cut.applied.applied.ok_or_else(|| gone("no log entries have been applied yet"))?;
         let mut packer = Packer { shard, known: self.known.clone(), ..Packer::default() };
         let mut uploads = FuturesUnordered::<Upload>::new();
         loop {

@@ -58,7 +58,7 @@ impl Directory {
     pub fn put(&self, path: &str, bytes: &[u8]) -> io::Result<()> {
         let is_within = |part: Component<'_>| matches!(part, Component::Normal(_));
         if path.is_empty() || !Path::new(path).components().all(is_within) {
-            return Err(io::Error::new(ErrorKind::InvalidInput, format!("`{path}` leaves the directory")));
+            return Err(io::Error::new(ErrorKind::InvalidInput, format!("`{path}` is outside the directory")));
         }
         let target = self.root.join(path);
         let parent = target.parent().unwrap_or(&self.root);

@@ -95,10 +95,10 @@ async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
     let Some(bytes) = place.get(path, BYTES_MAX).await? else {
         return Ok(Erasures { format: FORMAT, sessions: BTreeSet::new(), erased_ms: BTreeMap::new(), agents: None });
     };
-    let damaged = |why: String| BackupError::Damaged(format!("{path}, which says who was erased, {why}"));
+    let damaged = |why: String| BackupError::Damaged(format!("the erasure list {path} {why}"));
     let told: Erasures = serde_json::from_slice(&bytes).map_err(|error| damaged(format!("is damaged: {error}")))?;
     if told.format > FORMAT {
-        return Err(damaged(format!("has form {}: take a newer program", told.format)));
+        return Err(damaged(format!("has format {}: use a newer version of Everdesk", told.format)));
     }
     Ok(told)
 }
@@ -168,7 +168,7 @@ pub fn remember(node: &ClusterNode, place: &str) {
     let surplus = known.len().saturating_sub(PLACES_MAX);
     let text: String = known[surplus..].iter().map(|place| format!("{place}\n")).collect();
     if let Err(error) = cluster::atomic_file::replace(node.data_dir(), PLACES_FILE, &[text.as_bytes()]) {
-        tracing::error!(%error, "who is erased from now on is not written beside the backups of this node");
+        tracing::error!(%error, "cannot save the backup location; future erasures will not be recorded with this node's backups");
     }
 }
 
@@ -191,7 +191,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
             };
             if let Err(error) = told {
                 all_well = false;
-                tracing::warn!(place = text, %error, "it could not be written beside the backups who was erased; it is tried again");
+                tracing::warn!(place = text, %error, "cannot write the erasure list to the backup location; will retry");
             }
         }
         written = all_well.then_some((now, places));

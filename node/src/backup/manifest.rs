@@ -73,7 +73,8 @@ struct Sealed {
 /// `Invalid`: the system gives no random bytes, or the clock is wrong.
 pub fn new_id(now_ms: u64) -> Result<String, BackupError> {
     let mut random = [0; 4];
-    getrandom::fill(&mut random).map_err(|error| BackupError::Invalid(format!("no randomness: {error}")))?;
+    getrandom::fill(&mut random)
+        .map_err(|error| BackupError::Invalid(format!("cannot generate random numbers: {error}")))?;
     let now = i64::try_from(now_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     let now = now.ok_or_else(|| BackupError::Invalid("the clock is wrong".into()))?;
     Ok(format!("{}-{}", now.strftime("%Y%m%dT%H%M%SZ"), hex(&random)))
@@ -116,7 +117,9 @@ impl Manifest {
         let format = serde_json::from_slice::<serde_json::Value>(bytes).map_err(|error| damaged(error.to_string()))?;
         let format = format["manifest"]["format"].as_u64().unwrap_or(0);
         if format > u64::from(FORMAT) {
-            let text = format!("backup {id} has form {format}, this program reads up to {FORMAT}: take a newer one");
+            let text = format!(
+                "backup {id} has format {format}, but this build reads up to {FORMAT}: use a newer version of Everdesk"
+            );
             return Err(BackupError::Damaged(text));
         }
         let Sealed { manifest, sha256 } = serde_json::from_slice(bytes).map_err(|error| damaged(error.to_string()))?;
@@ -130,7 +133,7 @@ impl Manifest {
     /// Checks what a correct checksum does not prove.
     fn check(&self, id: &str) -> Result<(), String> {
         if self.id != id {
-            return Err(format!("it is that of {}", self.id));
+            return Err(format!("it belongs to backup {}", self.id));
         }
         let mut shards: Vec<u32> = self.groups.iter().map(|group| group.shard.0).collect();
         shards.sort_unstable();
@@ -141,16 +144,16 @@ impl Manifest {
             Some((sizes.0.checked_add(group.rows)?, sizes.1.checked_add(group.bytes)?))
         };
         if self.groups.iter().try_fold((0, 0), sum).is_none() {
-            return Err("its groups are larger than anything".into());
+            return Err("its group sizes are out of range".into());
         }
         for group in &self.groups {
             let rows = group.chunks.iter().try_fold(0_u64, |sum, chunk| sum.checked_add(chunk.rows));
             let names = group.chunks.iter().map(|chunk| chunk.name.as_str());
             if rows != Some(group.rows) || hash_of(names) != group.hash {
-                return Err(format!("the chunks of {} are not its own", group.shard));
+                return Err(format!("the chunks of {} do not match the group's hash or totals", group.shard));
             }
             if !group.chunks.iter().all(|chunk| is_name(&chunk.name)) {
-                return Err(format!("a chunk of {} has no name", group.shard));
+                return Err(format!("a chunk of {} has an invalid name", group.shard));
             }
         }
         Ok(())
@@ -242,7 +245,7 @@ mod tests {
         }
         std::fs::write(&file, text.replacen("\"format\":1", "\"format\":2", 1)).unwrap();
         let told = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
-        assert!(told.contains("take a newer one"), "{told}");
+        assert!(told.contains("use a newer version"), "{told}");
     }
 
     /// The fuzz target `backup_manifest` found this: `everdesk backup list` added such sizes up.

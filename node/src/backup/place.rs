@@ -21,7 +21,7 @@ const REQUEST_WITHIN: Duration = Duration::from_secs(60);
 const REGION_DEFAULT: &str = "us-east-1";
 /// A hint for errors. Without `s3:ListBucket`, a store answers "access denied" for an object that does not exist.
 const KEY_NEEDS: &str =
-    "; the key needs s3:GetObject, s3:PutObject and s3:DeleteObject, and s3:ListBucket for the bucket";
+    "; the access key needs s3:GetObject, s3:PutObject and s3:DeleteObject, and s3:ListBucket for the bucket";
 /// The variable that chooses whether the bucket's name is in the path or in the host name.
 const STYLE: &str = "EVERDESK_S3_STYLE";
 /// The variable that chooses the checksum that is sent with each object.
@@ -43,13 +43,17 @@ impl Place {
     /// `Invalid`: the address has another form, the path is not absolute, or there is no such directory.
     pub fn open(text: &str, make: bool) -> Result<Place, BackupError> {
         if text.len() > PLACE_BYTES_MAX || text.chars().any(char::is_control) {
-            return Err(BackupError::Invalid(format!("a place has at most {PLACE_BYTES_MAX} bytes of plain text")));
+            return Err(BackupError::Invalid(format!(
+                "the location must be plain text of at most {PLACE_BYTES_MAX} bytes"
+            )));
         }
         let (store, directory) = match text.split_once("://") {
             Some(("s3", rest)) => bucket(rest).map(|store| (store, None)),
             Some(("file", path)) => directory(path, make),
             None => directory(text, make),
-            Some((other, _)) => return Err(BackupError::Invalid(format!("`{other}://` is not a directory or s3://"))),
+            Some((other, _)) => {
+                return Err(BackupError::Invalid(format!("`{other}://` is not supported: use a directory or s3://")));
+            }
         }?;
         let retry = RetryLayer::new().with_jitter().with_max_times(RETRIES_MAX);
         let timeout = TimeoutLayer::new().with_timeout(REQUEST_WITHIN).with_io_timeout(REQUEST_WITHIN);
@@ -87,7 +91,7 @@ impl Place {
             stat => stat.map_err(|cause| self.failed("read", path, cause))?,
         };
         if stat.content_length() > bytes_max {
-            return Err(BackupError::Damaged(format!("{path} has {} bytes", stat.content_length())));
+            return Err(BackupError::Damaged(format!("{path} is too large: {} bytes", stat.content_length())));
         }
         match self.store.read(path).await {
             Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(None),
@@ -162,7 +166,7 @@ fn of_system(cause: std::io::Error) -> opendal::Error {
 fn directory(path: &str, make: bool) -> Result<(Operator, Option<Arc<Directory>>), BackupError> {
     let dir = Path::new(path);
     if !dir.is_absolute() || path.contains("..") {
-        return Err(BackupError::Invalid(format!("`{path}`: give an absolute path, or s3://BUCKET/PREFIX")));
+        return Err(BackupError::Invalid(format!("`{path}`: use an absolute path or s3://BUCKET/PREFIX")));
     }
     if !make && !dir.is_dir() {
         return Err(BackupError::Invalid(format!("there is no directory {path}")));
@@ -179,7 +183,7 @@ fn bucket(rest: &str) -> Result<Operator, BackupError> {
     let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '.' | '_' | '/');
     if bucket.is_empty() || !rest.chars().all(is_plain) || rest.contains("..") {
-        let text = "a store is s3://BUCKET/PREFIX; endpoint and keys come from AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY";
+        let text = "an S3 location must be s3://BUCKET/PREFIX; set the endpoint and keys with AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY";
         return Err(BackupError::Invalid(text.into()));
     }
     install_http();
@@ -210,13 +214,13 @@ impl StoreSettings {
         let in_host = match style {
             "" | "path" => false,
             "host" => true,
-            _ => return Err(BackupError::Invalid(format!("{STYLE} is `path` or `host`"))),
+            _ => return Err(BackupError::Invalid(format!("{STYLE} must be `path` or `host`"))),
         };
         let checksum = match checksum {
             "" | "crc32c" => Some("crc32c"),
             "md5" => Some("md5"),
             "none" => None,
-            _ => return Err(BackupError::Invalid(format!("{CHECKSUM} is `crc32c`, `md5` or `none`"))),
+            _ => return Err(BackupError::Invalid(format!("{CHECKSUM} must be `crc32c`, `md5` or `none`"))),
         };
         Ok(StoreSettings { in_host, checksum })
     }

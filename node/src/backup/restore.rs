@@ -44,7 +44,7 @@ pub async fn restore(place: &Place, id: Option<&str>, dir: &Path, fresh: &Fresh)
     };
     let manifest = Manifest::read(place, &id).await?;
     let of_meta = manifest.groups.iter().find(|group| group.shard == META_SHARD);
-    let of_meta = of_meta.ok_or_else(|| BackupError::Damaged(format!("{id} lacks the meta group")))?;
+    let of_meta = of_meta.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
     let mut state = MetaState::default();
     let load = |key: &[u8], value: &[u8]| {
         state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
@@ -63,11 +63,11 @@ pub async fn restore(place: &Place, id: Option<&str>, dir: &Path, fresh: &Fresh)
     let mut draft = Draft::begin(dir, state, at(of_meta), fresh)?;
     let shards: Vec<_> = draft.data_shards().collect();
     if shards.len() as u32 != manifest.shards {
-        return Err(OfflineError::Refused(format!("{id} has other shards than its meta group says")).into());
+        return Err(OfflineError::Refused(format!("the shards in {id} do not match its meta group")).into());
     }
     for shard in shards {
         let group = manifest.groups.iter().find(|group| group.shard == shard);
-        let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} lacks {shard}")))?;
+        let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing {shard}")))?;
         let mut filling = draft.shard(shard)?;
         rows(place, group, |key, value| Ok(filling.put(key, value)?)).await?;
         for (session, erasure) in erasures.iter().filter(|(id, _)| Target::Session(*id).shard(manifest.shards) == shard)
@@ -100,7 +100,10 @@ async fn rows(
     while let Some((known, chunk)) = reads.next().await {
         let chunk = chunk?;
         if chunk.rows != known.rows {
-            return Err(BackupError::Damaged(format!("chunk {} has {} rows", known.name, chunk.rows)));
+            return Err(BackupError::Damaged(format!(
+                "chunk {} has an unexpected number of rows: {}",
+                known.name, chunk.rows
+            )));
         }
         chunk.each::<BackupError>(&mut |key, value| row(key, value))?;
         count += chunk.rows;
@@ -108,6 +111,6 @@ async fn rows(
     if count == group.rows {
         Ok(())
     } else {
-        Err(BackupError::Damaged(format!("{} has {count} rows of {}", group.shard, group.rows)))
+        Err(BackupError::Damaged(format!("{} has {count} rows, expected {}", group.shard, group.rows)))
     }
 }

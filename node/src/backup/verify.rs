@@ -65,7 +65,7 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
             Err(error @ BackupError::Place { .. }) => return Err(error),
             Err(error) => error.to_string(),
             Ok(chunk) if (chunk.rows, chunk.bytes.len() as u64) != (needed.rows, needed.bytes) => {
-                format!("chunk {name} holds {} rows, {} were stored", chunk.rows, needed.rows)
+                format!("chunk {name} has {} rows, expected {}", chunk.rows, needed.rows)
             }
             Ok(chunk) => {
                 verified.bytes += chunk.bytes.len() as u64;

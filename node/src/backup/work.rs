@@ -53,7 +53,7 @@ async fn look_around(place: &Place, work: Work, path: &str, now_ms: u64) -> Resu
         let Some(at) = at.and_then(|bytes| String::from_utf8(bytes).ok()?.parse::<u64>().ok()) else { continue };
         if Duration::from_millis(now_ms.saturating_sub(at)) < MARK_AGE_MAX {
             return Err(BackupError::Busy(format!(
-                "{other} is under way at {}; if it died, delete running/{other} there",
+                "{other} is in progress at {}; if its process has died, delete running/{other} there",
                 place.text()
             )));
         }

@@ -56,7 +56,7 @@ pub fn commands() -> Vec<Command> {
     nouns.into_iter().map(with_verbs).collect()
 }
 
-/// Lists the commands below a noun in its help, so that nobody has to open the help of each.
+/// Lists a noun's commands in its help text, so that the parent's help shows them all.
 fn with_verbs(noun: Command) -> Command {
     let verbs: Vec<&str> = noun.get_subcommands().map(Command::get_name).collect();
     let about = format!("Commands: {}", verbs.join(", "));
@@ -94,24 +94,25 @@ fn command_of(route: &Route, verb: &'static str, document: &Value) -> Command {
     }
     if route.method.is_write() {
         let key = Arg::new("key").long("idempotency-key").value_name("KEY");
-        command = command.arg(key.help("Repeat the command safely: with the same key, the node acts only once"));
+        command = command
+            .arg(key.help("Idempotency key. If you repeat the command with the same key, it takes effect only once"));
     } else {
         let watch =
             Arg::new("watch").long("watch").value_name("SECONDS").num_args(0..=1).default_missing_value(WATCH_S);
         command = command.arg(
             watch
                 .value_parser(clap::value_parser!(u64).range(1..=3600))
-                .help("Repeat the request, every 2 seconds by default"),
+                .help("Repeat the request at this interval. Default: 2 seconds"),
         );
     }
     command =
-        command.arg(Arg::new("json").long("json").action(ArgAction::SetTrue).help("Print the answer as JSON")).arg(
+        command.arg(Arg::new("json").long("json").action(ArgAction::SetTrue).help("Print the response as JSON")).arg(
             Arg::new("output")
                 .long("output")
                 .short('o')
                 .value_name("FILE")
                 .value_parser(clap::value_parser!(PathBuf))
-                .help("Write the answer into this file"),
+                .help("Write the response to this file"),
         );
     Target::augment_args(command)
 }
@@ -232,7 +233,7 @@ fn put(told: &call::Told, given: &ArgMatches) -> anyhow::Result<()> {
         return std::fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()));
     }
     if !is_json && std::str::from_utf8(&bytes).is_err() {
-        bail!("the answer is not text: write it into a file with --output FILE");
+        bail!("the response is not text: save it to a file with --output FILE");
     }
     super::output::Output.write_all(&bytes)?;
     Ok(())

@@ -24,7 +24,7 @@ const LINE_BYTES_MAX: usize = 64 << 10;
 /// Which audit log to read.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Which {
-    /// Read the audit log of this site; without it, the log of what operators did.
+    /// Read this site's audit log. Default: the operators' audit log.
     #[arg(long, value_name = "NAME")]
     site: Option<String>,
     #[command(flatten)]
@@ -33,14 +33,14 @@ pub struct Which {
 
 #[derive(Debug, clap::Subcommand)]
 pub enum AuditCommand {
-    /// Check the hash of every entry, and name the first one that was changed. Exit status 3: the log is broken.
+    /// Verify the hash of every entry and report the first modified one. Exits with status 3 if the log is broken.
     Verify {
         #[command(flatten)]
         which: Which,
-        /// The last line that an earlier `verify` printed. Also checks that the log of that time is the beginning of this one.
+        /// The last line printed by an earlier `verify`. Also checks that the log still contains that entry.
         #[arg(long, value_name = "SEQ:HASH")]
         head: Option<PointView>,
-        /// Check a file that `export` wrote, instead of asking a node.
+        /// Verify a file created by `export` instead of querying a node.
         #[arg(long, conflicts_with = "site")]
         file: Option<PathBuf>,
     },
@@ -55,11 +55,11 @@ pub enum AuditCommand {
         #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
         last: Option<u64>,
     },
-    /// Write the log as JSON, one entry a line, for `verify --file` and other tools.
+    /// Export the log as JSON, one entry per line, for `verify --file` and other tools.
     Export {
         #[command(flatten)]
         which: Which,
-        /// Write into this file instead of standard output.
+        /// Write to this file instead of standard output.
         #[arg(long, short, value_name = "FILE")]
         output: Option<PathBuf>,
     },
@@ -101,7 +101,8 @@ fn page(which: &Which, after: u64, limit: u32) -> anyhow::Result<AuditView> {
         None => "/admin/v1/audit".to_owned(),
     };
     let told = call(&which.target, "GET", &format!("{base}?after={after}&limit={limit}"), None)?;
-    serde_json::from_value(told).context("the answer is not a page of an audit log: is the node of another version?")
+    serde_json::from_value(told)
+        .context("the response is not an audit log page: check that the node runs the same version")
 }
 
 /// Reads an audit log. `begin` gets the first page and says after which entry to start; `each` gets every entry up to the head of the last page.
@@ -115,7 +116,7 @@ fn read(
     loop {
         let page = page(which, after, PAGE)?;
         if page.cut.seq > after {
-            bail!("entries up to {} were deleted meanwhile: run the command again", page.cut.seq);
+            bail!("entries up to {} were deleted while the log was being read: run the command again", page.cut.seq);
         }
         let Some(last) = page.entries.last().map(|entry| entry.seq) else { return Ok(page.head) };
         for entry in page.entries {
@@ -123,7 +124,7 @@ fn read(
         }
         // A node that sends the same entries again and again would keep this loop running for ever.
         if last <= after {
-            return Err(Broken { seq: after + 1, why: format!("entry {last} stands in its place") }.into());
+            return Err(Broken { seq: after + 1, why: format!("found entry {last} instead") }.into());
         }
         after = last;
         if after >= page.head.seq {
@@ -152,8 +153,8 @@ fn verify(which: &Which, kept: Option<PointView>) -> anyhow::Result<()> {
 }
 
 fn said(entries: u64, head: PointView, is_kept: bool) -> anyhow::Result<()> {
-    let kept = if is_kept { "; it continues the log of --head" } else { "" };
-    println!("{entries} entries, none was changed{kept}");
+    let kept = if is_kept { "; the log matches --head" } else { "" };
+    println!("{entries} entries, none modified{kept}");
     println!("{head}");
     Ok(())
 }
@@ -169,11 +170,11 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
             line => return line.map_err(|error| anyhow!("{}: {error}", path.display())),
         }
     };
-    let top: Top =
-        serde_json::from_str(&next()?.unwrap_or_default()).context("this is not a file of `everdesk audit export`")?;
+    let top: Top = serde_json::from_str(&next()?.unwrap_or_default())
+        .context("this file was not created by `everdesk audit export`")?;
     if top.everdesk_audit != FORM {
         bail!(
-            "this file has format {}, and this program reads format {FORM}: use the program that wrote it",
+            "the file has format {}, but this build reads format {FORM}: use the build that exported it",
             top.everdesk_audit
         );
     }
@@ -184,16 +185,16 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
         let seq = verifier.at().seq + 1;
         if let Ok(Bottom { head }) = serde_json::from_str(&text) {
             if next()?.is_some() {
-                return Err(Broken { seq, why: "there is more after the end".into() }.into());
+                return Err(Broken { seq, why: "unexpected data after the end of the log".into() }.into());
             }
             return said(entries, verifier.end(&head)?, is_kept);
         }
-        let unreadable = |error: serde_json::Error| Broken { seq, why: format!("it cannot be read: {error}") };
+        let unreadable = |error: serde_json::Error| Broken { seq, why: format!("the entry cannot be parsed: {error}") };
         let entry: EntryView = serde_json::from_str(&text).map_err(unreadable)?;
         verifier.next(&entry)?;
         entries += 1;
     }
-    Err(Broken { seq: verifier.at().seq + 1, why: "the file ends too early".into() }.into())
+    Err(Broken { seq: verifier.at().seq + 1, why: "the file is truncated".into() }.into())
 }
 
 fn export(which: &Which, out: &mut impl Write) -> anyhow::Result<()> {

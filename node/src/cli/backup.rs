@@ -13,19 +13,18 @@ use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How often the node is asked whether its backup is done.
+/// How often to poll the node for the backup's status.
 const ASK_EVERY: Duration = Duration::from_millis(500);
 const MIB: f64 = (1 << 20) as f64;
 
-/// PLACE is a directory (`/dir`, `file:///dir`) or `s3://BUCKET/PREFIX`, which needs the `AWS_…` environment variables.
+/// PLACE is the backup location: a directory (`/dir`, `file:///dir`) or `s3://BUCKET/PREFIX`. S3 requires the `AWS_…` environment variables.
 #[derive(Debug, clap::Subcommand)]
 pub enum BackupCommand {
-    /// Have a node back up the whole cluster, and wait until it is done. Data that the place already holds is not stored again.
+    /// Back up the whole cluster and wait for the backup to finish. Data that is already at the location is not stored again.
     Create {
-        /// Where the node stores the backup: a directory on its machine, or an S3 bucket. The node's environment must have the `AWS_…` variables
-        /// for it.
+        /// Backup location: a directory on the node's machine, or an S3 bucket. For S3, set the `AWS_…` variables in the node's environment.
         place: String,
-        /// Store all data again, even what the place seems to hold.
+        /// Store all data again, including data that is already at the location.
         #[arg(long)]
         full: bool,
         /// Read at most this many MiB of rows per second.
@@ -34,25 +33,25 @@ pub enum BackupCommand {
         #[command(flatten)]
         target: Target,
     },
-    /// List the backups at a place, oldest first.
+    /// List the backups at a location, oldest first.
     List { place: String },
-    /// Read every chunk of one backup, or of all, and name what is damaged.
+    /// Read every chunk of one backup, or of all backups, and report any damage.
     Verify { place: String, id: Option<String> },
-    /// Delete all but the newest backups, and the data that only the deleted ones need.
+    /// Delete all but the newest backups, along with any data that is no longer referenced.
     Prune {
         place: String,
-        /// How many backups to keep.
+        /// Number of backups to keep.
         #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
         keep: u32,
     },
-    /// Create the data directory of a new one-node cluster from a backup: the newest, unless you name one.
+    /// Restore a backup into the data directory of a new single-node cluster. Uses the newest backup unless you specify an ID.
     Restore {
         place: String,
         id: Option<String>,
-        /// The data directory to create. It must not exist yet, or be empty.
+        /// The data directory to create. If it exists, it must be empty.
         #[arg(long)]
         data_dir: PathBuf,
-        /// Keep the backup's API tokens, site keys, agents' logins and admin password valid, even those that were revoked since. Password links always end.
+        /// Keep the backup's API tokens, site API keys, agent logins and admin password valid, even if they were revoked later. Password links are always revoked.
         #[arg(long)]
         keep_credentials: bool,
     },
@@ -76,13 +75,16 @@ pub fn main(command: BackupCommand) -> anyhow::Result<()> {
 async fn create(target: &Target, place: &str, full: bool, rate: Option<u32>) -> anyhow::Result<()> {
     let body = json!({ "to": place, "full": full, "rate_mib_s": rate });
     let begun = call(target, "POST", "/admin/v1/backups", Some(body))?;
-    let id = begun["id"].as_str().context("the answer has no id: is the node of another version?")?.to_owned();
+    let id =
+        begun["id"].as_str().context("the response has no id: check that the node runs the same version")?.to_owned();
     loop {
         tokio::time::sleep(ASK_EVERY).await;
         let body = call(target, "GET", "/admin/v1/backups", None)?;
         let job = &body["backup"];
         if job["id"] != id.as_str() {
-            bail!("the node was restarted or started another backup, so {id} was not finished: run the command again");
+            bail!(
+                "backup {id} did not finish because the node restarted or started another backup: run the command again"
+            );
         }
         match job["state"].as_str() {
             Some("running") => {}
@@ -132,7 +134,7 @@ async fn list(place: &str) -> anyhow::Result<()> {
         }
     }
     if damaged > 0 {
-        bail!("{damaged} backups are damaged: `everdesk backup verify` says what is wrong");
+        bail!("{damaged} backups are damaged: run `everdesk backup verify` for details");
     }
     Ok(())
 }
@@ -144,7 +146,7 @@ async fn verify(place: &str, id: Option<&str>) -> anyhow::Result<()> {
     let (backups, chunks) = (verified.backups, verified.chunks);
     if !verified.damage.is_empty() {
         bail!(
-            "{} parts are damaged, in {backups} backups of {chunks} chunks: create a new one with `everdesk backup create --full`",
+            "found {} damaged parts in {backups} backups ({chunks} chunks): create a new backup with `everdesk backup create --full`",
             verified.damage.len()
         );
     }
@@ -157,7 +159,7 @@ async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
     let place = Place::open(place, true)?;
     let pruned = backup::prune(&place, keep, now_ms()).await?;
     println!(
-        "deleted {} backups and {} chunks; {} backups and {} chunks stay",
+        "deleted {} backups and {} chunks; {} backups and {} chunks remain",
         pruned.deleted.len(),
         pruned.chunks_deleted,
         pruned.kept.len(),
@@ -176,13 +178,15 @@ async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials:
     for site in &restored.drafted.without_identity_keys {
         println!("{}", new_identity_key(site));
     }
-    println!("The admin token in {} is new.", dir.join(crate::startup::CREDENTIAL).display());
+    println!("A new admin token was saved in {}.", dir.join(crate::startup::CREDENTIAL).display());
     match password {
         Some(password) => {
             print_ended(&restored.drafted.ended);
             println!("{}", password_line(&dir, &password, std::io::stdout().is_terminal())?);
         }
-        None => println!("All other credentials are those of the backup, including those that were revoked since."),
+        None => println!(
+            "All other credentials in the backup are valid, including any that were revoked after it was created."
+        ),
     }
     Ok(())
 }
@@ -195,11 +199,11 @@ fn print_repeated(restored: &Restored) {
     let maybe_erased: Vec<String> = restored.maybe_erased.iter().map(ToString::to_string).collect();
     for (text, names) in [
         (
-            "sessions that keep messages from after an erasure. An older build listed them without a time, so check whether they were erased again",
+            "check these sessions, which have messages newer than their erasure (an older build recorded no erasure time, so they may have been erased again)",
             &maybe_erased,
         ),
-        ("agents who were removed or suspended after this backup are removed or suspended again", &restored.agents_out),
-        ("agents whose role was lowered after this backup have the lower role again", &restored.agents_demoted),
+        ("agents removed or suspended again, as they were after this backup", &restored.agents_out),
+        ("agents demoted again, as they were after this backup", &restored.agents_demoted),
         ("agents whose password link was revoked", &restored.links_revoked),
     ] {
         if !names.is_empty() {
@@ -230,25 +234,27 @@ async fn restore_into(
     Ok((restored, password))
 }
 
-/// Tells how a site gets a new key for its visitors' proofs, with the commands to type.
+/// Explains how to generate a new identity verification key for a site.
 fn new_identity_key(site: &str) -> String {
     format!(
-        "site {site} takes only visitors with a proof, and no backup holds the keys for that: nobody can visit it before an admin of the site \
-         draws a new key.
+        "site {site} accepts only verified visitors, and backups do not include identity keys. Visitors cannot chat until a site admin \
+         generates a new key:
   curl http://127.0.0.1:8080/v1/agents/login -H 'content-type: application/json' -d '{{\"site\":\"{site}\",\"name\":\"NAME\",\"password\":\"PASSWORD\"}}'
-  curl -X PUT http://127.0.0.1:8080/v1/identity-keys/main -H 'authorization: Bearer TOKEN'   # TOKEN: from the answer before"
+  curl -X PUT http://127.0.0.1:8080/v1/identity-keys/main -H 'authorization: Bearer TOKEN'   # TOKEN: from the previous response"
     )
 }
 
-/// Prints which credentials have ended, so that their owners can get new ones.
+/// Prints the revoked credentials, so that their owners can get new ones.
 fn print_ended(ended: &Ended) {
     let Ended { api_tokens, api_keys, agents } = ended;
     println!(
-        "These credentials of the backup were revoked, because some may have been revoked since (--keep-credentials keeps them):"
+        "These credentials were revoked because the backup may predate their revocation (use --keep-credentials to keep them):"
     );
-    println!("  tokens for the admin API: {}", listed(api_tokens));
-    println!("  keys of sites: {}", listed(api_keys));
-    println!("  logins of {agents} agents. Their passwords are those of the backup, even if they were changed since");
+    println!("  admin API tokens: {}", listed(api_tokens));
+    println!("  site API keys: {}", listed(api_keys));
+    println!(
+        "  logins of {agents} agents. Their passwords are restored from the backup, even if they were changed later"
+    );
 }
 
 fn listed(names: &[String]) -> String {

@@ -13,18 +13,18 @@ const ANSWER_BYTES_MAX: u64 = 64 << 20;
 /// Which node to ask.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Target {
-    /// Admin address of the node, e.g. http://127.0.0.1:9080. By default, the address in the data directory.
+    /// Admin address of the node, e.g. http://127.0.0.1:9080. Default: the address saved in the data directory.
     #[arg(long, value_name = "URL")]
     pub admin: Option<String>,
-    /// The node's data directory. It holds the address and the credential for the admin API.
+    /// The node's data directory, which contains the admin API's address and token.
     #[arg(long, env = "EVERDESK_DATA_DIR", default_value = "./data")]
     pub data_dir: PathBuf,
-    /// Token for the admin API. By default, the credential in the data directory.
+    /// Admin API token. Default: the token saved in the data directory.
     #[arg(long, env = "EVERDESK_API_TOKEN", hide_env_values = true, value_name = "TOKEN")]
     pub api_token: Option<String>,
 }
 
-/// What a node answered.
+/// A node's response.
 pub struct Told {
     pub kind: String,
     pub body: Vec<u8>,
@@ -38,16 +38,17 @@ impl Told {
             return Ok(Value::Null);
         }
         serde_json::from_slice(&self.body)
-            .context("the answer is not JSON; check that --admin is the address of the admin API")
+            .context("the response is not JSON; check that --admin is the address of the admin API")
     }
 }
 
 fn credential(dir: &Path) -> anyhow::Result<Value> {
     let path = dir.join(crate::startup::CREDENTIAL);
-    let text = std::fs::read_to_string(&path)
-        .with_context(|| format!("cannot read {}; name the node's data directory with --data-dir", path.display()))?;
+    let text = std::fs::read_to_string(&path).with_context(|| {
+        format!("cannot read {}; specify the node's data directory with --data-dir", path.display())
+    })?;
     serde_json::from_str(&text).with_context(|| {
-        format!("{} is not a credential; name the node's data directory with --data-dir", path.display())
+        format!("{} is not a credential file; specify the node's data directory with --data-dir", path.display())
     })
 }
 
@@ -91,7 +92,7 @@ fn sent(
         .context("--admin must be the address of the admin API, e.g. http://127.0.0.1:9080")?;
     agent
         .run(request)
-        .with_context(|| format!("{base} does not answer; start the node, or name another one with --admin"))
+        .with_context(|| format!("{base} is not responding; start the node, or specify another one with --admin"))
 }
 
 /// Sends a request to the node and reads the answer.

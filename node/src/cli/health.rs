@@ -10,13 +10,13 @@ use std::time::Duration;
 /// Which node, and what to ask.
 #[derive(Debug, clap::Args)]
 pub struct HealthArgs {
-    /// The node's address for clients, as given to `everdesk start`. 0.0.0.0 means this machine.
+    /// The node's client address, as passed to `everdesk start`. 0.0.0.0 means this machine.
     #[arg(long, env = "EVERDESK_LISTEN", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:8080")]
     listen: SocketAddr,
-    /// Check only that the process answers, not that it can serve clients.
+    /// Check only that the process responds, not that it can serve clients.
     #[arg(long)]
     live: bool,
-    /// Longest wait for an answer, in milliseconds.
+    /// Timeout, in milliseconds.
     #[arg(long, default_value_t = 2_000)]
     within_ms: u64,
 }
@@ -34,7 +34,7 @@ pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
         .into();
     let answer = agent.get(format!("http://{address}/health/{word}")).call();
     let mut response = answer.with_context(|| {
-        format!("{address} does not answer; check that the node runs and that --listen is its address for clients")
+        format!("{address} is not responding; check that the node is running and that --listen is its client address")
     })?;
     let status = response.status();
     if status.is_success() {
@@ -46,7 +46,7 @@ pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
     bail!("not {word}: {}", if reasons.is_empty() { status.to_string() } else { reasons.join("; ") })
 }
 
-/// Nobody can connect to "all addresses", so this machine's own address stands in for them.
+/// Replaces an unspecified address, which cannot be connected to, with the loopback address.
 fn reachable(listen: SocketAddr) -> SocketAddr {
     let ip = match listen.ip() {
         IpAddr::V4(ip) if ip.is_unspecified() => Ipv4Addr::LOCALHOST.into(),
@@ -103,6 +103,6 @@ mod tests {
         check(&args(address)).expect("200");
         thread.join().expect("answered");
         // The server's listener is closed now.
-        assert!(check(&args(address)).expect_err("nobody").to_string().contains("does not answer"));
+        assert!(check(&args(address)).expect_err("nobody").to_string().contains("is not responding"));
     }
 }

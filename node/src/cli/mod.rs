@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
 
-/// Everdesk: a self-hosted customer-service chat.
+/// Everdesk: self-hosted customer service chat.
 #[derive(Debug, clap::Parser)]
 #[command(name = "everdesk", version)]
 pub struct Line {
@@ -34,7 +34,7 @@ pub struct Line {
 #[derive(Debug, clap::Subcommand)]
 enum Command {
     Start(Box<Config>),
-    /// Create tokens with which new nodes join the cluster.
+    /// Create join tokens for new nodes.
     Token {
         #[command(subcommand)]
         command: TokenCommand,
@@ -44,7 +44,7 @@ enum Command {
         #[command(subcommand)]
         command: AgentCommand,
     },
-    /// Add sites. Each site is one company's desk, with its own agents and visitors.
+    /// Add sites. Each site has its own agents, visitors and conversations.
     Site {
         #[command(subcommand)]
         command: SiteCommand,
@@ -54,40 +54,40 @@ enum Command {
         #[command(subcommand)]
         command: AdminCommand,
     },
-    /// Show the nodes and shards of the cluster, as one node sees them.
+    /// Show the cluster's nodes and shards, as seen by one node.
     Status {
         #[command(flatten)]
         target: Target,
-        /// Print the answer of the admin API as JSON.
+        /// Print the admin API response as JSON.
         #[arg(long)]
         json: bool,
     },
-    /// Back up the cluster, check backups, and restore them.
+    /// Create, verify and restore backups.
     Backup {
         #[command(subcommand)]
         command: backup::BackupCommand,
     },
     Recover(recover::RecoverArgs),
-    /// Read the audit log, which records who did what, and check that nobody has changed it.
+    /// List, export and verify the audit log.
     Audit {
         #[command(subcommand)]
         command: audit::AuditCommand,
     },
-    /// Check whether a node can serve clients. Exit status 0: it can; 1: it cannot, with the reason.
+    /// Check whether a node can serve clients. Exits with status 0 if it can; otherwise prints the reason and exits with status 1.
     Health(health::HealthArgs),
     /// Chat in the terminal, as a visitor or as an agent.
     Chat(terminal::ChatArgs),
-    /// Print completions for a shell.
+    /// Generate shell completions.
     Completions {
         shell: clap_complete::Shell,
     },
-    /// Print the version of this program.
+    /// Print the version.
     Version,
 }
 
 #[derive(Debug, clap::Subcommand)]
 enum TokenCommand {
-    /// Print a token with which one machine can join the cluster within 15 minutes.
+    /// Create a join token for one node. By default, it expires after 15 minutes.
     Create {
         #[command(flatten)]
         target: Target,
@@ -96,13 +96,13 @@ enum TokenCommand {
 
 #[derive(Debug, clap::Subcommand)]
 enum AgentCommand {
-    /// Add an agent. If the name exists, the agent gets the new password.
+    /// Add an agent. If the agent already exists, the password is replaced.
     Add {
         #[arg(long)]
         site: String,
         #[arg(long)]
         name: String,
-        /// Read the password from standard input. Other users of the machine could see it in the arguments.
+        /// Read the password from standard input, so that it does not appear in the process list.
         #[arg(long, required = true)]
         password_stdin: bool,
         #[command(flatten)]
@@ -112,11 +112,11 @@ enum AgentCommand {
 
 #[derive(Debug, clap::Subcommand)]
 enum SiteCommand {
-    /// Add a site. If the name exists, nothing changes.
+    /// Add a site. Does nothing if the site already exists.
     Add {
         #[arg(required_unless_present = "named")]
         name: Option<String>,
-        /// The same as NAME.
+        /// Alternative to the NAME argument.
         #[arg(long = "name", value_name = "NAME", conflicts_with = "name")]
         named: Option<String>,
         #[command(flatten)]
@@ -126,28 +126,28 @@ enum SiteCommand {
 
 #[derive(Debug, clap::Subcommand)]
 enum AdminCommand {
-    /// Move a node's clients and shard leaders to other nodes. Its replicas stay.
+    /// Drain a node: move its clients and shard leaders to other nodes. The node keeps its replicas.
     Drain {
-        /// The node, e.g. n2, as `everdesk status` shows it.
+        /// The node ID from `everdesk status`, e.g. n2.
         node: String,
-        /// Let the node serve again, even if it was being removed.
+        /// Return the node to service. Also cancels a removal in progress.
         #[arg(long)]
         cancel: bool,
         #[command(flatten)]
         target: Target,
     },
-    /// Replace a replica by a new one on another node.
+    /// Move a replica to another node.
     Move {
-        /// The replica to replace, e.g. r12, as `everdesk status --json` shows it.
+        /// The replica ID from `everdesk status --json`, e.g. r12.
         replica: String,
-        /// The node that gets the new replica, e.g. n4.
+        /// The destination node, e.g. n4.
         node: String,
         #[command(flatten)]
         target: Target,
     },
-    /// Remove a node for good: its clients and replicas move to other nodes, then its process ends.
+    /// Remove a node permanently. Its clients and replicas move to other nodes, and then its process exits.
     Remove {
-        /// The node, e.g. n2, as `everdesk status` shows it.
+        /// The node ID from `everdesk status`, e.g. n2.
         node: String,
         #[command(flatten)]
         target: Target,
@@ -182,7 +182,7 @@ pub fn main() -> ExitCode {
 
 /// The disk was full at the start. The exit status is the same as when it fills up later.
 #[derive(Debug, thiserror::Error)]
-#[error("the disk is full: make room, then start the node again")]
+#[error("the disk is full: free up space, then restart the node")]
 struct DiskFull;
 
 /// How the system words it. Several parts of the program pass this text on.
@@ -215,9 +215,8 @@ fn run(line: Line) -> anyhow::Result<()> {
         }
         Command::Admin { command: AdminCommand::Move { replica, node, target } } => {
             let path = format!("/admin/v1/replicas/{}/move", admin::escaped(&replica));
-            call(&target, "POST", &path, Some(json!({ "to": node }))).map(|body| {
-                println!("{} on {node} takes the place of {replica}", body["replica"].as_str().unwrap_or("?"))
-            })
+            call(&target, "POST", &path, Some(json!({ "to": node })))
+                .map(|body| println!("{} on {node} replaces {replica}", body["replica"].as_str().unwrap_or("?")))
         }
         Command::Admin { command: AdminCommand::Remove { node, target } } => set_node_state(&target, &node, "leaving"),
         Command::Status { target, json } => status(&target, json),
@@ -244,7 +243,10 @@ fn chat(args: terminal::ChatArgs) -> anyhow::Result<()> {
 
 fn create_token(target: &Target) -> anyhow::Result<()> {
     let body = call(target, "POST", "/admin/v1/join-tokens", None)?;
-    println!("{}", body["token"].as_str().context("the answer has no token: is the node of another version?")?);
+    println!(
+        "{}",
+        body["token"].as_str().context("the response has no token: check that the node runs the same version")?
+    );
     Ok(())
 }
 
@@ -252,7 +254,10 @@ fn add_agent(target: &Target, site: &str, name: &str) -> anyhow::Result<()> {
     let password = admin::secret_from_stdin()?;
     let body = json!({ "site": site, "name": name, "password": password });
     let body = call(target, "POST", "/admin/v1/agents", Some(body))?;
-    println!("{}", body["agent"].as_str().context("the answer has no agent: is the node of another version?")?);
+    println!(
+        "{}",
+        body["agent"].as_str().context("the response has no agent: check that the node runs the same version")?
+    );
     Ok(())
 }
 
@@ -323,7 +328,7 @@ fn status(target: &Target, json: bool) -> anyhow::Result<()> {
 
 fn random_u128() -> anyhow::Result<u128> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|error| anyhow::anyhow!("the system gives no random numbers: {error}"))?;
+    getrandom::fill(&mut bytes).map_err(|error| anyhow::anyhow!("cannot generate random numbers: {error}"))?;
     Ok(u128::from_le_bytes(bytes))
 }
 
@@ -336,13 +341,13 @@ fn time_text(ms: Option<u64>) -> String {
 fn print_drafted(drafted: &Drafted, dir: &Path) {
     let told = drafted.told;
     println!(
-        "cluster {} of one node, {}: {} sessions; {} conversations with agents, {} waiting; {} mails under way were settled",
+        "single-node cluster {} on {}: {} sessions; {} conversations assigned, {} waiting; {} pending cross-shard messages reconciled",
         drafted.name, drafted.node, told.sessions, told.assigned, told.waiting, told.mails
     );
     if !drafted.unknown_agents.is_empty() {
-        println!("agents without an account, whose conversations nobody can take up: {:?}", drafted.unknown_agents);
+        println!("conversations are assigned to these agents, who have no account: {:?}", drafted.unknown_agents);
     }
-    println!("Start it with `everdesk start --data-dir {}`, then let new nodes join.", dir.display());
+    println!("Start the node with `everdesk start --data-dir {}`, then add more nodes.", dir.display());
 }
 
 #[cfg(test)]
@@ -356,7 +361,10 @@ mod tests {
             marked(cause.context("data directory ./data"))
         };
         let (full, denied) = (failed(28), failed(13));
-        assert!(full.is::<DiskFull>() && format!("{full:#}").starts_with("the disk is full: make room"), "{full:#}");
+        assert!(
+            full.is::<DiskFull>() && format!("{full:#}").starts_with("the disk is full: free up space"),
+            "{full:#}"
+        );
         assert!(!denied.is::<DiskFull>());
     }
 

@@ -25,7 +25,7 @@ impl NewDirectory {
         if is_unfinished(dir) {
             made.clear()?;
         } else if made.others()?.next().is_some() {
-            bail!("{} is not empty: name a new directory", dir.display());
+            bail!("{} is not empty: specify a new directory", dir.display());
         }
         mark_unfinished(dir).with_context(|| format!("cannot write {}", dir.display()))?;
         Ok(made)

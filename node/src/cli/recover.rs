@@ -13,22 +13,22 @@ use proto::peer::LogPoint;
 use std::io::{BufRead, Write};
 use std::path::{Path, PathBuf};
 
-/// Create a new one-node cluster from what is left after most nodes were lost. Last resort: acknowledged messages may be lost.
+/// Create a new single-node cluster from the surviving data after most nodes are lost. This is a last resort: acknowledged messages may be lost.
 #[derive(Debug, clap::Args)]
 pub struct RecoverArgs {
-    /// The data directory of a stopped node, or a copy of it. Repeat the flag for each directory that is left.
+    /// The data directory of a stopped node, or a copy of it. Repeat the flag for each surviving directory.
     #[arg(long = "data-dir", value_name = "DIR", required = true)]
     data_dirs: Vec<PathBuf>,
-    /// The data directory to create, for the node of the new cluster.
+    /// The data directory to create for the new cluster's node.
     #[arg(long, value_name = "DIR")]
     into: PathBuf,
-    /// The name of the cluster. Without it, the command asks for the name.
+    /// Confirm with the cluster's name. If omitted, the command prompts for it.
     #[arg(long, value_name = "NAME")]
     confirm: Option<String>,
-    /// Start this shard empty, because no replica of it is left, e.g. g3.
+    /// Start this shard empty if none of its replicas survived, e.g. g3.
     #[arg(long, value_name = "SHARD")]
     accept_empty: Vec<ShardId>,
-    /// Use what can be read of this shard's log although entries are missing, e.g. g3.
+    /// Use the readable part of this shard's log even though entries are missing, e.g. g3.
     #[arg(long, value_name = "SHARD")]
     accept_damaged: Vec<ShardId>,
 }
@@ -59,12 +59,10 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
     print_drafted(&drafted, &args.into);
     if !credential {
         println!(
-            "No directory had a file admin.json: the commands on this machine get a token of their own at the start."
+            "No admin.json was found in any directory. The node generates a token for local commands when it starts."
         );
     }
-    println!(
-        "The nodes of before never come back into it. Do not start them: a majority of them would be the old cluster again."
-    );
+    println!("The old nodes cannot rejoin. Do not start them: a majority of them would bring the old cluster back.");
     Ok(())
 }
 
@@ -88,15 +86,15 @@ fn print_survivors(survivors: &Survivors) {
     }
     println!();
     println!(
-        "Entries are named term/index. Every entry of these logs is kept, also the last ones, which may never have been"
+        "Entries are shown as term/index. All entries in these logs are kept, including recent ones that may never have been"
     );
     println!(
-        "acknowledged. What may be lost: whatever the lost voters acknowledged without these replicas, after the times"
+        "acknowledged. Anything that the lost voters acknowledged without these replicas after the times above may be lost."
     );
     println!(
-        "above. How much that is nobody can tell{}.",
+        "The amount cannot be determined{}.",
         match oldest {
-            Some(ms) => format!("; the earliest of them is {}", time_text(Some(ms))),
+            Some(ms) => format!("; the earliest of these times is {}", time_text(Some(ms))),
             None => String::new(),
         }
     );
@@ -118,15 +116,15 @@ fn confirm(name: &str, given: Option<&str>) -> anyhow::Result<()> {
     let typed = match given {
         Some(given) => given.to_owned(),
         None => {
-            print!("Type the cluster's name to go on: ");
+            print!("Type the cluster's name to continue: ");
             std::io::stdout().flush()?;
             let mut line = String::new();
-            std::io::stdin().lock().read_line(&mut line).context("no name was given: give it with --confirm")?;
+            std::io::stdin().lock().read_line(&mut line).context("no name was entered: pass it with --confirm")?;
             line
         }
     };
     if typed.trim() != name {
-        bail!("that is not the name of the cluster, so nothing was done");
+        bail!("the name does not match the cluster's name; nothing was changed");
     }
     Ok(())
 }

@@ -23,25 +23,25 @@ const LINE_BYTES_MAX: usize = 1 << 20;
 pub enum Side {
     /// An anonymous visitor of the site.
     Visitor,
-    /// An agent; needs a name and a password.
+    /// An agent. Requires a username and a password.
     Agent,
 }
 
 /// Chat in the terminal: each line on standard input is sent as a message.
 ///
-/// An agent answers the session that spoke last. `/to SESSION` picks another, `/close` ends the conversation, `/quit` leaves.
+/// As an agent, you reply to the session with the most recent message. Use `/to SESSION` to switch sessions, `/close` to close the conversation and `/quit` to exit.
 #[derive(Debug, clap::Args)]
 pub struct ChatArgs {
     /// Whether to chat as a visitor or as an agent.
     #[arg(long = "as", value_enum)]
     pub side: Side,
-    /// HOST:PORT of a node. Repeat the flag so that the chat can switch to another node.
+    /// HOST:PORT of a node. Repeat the flag to allow failover to other nodes.
     #[arg(long = "node", default_value = "127.0.0.1:8080")]
     pub nodes: Vec<String>,
     /// The site's name.
     #[arg(long, default_value = "demo")]
     pub site: String,
-    /// The agent's name.
+    /// The agent's username.
     #[arg(long)]
     pub name: Option<String>,
     /// Read the agent's password from the first line of standard input.
@@ -50,7 +50,7 @@ pub struct ChatArgs {
     /// Read the agent's password from the first line of this file.
     #[arg(long)]
     pub password_file: Option<PathBuf>,
-    /// How to connect: choose sse or poll where WebSockets do not work.
+    /// Transport. Use sse or poll where WebSockets are blocked.
     #[arg(long, value_enum, default_value_t = Via::Ws)]
     pub via: Via,
     /// Print each frame as it was received, one per line.
@@ -158,12 +158,12 @@ async fn say(talk: &Talk, line: &str, screen: &mut Screen) -> anyhow::Result<boo
 async fn enter(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow::Result<(Config, Option<SessionId>)> {
     let password = match (args.side, &args.name, &args.password_file) {
         (Side::Visitor, ..) => String::new(),
-        (Side::Agent, None, _) => bail!("--as agent needs --name"),
+        (Side::Agent, None, _) => bail!("--as agent requires --name"),
         (Side::Agent, Some(_), Some(path)) => first_line(path)?,
         (Side::Agent, Some(_), None) if args.password_stdin => {
-            input.recv().await.context("standard input ended before the password")?
+            input.recv().await.context("standard input ended before a password was read")?
         }
-        (Side::Agent, Some(_), None) => bail!("--as agent needs --password-stdin or --password-file"),
+        (Side::Agent, Some(_), None) => bail!("--as agent requires --password-stdin or --password-file"),
     };
     let mut last = None;
     for node in &args.nodes {
@@ -181,8 +181,9 @@ async fn enter(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow::R
             Err(error) => last = Some((node, error)),
         }
     }
-    let (node, error) = last.context("no node was given")?;
-    Err(anyhow::Error::from(error).context(format!("{node} does not serve clients: name a node with --node HOST:PORT")))
+    let (node, error) = last.context("no node was specified")?;
+    Err(anyhow::Error::from(error)
+        .context(format!("cannot connect to {node}: specify a node's client address with --node HOST:PORT")))
 }
 
 /// Reads standard input in a thread of its own: a blocked read must not keep the runtime from ending.
@@ -274,33 +275,33 @@ fn human(event: &Event<'_>) -> String {
         }
         EventKind::Assigned { agent, name } => {
             let name = name.as_ref().map_or_else(|| agent.to_string(), |name| clean(name));
-            format!("{place} -- {name} takes the conversation")
+            format!("{place} -- assigned to {name}")
         }
         EventKind::Closed { by, reason: None } => format!("{place} -- closed by {}", party(*by)),
         EventKind::Closed { by, reason: Some(reason) } => {
             format!("{place} -- closed by {}: {}", party(*by), clean(reason))
         }
-        EventKind::Queued { by } => format!("{place} -- given back by {}, waits again", party(*by)),
+        EventKind::Queued { by } => format!("{place} -- returned to the queue by {}", party(*by)),
         EventKind::Act { from, act, .. } => format!("{place} -- {} {}", party(*from), done(act)),
         EventKind::Gone => format!("{place} -- (erased)"),
         EventKind::Erased { upto } => format!("{place} -- erased up to #{upto}"),
-        EventKind::Hidden => format!("{place} -- (between agents)"),
+        EventKind::Hidden => format!("{place} -- (agents only)"),
     }
 }
 
 fn done(act: &Act) -> String {
     match act {
-        Act::Note { text, .. } => format!("notes: {}", clean(text)),
+        Act::Note { text, .. } => format!("adds a private note: {}", clean(text)),
         Act::Edit { seq, text } => format!("edits #{seq}: {}", clean(text)),
         Act::Recall { seq } => format!("recalls #{seq}"),
-        Act::React { seq, emoji, on } => format!("{} {} #{seq}", if *on { "puts" } else { "takes" }, clean(emoji)),
-        Act::Label { label, on } => format!("{} label {}", if *on { "puts" } else { "takes" }, clean(label)),
-        Act::Snooze { .. } => "lays the conversation aside".to_owned(),
-        Act::Reopen { conversation: 0 } => "begins the first conversation".to_owned(),
-        Act::Reopen { .. } => "opens the conversation again".to_owned(),
-        Act::Rate { score, comment, .. } => format!("rates it {score} of 5: {}", clean(comment)),
+        Act::React { seq, emoji, on } => format!("{} {} #{seq}", if *on { "adds" } else { "removes" }, clean(emoji)),
+        Act::Label { label, on } => format!("{} label {}", if *on { "adds" } else { "removes" }, clean(label)),
+        Act::Snooze { .. } => "snoozes the conversation".to_owned(),
+        Act::Reopen { conversation: 0 } => "starts the first conversation".to_owned(),
+        Act::Reopen { .. } => "reopens the conversation".to_owned(),
+        Act::Rate { score, comment, .. } => format!("rates the conversation {score} out of 5: {}", clean(comment)),
         Act::Prompt { name, text, .. } => {
-            format!("says as {}: {}", clean(name.as_deref().unwrap_or("the site")), clean(text))
+            format!("writes as {}: {}", clean(name.as_deref().unwrap_or("the site")), clean(text))
         }
         Act::Invite { text, .. } => format!("invites: {}", clean(text)),
         Act::Decline { seq } => format!("declines #{seq}"),
@@ -308,7 +309,7 @@ fn done(act: &Act) -> String {
         Act::Attribute { name, value, .. } => {
             format!("sets {} to {}", clean(name), clean(value.as_deref().unwrap_or("nothing")))
         }
-        Act::Merge { session, upto } => format!("was in {session} before, up to #{upto}"),
+        Act::Merge { session, upto } => format!("merged from {session}, up to #{upto}"),
     }
 }
 

@@ -22,14 +22,18 @@ pub async fn watch(node: Weak<ClusterNode>) {
         let slowest = node.take_slowest_sync();
         let slow = (slowest > SYNC_MAX).then_some(Warning::SlowDisk { sync_ms: slowest.as_millis() as u64 });
         let slow = syncs.measured(slow, Instant::now());
-        warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "the disk is fast enough again");
+        warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "disk latency is back to normal");
         let dir = node.data_dir().to_owned();
         let percent = crate::admin::settings::number(&node, FREE_PERCENT_MIN);
         drop(node);
         // A broken disk may not answer. Then the next look waits, and the log's own error ends the node.
         let Ok(Some(space)) = tokio::task::spawn_blocking(move || disk_space(&dir)).await else { continue };
         let full = is_below(space, percent).then_some(Warning::DiskSpace { free_bytes: space.free_bytes });
-        warnings::update(full, |known| matches!(known, Warning::DiskSpace { .. }), "the disk has space again");
+        warnings::update(
+            full,
+            |known| matches!(known, Warning::DiskSpace { .. }),
+            "the disk has enough free space again",
+        );
     }
 }
 

@@ -29,10 +29,10 @@ pub async fn live() -> HttpResponse {
 fn unready(app: &App) -> Vec<&'static str> {
     let mut reasons = Vec::new();
     if app.draining.load(Ordering::Acquire) {
-        reasons.push("this node is going away");
+        reasons.push("this node is draining or shutting down");
     }
     if !app.cluster.is_ready() {
-        reasons.push("not every shard has a leader that this node can reach and that a majority answers");
+        reasons.push("at least one shard has no reachable leader with a quorum");
     }
     reasons
 }
@@ -53,7 +53,7 @@ pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
     // Behind a proxy that was not named to this node, the real address of the caller is unknown.
     let is_hidden = address == peer && client_address::is_forwarded(&request);
     if !may_read(&app.metrics_allow, address.filter(|_| !is_hidden)) {
-        return refuse(ErrorCode::Forbidden, "--metrics-allow does not name your network");
+        return refuse(ErrorCode::Forbidden, "your network is not allowed by --metrics-allow");
     }
     figures(app).await
 }

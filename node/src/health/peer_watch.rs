@@ -42,7 +42,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         warnings::update(
             off,
             |known| matches!(known, Warning::Clock { .. }),
-            "the clock agrees with the other nodes again",
+            "the clock is in sync with the other nodes again",
         );
         // A node that stopped meanwhile is no slow link.
         let answers = answers.into_iter().filter(|answer| node.hears(answer.from)).collect();
@@ -50,7 +50,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         warnings::update(
             slow,
             |known| matches!(known, Warning::SlowLink { .. }),
-            "the other nodes answer in time again",
+            "network latency to the other nodes is back to normal",
         );
     }
 }

@@ -20,24 +20,24 @@ const ACKS: &str = "chat_message_process_seconds_bucket{le=\"";
 /// The unit of CPU times in `/proc` on Linux.
 const TICK: Duration = Duration::from_millis(10);
 
-/// The figures of a node over five seconds.
+/// A node's metrics for one five-second interval.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct NodeFigure {
-    /// When the five seconds ended, in milliseconds since 1970.
+    /// When the interval ended, in milliseconds since 1970.
     pub at_ms: u64,
-    /// Open sockets of clients at the end.
+    /// Open client connections at the end of the interval.
     pub sockets: u64,
-    /// Messages whose senders got an ack from this node, in a second.
+    /// Messages acknowledged by this node, per second.
     pub acks_per_s: f64,
-    /// Half of the acks came within this time, in milliseconds; null when there were none.
+    /// Median acknowledgment latency, in milliseconds. Null if there were no messages.
     pub ack_p50_ms: Option<f64>,
-    /// 99 % of the acks came within this time, in milliseconds; null when there were none.
+    /// 99th percentile acknowledgment latency, in milliseconds. Null if there were no messages.
     pub ack_p99_ms: Option<f64>,
-    /// CPU time of the process: 1 is one core that was busy all the time.
+    /// CPU usage of the process, in cores. 1 means one fully busy core.
     pub cpu_cores: f64,
     /// Memory of the process (resident set), in bytes.
     pub memory_bytes: u64,
-    /// Free space on the disk of the data directory, in bytes; null when the system does not say.
+    /// Free space on the data directory's disk, in bytes. Null if unavailable.
     pub disk_free_bytes: Option<u64>,
     /// Size of that disk, in bytes.
     pub disk_bytes: Option<u64>,

@@ -105,7 +105,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
     let kernel = match Kernel::open() {
         Ok(kernel) => kernel,
         Err(error) => {
-            tracing::info!(%error, "the kernel does not tell about connections, so nobody is warned of lost packets");
+            tracing::info!(%error, "the kernel provides no TCP statistics, so packet loss warnings are disabled");
             return;
         }
     };
@@ -118,7 +118,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         let peers = node.transport.peers().into_iter().filter(|peer| node.hears(peer.node));
         let now = peers.filter_map(|peer| Some((peer.node, kernel.connection(peer.ends()?)?))).collect();
         let lossy = loss.measured(links.warning(now), Instant::now());
-        warnings::update(lossy, |known| matches!(known, Warning::LossyLink { .. }), "no more packets get lost");
+        warnings::update(lossy, |known| matches!(known, Warning::LossyLink { .. }), "packet loss has stopped");
         let (clients, asked) = {
             let mut sample = CLIENTS.lock();
             let found = sample.look(&kernel);
@@ -128,7 +128,11 @@ pub async fn watch(node: Weak<ClusterNode>) {
         asked.iter().filter_map(Weak::upgrade).for_each(|socket| socket.ping());
         let silent = silence.measured(client_warning(&clients, is_cut), Instant::now());
         is_cut = silent.is_some();
-        warnings::update(silent, |known| matches!(known, Warning::SilentClients { .. }), "clients answer again");
+        warnings::update(
+            silent,
+            |known| matches!(known, Warning::SilentClients { .. }),
+            "clients are responding again",
+        );
     }
 }
 

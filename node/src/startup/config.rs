@@ -14,10 +14,10 @@ use std::time::Duration;
 /// Most threads of one kind.
 const THREADS_MAX: usize = 256;
 
-/// Start a node. The first start founds a cluster, or joins one with `--join`. Later starts continue with the data directory.
+/// Start a node. The first start creates a cluster, or joins one if you pass `--join`. Later starts resume from the data directory.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Config {
-    /// Directory for this node's data and for the credential that the other commands use.
+    /// Directory for this node's data and for the admin token that the other commands use.
     #[arg(long, env = "EVERDESK_DATA_DIR", default_value = "./data")]
     pub data_dir: PathBuf,
     /// Address for clients: HTTP and WebSocket. Port 0 picks a free port.
@@ -29,68 +29,68 @@ pub struct Config {
     /// Address for the admin API.
     #[arg(long, env = "EVERDESK_ADMIN_LISTEN", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:9080")]
     pub admin_listen: SocketAddr,
-    /// Join a cluster: the peer address of any of its nodes. Ignored once the data directory belongs to a cluster.
+    /// Peer address of any node in the cluster to join. Ignored if the data directory already belongs to a cluster.
     #[arg(long, env = "EVERDESK_JOIN", value_name = "HOST:PEERPORT", requires = "token")]
     pub join: Option<String>,
-    /// Token for joining, from `everdesk token create`.
+    /// Join token, from `everdesk token create`.
     #[arg(long, env = "EVERDESK_TOKEN", hide_env_values = true)]
     pub token: Option<Secret>,
-    /// Number of data shards of a new cluster. It can never be changed later.
+    /// Number of data shards in a new cluster. It cannot be changed later.
     #[arg(long, env = "EVERDESK_SHARDS", default_value_t = 6)]
     pub shards: u32,
     /// Whether a new cluster enforces its rate limits. To change this later, use the setting `rate_limits`.
     #[arg(long, env = "EVERDESK_RATE_LIMITS", value_name = "MODE", value_enum, default_value = "enforce")]
     pub rate_limits: crate::rate_limits::Mode,
-    /// How often a leader shows its followers that it is alive, in milliseconds.
+    /// Interval between leader heartbeats, in milliseconds.
     #[arg(long, env = "EVERDESK_HEARTBEAT_MS", default_value_t = 100)]
     pub heartbeat_ms: u64,
-    /// Shortest silence of a leader after which followers elect another, in milliseconds.
+    /// Minimum election timeout, in milliseconds: how long followers wait for a heartbeat before they elect a new leader.
     #[arg(long, env = "EVERDESK_ELECTION_MIN_MS", default_value_t = 300)]
     pub election_min_ms: u64,
-    /// Longest silence of a leader after which followers elect another, in milliseconds.
+    /// Maximum election timeout, in milliseconds.
     #[arg(long, env = "EVERDESK_ELECTION_MAX_MS", default_value_t = 600)]
     pub election_max_ms: u64,
-    /// Seconds after which an unreachable node counts as dead, and other nodes take over its replicas.
+    /// Seconds until an unreachable node is considered dead and its replicas move to other nodes.
     #[arg(long, env = "EVERDESK_DEAD_AFTER_S", default_value_t = 300)]
     pub dead_after_s: u64,
-    /// Where this machine is, e.g. its rack or data centre. The replicas of a shard are spread over zones.
+    /// Failure zone of this machine, e.g. its rack or data center. A shard's replicas are spread across zones.
     #[arg(long, env = "EVERDESK_ZONE", default_value = "")]
     pub zone: String,
-    /// Threads that serve clients. By default, one for every two cores.
+    /// Number of threads that serve clients. Default: one for every two cores.
     #[arg(long, env = "EVERDESK_HTTP_WORKERS")]
     pub http_workers: Option<usize>,
-    /// Threads that run the replicas. By default, one for every two cores.
+    /// Number of threads that run the replicas. Default: one for every two cores.
     #[arg(long, env = "EVERDESK_RAFT_THREADS")]
     pub raft_threads: Option<usize>,
-    /// Host name or address that other nodes and clients are told when this node listens on all addresses (0.0.0.0).
+    /// Host name or IP address to advertise to other nodes and clients when this node listens on all interfaces (0.0.0.0).
     #[arg(long, env = "EVERDESK_ADVERTISE_HOST", value_name = "HOST")]
     pub advertise_host: Option<String>,
-    /// File with the admin API token of this node; by default, a random one is created. Read only at the first start. The first node's token is
-    /// valid at every node, so you can choose it before you deploy a cluster.
+    /// File that contains this node's admin API token. Read only on first start. Default: a random token. The first node's token is
+    /// valid on every node, so you can choose it before you deploy a cluster.
     #[arg(long, env = "EVERDESK_ADMIN_TOKEN_FILE", value_name = "FILE")]
     pub admin_token_file: Option<PathBuf>,
-    /// Let administrators cause faults on purpose, each for a limited time, to test fail-over. Not for a cluster in production.
+    /// Allow drills, which inject temporary faults to test failover. Do not use this in production.
     #[arg(long, env = "EVERDESK_ALLOW_DRILLS")]
     pub allow_drills: bool,
-    /// Private networks that webhooks may call, e.g. 10.1.0.0/16 for all sites, or shop=10.1.0.0/16 for the site `shop` alone. Without it, webhooks
-    /// only reach the internet.
+    /// Private networks that webhooks may call, e.g. 10.1.0.0/16 for all sites, or shop=10.1.0.0/16 for the site `shop` only. By default, webhooks
+    /// can reach only public addresses.
     #[arg(long, env = "EVERDESK_WEBHOOK_ALLOW", value_name = "NETWORK", value_delimiter = ',')]
     pub webhook_allow: Vec<AllowedNet>,
-    /// Networks of your reverse proxies. Only for them is X-Forwarded-For believed; other clients have the address that they connect from.
+    /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
     #[arg(long, env = "EVERDESK_TRUSTED_PROXY", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub trusted_proxy: Vec<ipnet::IpNet>,
-    /// Networks that may read /metrics at the address for clients, e.g. 10.0.0.0/8. By default, everybody may. At the admin address, any token may
+    /// Networks that may read /metrics on the client address, e.g. 10.0.0.0/8. Default: all networks. On the admin address, any valid token can
     /// read it.
     #[arg(long, env = "EVERDESK_METRICS_ALLOW", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub metrics_allow: Vec<ipnet::IpNet>,
-    /// Most open chats from one client address at this node. Name your proxies with --trusted-proxy, or all their visitors count as one address.
+    /// Maximum number of chat connections from one client address to this node. Set --trusted-proxy, or all visitors behind a proxy count as one address.
     #[arg(long, env = "EVERDESK_SOCKETS_PER_ADDRESS", value_name = "COUNT", default_value_t = 2_000)]
     pub sockets_per_address: usize,
-    /// File in the MaxMind DB format (.mmdb) that gives the country and city of an address. Read again when it changes.
+    /// MaxMind DB file (.mmdb) for looking up the country and city of an IP address. Reloaded when it changes.
     #[arg(long, env = "EVERDESK_GEO_FILE", value_name = "FILE")]
     pub geo_file: Option<PathBuf>,
-    /// Where old conversations are moved: DIR, which all nodes share, or s3://BUCKET/PREFIX with the usual AWS_ variables. Give every node the same
-    /// place. Without it, old conversations stay on the nodes. See docs/ARCHIVE.md.
+    /// Archive location for old conversations: a directory shared by all nodes, or s3://BUCKET/PREFIX with the standard AWS_ variables. Use the same
+    /// location on every node. By default, old conversations stay on the nodes. See docs/ARCHIVE.md.
     #[arg(long, env = "EVERDESK_ARCHIVE", value_name = "PLACE")]
     pub archive: Option<String>,
     /// Length of a day for retention and the archive, in seconds. For tests.
@@ -128,27 +128,27 @@ impl Config {
             return wrong("--dead-after-s must be at least 1".into());
         }
         if self.zone.len() > ZONE_BYTES_MAX {
-            return wrong(format!("--zone must have at most {ZONE_BYTES_MAX} bytes"));
+            return wrong(format!("--zone must be at most {ZONE_BYTES_MAX} bytes"));
         }
         if self.join.as_deref().is_some_and(|join| !is_host_port(join)) {
             return wrong("--join must be HOST:PEERPORT, e.g. 10.0.0.1:7080".into());
         }
         if self.token.as_ref().is_some_and(|token| token.expose().is_empty()) {
-            return wrong("--token is empty: `everdesk token create` prints one".into());
+            return wrong("--token is empty: create one with `everdesk token create`".into());
         }
         if self.advertise_host.as_deref().is_some_and(|host| !is_host(host)) {
             return wrong("--advertise-host must be a host name or an IP address, without a port".into());
         }
         if self.peer_listen.ip().is_unspecified() && self.advertise_host.is_none() {
             return wrong(format!(
-                "--peer-listen {} needs --advertise-host: the other nodes must be told one address",
+                "--peer-listen {} requires --advertise-host, so that other nodes know which address to connect to",
                 self.peer_listen
             ));
         }
         let listeners = [&self.listen, &self.peer_listen, &self.admin_listen];
         for (at, one) in listeners.iter().enumerate() {
             if one.port() != 0 && listeners[..at].contains(one) {
-                return wrong(format!("two listeners are given {one}: choose another port for one of them"));
+                return wrong(format!("two listeners use {one}: choose another port for one of them"));
             }
         }
         self.timings().validate().map_err(ConfigError)
@@ -162,7 +162,7 @@ impl Config {
         }
     }
 
-    /// The address that others are told for a listener that is bound to `bound`.
+    /// The address to advertise for a listener that is bound to `bound`.
     pub fn advertised(&self, bound: SocketAddr) -> String {
         if !bound.ip().is_unspecified() {
             return bound.to_string();

@@ -30,7 +30,7 @@ const PASSWORD_FILE: &str = "admin-password";
 pub fn check(config: &Config) -> anyhow::Result<()> {
     if config.token.is_some() && config.join.is_none() && Identity::load(&config.data_dir)?.is_none() {
         bail!(
-            "--token is given without --join: add --join HOST:PEERPORT, the peer address of any node of the cluster; to found a new cluster, leave out --token"
+            "--token requires --join: add --join HOST:PEERPORT with the peer address of any node in the cluster, or omit --token to create a new cluster"
         );
     }
     Ok(())
@@ -56,7 +56,7 @@ pub fn announce(
         let link = match runtime.block_on(store_link(node)) {
             Ok(link) => Some(link.address(&address.client)),
             Err(why) => {
-                tracing::warn!(%why, "no link for the first owner: create one with `everdesk admin setup-links create`");
+                tracing::warn!(%why, "cannot create the setup link: create one with `everdesk admin setup-links create`");
                 None
             }
         };
@@ -84,18 +84,20 @@ async fn store_link(node: &ClusterNode) -> Result<SetupLink, String> {
     match node.meta_propose(link.command(), READY_WITHIN).await {
         MetaReply::Done => Ok(link),
         MetaReply::Refused { reason } => Err(reason),
-        _ => Err("the meta group did not answer in time".to_owned()),
+        _ => Err("the request to the meta group timed out".to_owned()),
     }
 }
 
 fn link_text(link: &str) -> String {
-    format!("\n\nBegin here: create your site and your account. This link works once, for a day.\n{link}")
+    format!(
+        "\n\nTo get started, open this link and create your site and account. It works once and expires in 24 hours.\n{link}"
+    )
 }
 
 /// Saves the link for the first owner where only the user of this node can read it, and returns the line that names the file.
 fn save_link(dir: &Path, link: &str) -> anyhow::Result<String> {
     cluster::atomic_file::replace(dir, setup_link::FILE, &[link.as_bytes(), b"\n"])
-        .context("the link for the first owner could not be saved")?;
+        .context("cannot save the setup link")?;
     Ok(format!("setup link: {}", dir.join(setup_link::FILE).display()))
 }
 
@@ -120,12 +122,12 @@ fn next_steps(address: &NodeAddress, program: &str, dir: &Path) -> String {
     let NodeAddress { client, admin, .. } = address;
     let (program, dir) = (quoted(program), quoted(&dir.display().to_string()));
     format!(
-        "Everdesk is ready. Write as a visitor at http://{client}/demo/
-Add yourself as an agent, in another terminal:
+        "Everdesk is ready. Chat as a visitor at http://{client}/demo/
+To add yourself as an agent, run this in another terminal:
   printf %s 'a long password' | {program} agent add --site demo \\
     --name ann --password-stdin --data-dir {dir}
-and answer at http://{client}/console/
-The admin API is at http://{admin}/docs/ for the user admin."
+Then reply at http://{client}/console/
+The admin API is at http://{admin}/docs/ (username: admin)."
     )
 }
 
@@ -144,7 +146,7 @@ pub fn password_line(dir: &Path, password: &Secret, is_terminal: bool) -> anyhow
         return Ok(format!("admin password: {}", password.expose()));
     }
     cluster::atomic_file::replace(dir, PASSWORD_FILE, &[password.expose().as_bytes(), b"\n"]).context(
-        "the admin password could not be saved; `everdesk admin credentials renew password` creates a new one",
+        "cannot save the admin password; generate a new one with `everdesk admin credentials renew password`",
     )?;
     Ok(format!("admin password: {}", dir.join(PASSWORD_FILE).display()))
 }
@@ -160,7 +162,7 @@ pub async fn follow_credential(app: Data<App>, dir: std::path::PathBuf) {
         loop {
             let is_void = app.cluster.with_meta(|state| state.is_void(&app.local_token.lock())) == Some(true);
             if is_void && let Err(error) = replace_credential(&app, &dir) {
-                tracing::error!(%error, "no new credential could be written to {CREDENTIAL}: use --api-token for commands on this machine");
+                tracing::error!(%error, "cannot write a new token to {CREDENTIAL}: use --api-token for commands on this machine");
             }
             if changes.changed().await.is_err() {
                 break;
@@ -176,7 +178,7 @@ fn replace_credential(app: &App, dir: &Path) -> anyhow::Result<()> {
     let address = known["url"].as_str().unwrap_or_default().trim_start_matches("http://");
     save_credential(dir, address, &token)?;
     *app.local_token.lock() = token.hash();
-    tracing::info!("the founder's token was replaced: {CREDENTIAL} has a new one, which is valid at this node");
+    tracing::info!("the founder token was rotated: {CREDENTIAL} now contains a new token that is valid on this node");
     Ok(())
 }
 

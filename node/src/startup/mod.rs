@@ -143,7 +143,7 @@ fn capacity() -> Capacity {
     // If the system does not say, this is what every Linux allows.
     let files = rlimit::increase_nofile_limit(u64::MAX).unwrap_or(FILES_DEFAULT);
     let capacity = Capacity::of(files);
-    tracing::info!(files, sockets = capacity.sockets, "limits of this node: open files, and sockets of clients");
+    tracing::info!(files, sockets = capacity.sockets, "limits for open files and client connections");
     capacity
 }
 
@@ -244,7 +244,7 @@ fn serve(
     let system = actix_web::rt::System::new();
     system.block_on(async move {
         // Before anybody can learn that the node is ready: until then, a signal ends the process like a crash.
-        let signalled = catch_signals().context("cannot catch signals")?;
+        let signalled = catch_signals().context("cannot install signal handlers")?;
         say_where(address);
         let threads = (workers, capacity.per_worker(workers));
         let server = clients_server::start(&app, clients, threads)?;
@@ -260,7 +260,7 @@ fn serve(
         let stopping = async {
             tokio::select! {
                 () = signalled => tracing::info!("stopping"),
-                () = removed(&app) => tracing::warn!("this node was removed from the cluster, and ends"),
+                () = removed(&app) => tracing::warn!("this node was removed from the cluster and is shutting down"),
                 () = must_end(&app) => {}
             }
             let deadline = tokio::time::Instant::now() + STOP_WITHIN;
@@ -270,7 +270,7 @@ fn serve(
             let cluster = app.cluster.clone();
             let handed = app.on_raft(async move { cluster.hand_over(HAND_OVER_WITHIN, true).await }).await;
             if let Some(HandedOver { moved, kept }) = handed {
-                tracing::info!(moved, kept, "handed its leaders over");
+                tracing::info!(moved, kept, "transferred shard leadership");
             }
             app.hub.drain(drain_retry(&app), STOP_OVER).await;
             stop_clients.stop(true).await;

@@ -38,10 +38,10 @@ const TARGETS: [&str; 6] = ["node", "cluster", "storage", "chat", "proto", "open
 /// Logging.
 #[derive(Debug, Clone, clap::Args)]
 pub struct LogConfig {
-    /// What to log: `level` or `target=level`, separated by commas.
+    /// Log filter: `level` or `target=level`, separated by commas.
     #[arg(long = "log", env = "EVERDESK_LOG", value_name = "FILTER", default_value = FILTER_DEFAULT)]
     pub filter: String,
-    /// Format of the log lines.
+    /// Log format.
     #[arg(long = "log-format", env = "EVERDESK_LOG_FORMAT", value_enum, default_value_t = LogFormat::Text)]
     pub format: LogFormat,
 }
@@ -122,7 +122,7 @@ pub fn parse(text: &str) -> Result<EnvFilter, String> {
     let is_level = |word: &str| LEVELS.iter().any(|level| level.eq_ignore_ascii_case(word));
     let is_known = |word: &str| word.contains(['=', '[', ':']) || is_level(word) || TARGETS.contains(&word);
     if let Some(unknown) = parts.iter().find(|part| !is_known(part)) {
-        return Err(format!("`{unknown}` is no level: use one of {}, or TARGET=LEVEL", LEVELS.join(", ")));
+        return Err(format!("`{unknown}` is not a log level: use one of {}, or TARGET=LEVEL", LEVELS.join(", ")));
     }
     let is_loud = parts.iter().any(|part| is_level(part) && !matches!(*part, "off" | "error"));
     let is_unnamed = |target: &str| !parts.iter().any(|part| part.starts_with(target));
@@ -135,7 +135,7 @@ pub fn parse(text: &str) -> Result<EnvFilter, String> {
 /// # Errors
 /// The filter cannot be read, or logging was not started.
 pub fn set_filter(filter: Option<&str>) -> Result<(), String> {
-    let (handle, first) = FILTER.get().ok_or("this process does not log")?;
+    let (handle, first) = FILTER.get().ok_or("logging is not initialized")?;
     let text = filter.unwrap_or(first);
     handle.reload(parse(text)?).map_err(|error| error.to_string())?;
     *CURRENT.lock() = text.to_owned();
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn a_slip_in_a_level_is_refused_and_a_plain_level_keeps_openraft_quiet() {
         for wrong in ["wran", "node=debug,inf", "debugg"] {
-            assert!(parse(wrong).is_err_and(|error| error.contains("is no level")), "{wrong}");
+            assert!(parse(wrong).is_err_and(|error| error.contains("is not a log level")), "{wrong}");
         }
         for wrong in ["no=such=thing", "node=wran"] {
             assert!(parse(wrong).is_err(), "{wrong}");

@@ -95,9 +95,9 @@ pub fn report() {
     let held_back = LINES.lock().forget(Instant::now());
     for (level, times, line) in held_back {
         match level {
-            Level::ERROR => tracing::error!(times, line, "this line was repeated and held back"),
-            Level::WARN => tracing::warn!(times, line, "this line was repeated and held back"),
-            _ => tracing::info!(times, line, "this line was repeated and held back"),
+            Level::ERROR => tracing::error!(times, line, "suppressed a repeated log line"),
+            Level::WARN => tracing::warn!(times, line, "suppressed a repeated log line"),
+            _ => tracing::info!(times, line, "suppressed a repeated log line"),
         }
     }
 }

@@ -14,29 +14,29 @@ const CALM_FOR: Duration = Duration::from_secs(5);
 /// How soon a second bad measurement confirms the first.
 const SECOND_WITHIN: Duration = Duration::from_secs(2);
 
-/// Something that an operator must put right. `Display` says it in English, and the fields let a page say it in another language.
+/// A problem that needs an operator's attention. The fields allow clients to localize the message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(tag = "about", rename_all = "snake_case")]
 pub enum Warning {
-    /// The clock differs from those of the other nodes.
+    /// The node's clock is out of sync with the other nodes.
     Clock {
-        /// How far it is ahead; negative when it is behind.
+        /// The offset in milliseconds. Negative if the clock is behind.
         ahead_ms: i64,
-        /// The cluster has two nodes, so nobody knows which of them is wrong.
+        /// True if the cluster has only two nodes, so either clock may be wrong.
         of_two: bool,
     },
-    /// The log waits long for this node's disk.
+    /// Log writes to this node's disk are slow.
     SlowDisk {
         /// How long a sync took, in milliseconds.
         sync_ms: u64,
     },
-    /// The disk of the data directory is almost full. A node without space stops.
+    /// The data directory's disk is almost full. The node stops when it runs out of space.
     DiskSpace { free_bytes: u64 },
     /// The network to other nodes is slow.
     SlowLink {
         #[schema(value_type = Vec<String>, example = json!(["n2"]))]
         to: Vec<NodeId>,
-        /// How long the slowest answer took, in milliseconds.
+        /// The slowest response time, in milliseconds.
         answer_ms: u64,
     },
     /// The node cannot reach another one, although other nodes can.
@@ -44,21 +44,21 @@ pub enum Warning {
         #[schema(value_type = String, example = "n3")]
         to: NodeId,
     },
-    /// Packets to other nodes get lost.
+    /// Packets to other nodes are being lost.
     LossyLink {
         #[schema(value_type = Vec<String>, example = json!(["n2"]))]
         to: Vec<NodeId>,
-        /// Which part of the packets was lost, where it was most.
+        /// The highest packet loss among these links, in percent.
         percent: u32,
     },
-    /// Most clients that this node sent something do not answer.
+    /// Most of the clients that this node sent data to are not responding.
     SilentClients { clients: u64 },
-    /// The SMTP server does not take this node's account or sender.
+    /// The SMTP server rejects this node's account or sender address.
     EmailAccount {
-        /// What the server answered.
+        /// The SMTP server's response.
         why: String,
     },
-    /// A node was removed, and the founder's token on its disk is still valid.
+    /// A node was removed, and the founder token on its disk is still valid.
     FounderToken {
         #[schema(value_type = String, example = "n1")]
         at: NodeId,
@@ -71,40 +71,39 @@ impl fmt::Display for Warning {
             Warning::Clock { ahead_ms, of_two } => {
                 let by = jiff::SignedDuration::from_secs(ahead_ms.abs() / 1_000);
                 let way = if *ahead_ms > 0 { "ahead of" } else { "behind" };
-                let whom = if *of_two {
-                    "that of the other node, and one of them is wrong"
-                } else {
-                    "those of the other nodes"
-                };
-                write!(out, "the clock is {by:#} {way} {whom}: messages are dated by it, so set it by NTP")
+                let whom = if *of_two { "the other node (either clock may be wrong)" } else { "the other nodes" };
+                write!(
+                    out,
+                    "the clock is {by:#} {way} {whom}: message timestamps depend on it, so synchronize it with NTP"
+                )
             }
             Warning::SlowDisk { sync_ms } => {
-                write!(out, "the disk is slow: an fsync took {sync_ms} ms, and messages wait for it")
+                write!(out, "the disk is slow: an fsync took {sync_ms} ms, which delays messages")
             }
             Warning::DiskSpace { free_bytes } => write!(
                 out,
-                "the disk has only {} MiB left, and a node without space stops: delete what is not needed, or enlarge the disk",
+                "the disk has only {} MiB left, and the node stops when it is full: free up space or enlarge the disk",
                 free_bytes >> 20
             ),
             Warning::SlowLink { to, answer_ms } => {
-                write!(out, "the network to {} is slow: an answer took {answer_ms} ms", names(to))
+                write!(out, "the network to {} is slow: a response took {answer_ms} ms", names(to))
             }
             Warning::CutLink { to } => {
                 write!(out, "cannot reach {to}, although other nodes can: check the network between them")
             }
             Warning::LossyLink { to, percent } => {
-                write!(out, "the network to {} loses {percent} % of the packets, and messages wait for them", names(to))
+                write!(out, "the network to {} is losing {percent}% of packets, which delays messages", names(to))
             }
             Warning::SilentClients { clients } => {
-                write!(out, "{clients} clients do not answer: check the network between them and this node")
+                write!(out, "{clients} clients are not responding: check the network between them and this node")
             }
             Warning::EmailAccount { why } => write!(
                 out,
-                "no e-mail leaves, as the SMTP server does not take the account or its sender ({why}): see --smtp-url, the password and --mail-from; everything waits"
+                "emails stay queued because the SMTP server rejects the account or sender ({why}): check --smtp-url, the password and --mail-from"
             ),
             Warning::FounderToken { at } => write!(
                 out,
-                "{at} was removed, and the founder's token on its disk is still valid at every node: replace it with `everdesk admin credentials renew founder-token`"
+                "{at} was removed, and the founder token on its disk is still valid on every node: rotate it with `everdesk admin credentials renew founder-token`"
             ),
         }
     }
@@ -198,7 +197,7 @@ mod tests {
     #[test]
     fn a_clock_that_is_off_is_told_in_words() {
         let text = Warning::Clock { ahead_ms: 3 * 3_600_000, of_two: false }.to_string();
-        assert!(text.contains("3h ahead of those of the other nodes"), "{text}");
+        assert!(text.contains("3h ahead of the other nodes"), "{text}");
     }
 
     #[test]
