@@ -10,7 +10,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-bin=${EVERDESK_BIN:?run this through make run3 or make node}
+bin=${EVERDESK_BIN:?run this script with make run3 or make node}
 nodes=(1 2 3)
 ready_wait_s=${EVERDESK_READY_WAIT_S:-60}
 stop_wait_s=15
@@ -44,9 +44,9 @@ wait_ready() {
   until is_ready "$n"; do
     if [ -n "${pid_of[$n]:-}" ] && ! kill -0 "${pid_of[$n]}" 2>/dev/null; then
       tail -n 5 "$(data_dir "$n").log" >&2 || true
-      fail "node $n ended before it was ready; its log is $(data_dir "$n").log"
+      fail "node $n exited before it was ready; see $(data_dir "$n").log"
     fi
-    [ $SECONDS -lt $deadline ] || fail "node $n is not ready after $ready_wait_s s; its log is $(data_dir "$n").log"
+    [ $SECONDS -lt $deadline ] || fail "node $n is not ready after $ready_wait_s s; see $(data_dir "$n").log"
     sleep 0.1
   done
   : >"$(member_mark "$n")"
@@ -72,20 +72,20 @@ start_args_of() {
   is_member "$n" && return 0
   if other=$(founder_for "$n"); then
     token=$("$bin" token create --data-dir "$(data_dir "$other")" --admin "http://$(admin "$other")" | tail -n 1)
-    [ -n "$token" ] || fail "node $other gave no join token"
+    [ -n "$token" ] || fail "failed to get a join token from node $other"
     start_args+=(--join "$(peer "$other")" --token "$token")
     return 0
   fi
   # Nobody answers. Founding a second cluster beside the data of the first would lose it from sight.
   for other in "${nodes[@]}"; do
-    is_member "$other" && fail "$(data_dir "$n") is empty, and node $other, which knows the cluster, is not up: start it first (make node N=$other)"
+    is_member "$other" && fail "$(data_dir "$n") is empty and no cluster member is running: start node $other first (make node N=$other)"
   done
   return 0
 }
 
 start_in_background() {
   local n=$1
-  (echo >"/dev/tcp/127.0.0.1/808$n") 2>/dev/null && fail "something listens on $(client "$n") already"
+  (echo >"/dev/tcp/127.0.0.1/808$n") 2>/dev/null && fail "$(client "$n") is already in use"
   start_args_of "$n"
   # What a node prints (the first start's admin password) is for the user; what it logs goes to the file. The printer
   # outlives Ctrl-C, so that a node which is stopping still finds its standard output.
@@ -104,7 +104,7 @@ stop_all() {
   for n in "${!pid_of[@]}"; do
     while kill -0 "${pid_of[$n]}" 2>/dev/null && [ $SECONDS -lt $deadline ]; do sleep 0.1; done
     if kill -0 "${pid_of[$n]}" 2>/dev/null; then
-      say "node $n did not stop within $stop_wait_s s and is killed"
+      say "node $n did not stop within $stop_wait_s s; killing it"
       kill -KILL "${pid_of[$n]}" 2>/dev/null || true
     fi
   done
@@ -122,10 +122,10 @@ explain() {
     # With the other nodes in its address, the page goes on when its own is killed.
     say "node $n: process ${pid_of[$n]}, log $(data_dir "$n").log, http://$(client "$n")/demo?nodes=${others#,}"
   done
-  say "kill one in mid-conversation:  kill -9 ${pid_of[1]}"
-  say "bring it back (other terminal): make node N=1"
-  say "see leaders and lag:           $bin status --data-dir $(data_dir 1) --admin http://$(admin 1)"
-  say "Ctrl-C stops all"
+  say "kill a node during a conversation:  kill -9 ${pid_of[1]}"
+  say "restart it from another terminal:   make node N=1"
+  say "show leaders and replication lag:   $bin status --data-dir $(data_dir 1) --admin http://$(admin 1)"
+  say "press Ctrl-C to stop all nodes"
   echo
 }
 
@@ -142,7 +142,7 @@ watch_nodes() {
       code=0
       wait "${pid_of[$n]}" 2>/dev/null || code=$?
       unset "pid_of[$n]"
-      say "node $n ended with status $code; bring it back with: make node N=$n"
+      say "node $n exited with status $code; restart it with: make node N=$n"
     done
     [ -n "$left" ] || return 0
     sleep 0.5
@@ -168,7 +168,7 @@ start_all() {
 
 start_one() {
   local n=$1
-  [[ $n =~ ^[123]$ ]] || fail "there are nodes 1, 2 and 3: make node N=2"
+  [[ $n =~ ^[123]$ ]] || fail "N must be 1, 2 or 3, for example: make node N=2"
   mkdir -p "$(data_dir "$n")"
   start_args_of "$n"
   if ! is_member "$n"; then

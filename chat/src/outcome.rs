@@ -187,9 +187,9 @@ pub enum ApplyError {
     #[error("the {row} row is corrupt: {why}")]
     Corrupt { row: &'static str, why: String },
     /// Only reads return this: load the object, and read again.
-    #[error("events are in the archive, in {}", .0.name)]
+    #[error("the events are archived in {}", .0.name)]
     Archived(Box<ArchivedObject>),
-    #[error("version {version} is in force; this build speaks {speaks}")]
+    #[error("the cluster is at version {version}, but this build supports {speaks}")]
     Version { version: u16, speaks: Versions },
     #[error("a command for shard {target} reached {here}")]
     Misrouted { here: ShardId, target: ShardId },

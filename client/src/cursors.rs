@@ -14,22 +14,22 @@ pub enum Violation {
     #[error("session {session}: expected seq {expected}, got {got}")]
     Gap { session: SessionId, expected: u64, got: u64 },
     /// An event was sent twice.
-    #[error("session {session}: seq {got} came again, the cursor is {cursor}")]
+    #[error("session {session}: received duplicate seq {got}, the cursor is at {cursor}")]
     Double { session: SessionId, got: u64, cursor: u64 },
     /// A timestamp (`ts`) is lower than the one before.
-    #[error("session {session}: ts of seq {seq} is below the one before")]
+    #[error("session {session}: seq {seq} has an earlier timestamp than the previous event")]
     TimeWentBack { session: SessionId, seq: u64 },
     /// The node's newest seq is lower than one that it had acked or pushed before.
-    #[error("session {session}: the node's head is {head}, ours {cursor}")]
+    #[error("session {session}: the node's head {head} is behind the client's cursor {cursor}")]
     HeadBehind { session: SessionId, head: u64, cursor: u64 },
     /// One message was acked with two different seqs.
     #[error("session {session}: one send was acked at seq {first} and at {second}")]
     TwoSeqs { session: SessionId, first: u64, second: u64 },
     /// An ack names another message than the one that was sent.
-    #[error("session {session}: an ack for {got:?} answers the send of {sent:?}")]
+    #[error("session {session}: received an ack for {got:?} in response to {sent:?}")]
     ForeignAck { session: SessionId, sent: String, got: String },
     /// The frame is not part of protocol version 1.
-    #[error("not a frame of v1: {reason}")]
+    #[error("invalid v1 frame: {reason}")]
     NotAFrame { reason: String },
 }
 

@@ -156,7 +156,8 @@ impl Driver {
         let hello = ClientFrame { id, verb: Verb::Hello(hello) }.to_json();
         link.write(&mut vec![hello]).await.map_err(Left::Broken)?;
         let answer = tokio::time::timeout(self.config.answer_within, link.read()).await;
-        let text = answer.map_err(|_| Left::Broken("no welcome in time".to_owned()))?.map_err(Left::Broken)?;
+        let text =
+            answer.map_err(|_| Left::Broken("timed out waiting for welcome".to_owned()))?.map_err(Left::Broken)?;
         self.tell_raw(&text).await;
         let frame: ServerFrame<'_> = match serde_json::from_str(&text) {
             Ok(frame) => frame,
@@ -170,7 +171,7 @@ impl Driver {
             }
             Reply::Error(error) => return Err(Left::Broken(format!("hello was refused: {}", error.code))),
             Reply::Drain(drain) => return Err(Left::Drained(asked_wait(drain.retry_ms))),
-            _ => return Err(Left::Broken("the first answer was no welcome".to_owned())),
+            _ => return Err(Left::Broken("the first response was not a welcome".to_owned())),
         }
         Ok(link)
     }
@@ -225,7 +226,7 @@ impl Driver {
                 match writing {
                     Ok(Ok(())) => self.out = out,
                     Ok(Err(reason)) => return Left::Broken(reason),
-                    Err(_) => return Left::Broken("the node does not read".to_owned()),
+                    Err(_) => return Left::Broken("the node is not reading from the connection".to_owned()),
                 }
             }
             let room = self.outbox.len() + self.asks.len() < WAITING_LEN_MAX;
@@ -278,17 +279,17 @@ impl Driver {
     fn on_clock(&mut self, ping_at: &mut Instant, heard_at: Instant) -> Option<Left> {
         let now = Instant::now();
         if self.waiting_since.is_some_and(|since| now >= since + self.config.answer_within) {
-            return Some(Left::Broken("no answer in time".to_owned()));
+            return Some(Left::Broken("timed out waiting for a response".to_owned()));
         }
         if now < *ping_at {
             return None;
         }
         if now >= heard_at + self.ping_every * SILENT_PINGS_MAX {
-            return Some(Left::Broken("the node is silent".to_owned()));
+            return Some(Left::Broken("the node stopped sending".to_owned()));
         }
         // Pushes from the node do not prove that it receives our frames.
         if std::mem::replace(&mut self.pinged, true) {
-            return Some(Left::Broken("the node does not hear us".to_owned()));
+            return Some(Left::Broken("the node is not receiving frames".to_owned()));
         }
         *ping_at = now + self.ping_every;
         let verb = Verb::Ping(Ping { heads: self.cursors.heads() });
@@ -330,7 +331,7 @@ impl Driver {
                 self.ask(verb, reply);
             }
             Command::Watched { session, on } => self.cursors.watch(session, on),
-            Command::Hop => return Some(Left::Broken("asked to hop".to_owned())),
+            Command::Hop => return Some(Left::Broken("the application requested a reconnect".to_owned())),
         }
         None
     }
@@ -376,11 +377,11 @@ impl Driver {
                 self.pinged = false;
                 if self.cursors.on_pong(&pong.heads) {
                     Stats::add(&self.stats.reloads_needed);
-                    left = Some(Left::Broken("the stream stands still below the head".to_owned()));
+                    left = Some(Left::Broken("the event stream stalled before the head".to_owned()));
                 }
             }
             (reply, Some(id)) => self.asks.on_reply(id, reply),
-            (_, None) => self.violation(Violation::NotAFrame { reason: "an answer without id".to_owned() }).await,
+            (_, None) => self.violation(Violation::NotAFrame { reason: "a response has no id".to_owned() }).await,
         }
         let waits = self.outbox.awaits_answers() || self.asks.awaits_answers();
         self.waiting_since = waits.then(Instant::now);

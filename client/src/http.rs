@@ -15,7 +15,7 @@ pub enum HttpError {
     #[error("{}: {}", .0.code, .0.message)]
     Refused(ErrorInfo<'static>),
     /// Try again, or use another node.
-    #[error("no answer: {0}")]
+    #[error("no response: {0}")]
     NoAnswer(String),
 }
 

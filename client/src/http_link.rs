@@ -61,7 +61,7 @@ impl HttpLink {
             let mut events = Events { answer, bytes: Vec::new() };
             let (kind, data) = events.next().await?;
             let opened = serde_json::from_str::<Opened>(&data).ok().filter(|_| kind == "connection");
-            let name = opened.ok_or("the node named no connection")?.connection;
+            let name = opened.ok_or("the node returned no connection id")?.connection;
             reader.spawn(async move {
                 loop {
                     let frame = match events.next().await {

@@ -31,7 +31,9 @@ impl Link {
                 Via::Sse | Via::Poll => HttpLink::open(addr, via).await.map(|link| Link::Http(Box::new(link))),
             }
         };
-        tokio::time::timeout(within, connecting).await.unwrap_or_else(|_| Err("connecting took too long".to_owned()))
+        tokio::time::timeout(within, connecting)
+            .await
+            .unwrap_or_else(|_| Err("the connection attempt timed out".to_owned()))
     }
 
     /// Writes frames and flushes once.

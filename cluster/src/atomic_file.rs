@@ -14,9 +14,9 @@ const CHECK_LEN: usize = 8;
 /// Why a file of the data directory cannot be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum FileError {
-    #[error("{what} the file `{file}` of the data directory: {cause}")]
+    #[error("{what} the file `{file}` in the data directory: {cause}")]
     Io { what: &'static str, file: &'static str, cause: std::io::Error },
-    #[error("the file `{file}` of the data directory is damaged: {why}")]
+    #[error("the file `{file}` in the data directory is damaged: {why}")]
     Damaged { file: &'static str, why: String },
 }
 
@@ -45,7 +45,7 @@ fn read(dir: &Path, file: &'static str) -> Result<Option<Vec<u8>>, FileError> {
 pub(crate) fn checked(file: &'static str, mut bytes: Vec<u8>) -> Result<Vec<u8>, FileError> {
     let cut = bytes.len().checked_sub(CHECK_LEN).ok_or_else(|| FileError::damaged(file, "too short"))?;
     if check(&bytes[..cut]) != bytes[cut..] {
-        return Err(FileError::damaged(file, "its check sum is wrong"));
+        return Err(FileError::damaged(file, "checksum mismatch"));
     }
     bytes.truncate(cut);
     Ok(bytes)

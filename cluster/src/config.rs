@@ -37,7 +37,7 @@ impl RaftTimings {
             return Err("the shortest election timeout must be at least two heartbeats".into());
         }
         if self.election_max <= self.election_min {
-            return Err("the longest election timeout must be above the shortest".into());
+            return Err("the longest election timeout must be greater than the shortest".into());
         }
         Ok(())
     }

@@ -48,9 +48,9 @@ pub enum CodecError {
     Empty,
     #[error("tag {found} where {expected} was expected")]
     Tag { expected: u8, found: u8 },
-    #[error("{0} bytes left over")]
+    #[error("{0} trailing bytes")]
     LeftOver(usize),
-    #[error("not decodable: {0}")]
+    #[error("cannot decode: {0}")]
     Invalid(String),
 }
 

@@ -36,7 +36,7 @@ impl fmt::Display for Versions {
 /// The text for a node that does not speak the version in force.
 pub fn version_text(version: u16) -> String {
     format!(
-        "the cluster is at version {version}; this build speaks {}: start one that speaks {version}",
+        "the cluster is at version {version}, but this build supports {}: use a build that supports version {version}",
         Versions::MINE
     )
 }

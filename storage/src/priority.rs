@@ -8,6 +8,6 @@ pub const BACKGROUND_NICE: i32 = 5;
 /// Lowers the priority of the calling thread. On Linux a thread has its own, and the threads that it starts inherit it.
 pub fn lower_thread_priority() {
     if let Err(error) = rustix::process::nice(BACKGROUND_NICE) {
-        tracing::warn!(%error, "background work runs with the priority of everything else");
+        tracing::warn!(%error, "failed to lower the priority of background work");
     }
 }

@@ -266,7 +266,7 @@ impl RaftLog {
         self.submit(done, |inner| {
             let (index, term) = upto;
             if index == u64::MAX {
-                return Err(StorageError::invalid("purge of every index there is"));
+                return Err(StorageError::invalid("purge up to the maximum index"));
             }
             if inner.purged.is_some_and(|purged| purged.index >= index) {
                 return Ok(Change::Append { entries: Vec::new(), committed: None });
@@ -279,7 +279,7 @@ impl RaftLog {
                 let point = self.point(inner, index)?;
                 if point.term != term {
                     return Err(StorageError::invalid(format!(
-                        "purge of entry {index} with term {term}, stored is {}",
+                        "purge of entry {index} with term {term}, but the stored term is {}",
                         point.term
                     )));
                 }
@@ -407,7 +407,10 @@ impl Inner {
         let mut next = self.last.map(|last| last.index + 1);
         for entry in entries {
             if let Some(next) = next.filter(|next| *next != entry.index) {
-                return Err(StorageError::invalid(format!("append of entry {} where {next} is next", entry.index)));
+                return Err(StorageError::invalid(format!(
+                    "append of entry {}, but the next index is {next}",
+                    entry.index
+                )));
             }
             if entry.body.len() > BODY_BYTES_MAX || entry.index == u64::MAX {
                 return Err(StorageError::invalid(format!("entry {} is too large", entry.index)));

@@ -138,16 +138,19 @@ pub(crate) fn check(inner: &Inner, incarnation: u64, record: Record, at_mark: Op
         return Err("the watermark belongs to another incarnation".to_owned());
     }
     if inner.vote_counter < record.vote_counter {
-        return Err(format!("{} votes are stored, the watermark knows of {}", inner.vote_counter, record.vote_counter));
+        return Err(format!(
+            "{} votes are stored, but the watermark records {}",
+            inner.vote_counter, record.vote_counter
+        ));
     }
     let Some(marked) = record.last else { return Ok(()) };
     let Some(last) = inner.last.filter(|last| last.index >= marked.index) else {
         let last = inner.last.map_or_else(|| "nothing".to_owned(), |last| last.index.to_string());
-        return Err(format!("the log ends at {last}, the watermark knows of {}", marked.index));
+        return Err(format!("the log ends at {last}, but the watermark records {}", marked.index));
     };
     // If there is no row, the mark is below the purge point, which proves that the log once went further.
     if at_mark.is_some_and(|point| point != marked) {
-        return Err(format!("entry {} of {} is not the one that the watermark knows of", marked.index, last.index));
+        return Err(format!("entry {} of {} does not match the watermark", marked.index, last.index));
     }
     Ok(())
 }

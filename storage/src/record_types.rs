@@ -25,7 +25,7 @@ pub(crate) fn repair(db_dir: &Path) -> Result<(), StorageError> {
         tracing::error!(
             file = %path.display(),
             offset,
-            "the file is damaged: check the disk. The node reads what is intact, and gets the rest from the other nodes"
+            "the file is damaged: check the disk. The node will read the intact part and fetch the rest from other nodes"
         );
         let written = File::options().write(true).open(&path).and_then(|file| file.write_all_at(&[FULL_TYPE], offset));
         written.map_err(|error| StorageError::io("repair of a record", &error))?;

@@ -183,11 +183,7 @@ impl<'a> Reader<'a> {
 
     /// Refuses bytes that are left over after the last field.
     pub(crate) fn end(&self) -> Result<(), StorageError> {
-        if self.rest.is_empty() {
-            Ok(())
-        } else {
-            Err(StorageError::corrupt(format!("{}: bytes left over", self.what)))
-        }
+        if self.rest.is_empty() { Ok(()) } else { Err(StorageError::corrupt(format!("{}: trailing bytes", self.what))) }
     }
 
     fn short(&self) -> StorageError {

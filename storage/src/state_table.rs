@@ -253,7 +253,7 @@ fn delete_others(engine: &dyn Engine, replica: ReplicaId, current: u32) -> Resul
             ControlFlow::Break(())
         })?;
         if let Some(generation) = leftover {
-            tracing::info!(%replica, generation, "rows of an unfinished or replaced snapshot are deleted");
+            tracing::info!(%replica, generation, "deleting the rows of an unfinished or replaced snapshot");
             let mut batch = Batch::new();
             batch.delete_range(Family::State, &from, &to);
             engine.write(batch, Durability::Buffered)?;

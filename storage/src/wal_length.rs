@@ -18,7 +18,7 @@ pub(crate) fn extend(db_dir: &Path) -> Result<(), StorageError> {
         Ok(Some(file)) => file.sync_all().map_err(|error| StorageError::io("sync of the write-ahead log", &error)),
         Ok(None) => Ok(()),
         Err(error) => {
-            tracing::debug!(%error, "the write-ahead log is not extended");
+            tracing::debug!(%error, "failed to extend the write-ahead log");
             Ok(())
         }
     }

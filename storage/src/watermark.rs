@@ -135,7 +135,7 @@ impl Watermarks {
             !full
         });
         if full {
-            return Err(StorageError::invalid(format!("a node has at most {REPLICAS_MAX} replicas")));
+            return Err(StorageError::invalid(format!("a node can have at most {REPLICAS_MAX} replicas")));
         }
         self.persist()
     }

@@ -314,9 +314,9 @@ pub fn exit_on_fatal(error: &StorageError) -> ! {
     let mut stderr = std::io::stderr().lock();
     let why = match error {
         StorageError::Corrupt { .. } => {
-            "the database is damaged, stopping at once; if this is so after a restart, let the node join anew with an empty data directory"
+            "the database is damaged, stopping immediately; if this persists after a restart, rejoin the node with an empty data directory"
         }
-        _ => "the log could not be made durable, stopping at once so that nothing unsafe is acknowledged",
+        _ => "the log could not be made durable, stopping immediately to avoid acknowledging unsaved writes",
     };
     // If the line cannot be written, the exit code still tells the reason.
     let _ = writeln!(stderr, "everdesk: fatal: {why}: {error}");

@@ -134,7 +134,9 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));
         };
         if state == SeatState::Offline {
-            return Ok(Reply::Rejected(Rejection::RulesInvalid("offline is for sockets to say")));
+            return Ok(Reply::Rejected(Rejection::RulesInvalid(
+                "the offline state is set only when the agent disconnects",
+            )));
         }
         let is_new = agent.state != state;
         agent.change().state = state;

@@ -57,7 +57,7 @@ impl Cold {
             return Ok(Cold::default());
         };
         if !is_sound(&row.ranges, 0) || row.ranges.last().is_some_and(|range| range.last > head) {
-            return Err(rows::corrupt("archived", "its ranges are not those of the session"));
+            return Err(rows::corrupt("archived", "its ranges do not match the session"));
         }
         Ok(Cold { row, ..Cold::default() })
     }

@@ -158,7 +158,7 @@ impl Shard {
                     }
                 }
                 (_, Err(error)) => broken = Some(error),
-                (None, Ok(_)) => broken = Some(rows::corrupt("here", "its key has another length")),
+                (None, Ok(_)) => broken = Some(rows::corrupt("here", "its key has the wrong length")),
             }
             broken.is_none() && found.len() < limit
         })?;

@@ -65,7 +65,7 @@ impl EmailKeyRow {
             false => EmailKeyRow { preferences: rows::decode("email stand", bytes)?, key: None },
         };
         if row.preferences.asked.len() > EMAIL_ASKS_UNLIMITED_MAX {
-            return Err(corrupt("email stand", "somebody asked more often than anybody may"));
+            return Err(corrupt("email stand", "the request count exceeds the limit"));
         }
         Ok(row)
     }

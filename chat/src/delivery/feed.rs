@@ -227,7 +227,7 @@ impl Shard {
         let found = self.history(rows, session, HistoryRange::After(seq - 1), AHEAD_EVENTS, AHEAD_BYTES)?;
         let mut events: VecDeque<Arc<Event>> = found.into_iter().flat_map(|page| page.events).collect();
         let event = events.pop_front_if(|event| event.seq == seq);
-        let event = event.ok_or_else(|| corrupt("feed", "it names an event that is not there"))?;
+        let event = event.ok_or_else(|| corrupt("feed", "it refers to a missing event"))?;
         let visitor = self.with_session(rows, session, |session| session.visitor)?.unwrap_or_default();
         ahead.insert(session, ReadAhead { visitor, events });
         Ok((visitor, event))

@@ -408,7 +408,7 @@ impl Desk {
     /// Removes a ticket from a lane, and removes the lane if it is empty.
     fn take_from(&mut self, number: u32, ticket: u64) -> Result<(), ApplyError> {
         let Some(lane) = self.lanes.get_mut(&number).filter(|lane| lane.waiting.queued > 0) else {
-            return Err(corrupt("want", "it waits in a lane in which nobody waits"));
+            return Err(corrupt("want", "it is queued in an empty lane"));
         };
         lane.waiting.queued -= 1;
         lane.spread.remove(ticket);

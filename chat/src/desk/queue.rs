@@ -80,7 +80,9 @@ impl Waiting {
                     self.front = ticket;
                     return Ok((ticket, queued));
                 }
-                None if self.gap.is_closed() => return Err(corrupt("desk", "the queue counts more than it holds")),
+                None if self.gap.is_closed() => {
+                    return Err(corrupt("desk", "the queue count exceeds the number of entries"));
+                }
                 _ => self.load(queue, rows, (site, lane), tick)?,
             }
         }

@@ -35,7 +35,7 @@ impl Desk {
         rows::each(rows, "team", &keys::teams(site), TEAMS_PER_SITE_MAX, |key, row: TeamRow| {
             let team = TeamId(keys::last_small(key).unwrap_or(0));
             if team == EVERYBODY || team == HELPERS {
-                return Err(corrupt("team", "no team has this number"));
+                return Err(corrupt("team", "the team number is unknown"));
             }
             desk.teams.insert(team, row.rules);
             Ok(())
@@ -61,7 +61,7 @@ impl Desk {
             if is_new && row.queued > 0 && is_whole {
                 Ok(())
             } else {
-                Err(corrupt("lane", "there is another for the same, nobody waits, or its counts differ"))
+                Err(corrupt("lane", "it is a duplicate, is empty, or has inconsistent counts"))
             }
         })?;
         desk.list_all();

@@ -148,37 +148,37 @@ impl At<'_> {
 /// What is wrong with a team's rules; `None`: nothing.
 pub fn fault_of_team(team: TeamId, rules: Option<&TeamRules>) -> Option<&'static str> {
     if !(EVERYBODY.0 + 1..u32::MAX).contains(&team.0) {
-        return Some("a team's number");
+        return Some("the team id");
     }
     let rules = rules?;
     if !is_name(&rules.name) {
-        return Some("a team's name");
+        return Some("the team name");
     }
-    (rules.accept_ms > ACCEPT_MS_MAX).then_some("a team's time to accept")
+    (rules.accept_ms > ACCEPT_MS_MAX).then_some("the team's accept timeout")
 }
 
 /// What is wrong with a seat's rules; `None`: nothing.
 pub fn fault_of_seat(rules: &SeatRules) -> Option<&'static str> {
     if rules.capacity > OPEN_MAX_PER_AGENT {
-        return Some("a seat's capacity");
+        return Some("the agent's capacity");
     }
     if !ascends(&rules.channels, |(channel, _)| *channel) || rules.channels.iter().any(|(of, _)| of.0 > CHANNEL_MAX) {
-        return Some("a seat's channels");
+        return Some("the agent's channel list");
     }
     let is_team = |team: &TeamId| (EVERYBODY.0 + 1..u32::MAX).contains(&team.0);
     if !ascends(&rules.teams, |team| *team)
         || rules.teams.len() > TEAMS_PER_SEAT_MAX
         || !rules.teams.iter().all(is_team)
     {
-        return Some("a seat's teams");
+        return Some("the agent's team list");
     }
-    (!are_skills(&rules.skills)).then_some("a seat's skills")
+    (!are_skills(&rules.skills)).then_some("the agent's skill list")
 }
 
 /// What is wrong with a site's rules; `None`: nothing.
 pub fn fault_of_site(rules: &SiteRules) -> Option<&'static str> {
     if rules.routes.len() > ROUTES_PER_SITE_MAX {
-        return Some("routes: there are too many");
+        return Some("the list of routing rules");
     }
     for when in rules.routes.iter().flat_map(|route| &route.when) {
         let good = match &when.test {
@@ -188,16 +188,16 @@ pub fn fault_of_site(rules: &SiteRules) -> Option<&'static str> {
             Test::StartsWith(part) | Test::Contains(part) => is_name(part),
         };
         if !good || !is_name(&when.fact) {
-            return Some("a route's condition");
+            return Some("a routing rule's condition");
         }
     }
     if let Some(fault) = rules.hours.as_ref().and_then(fault_of_hours) {
         return Some(fault);
     }
     if rules.routes.iter().any(|route| route.when.len() > FACTS_MAX) {
-        return Some("a route has too many conditions");
+        return Some("a routing rule's condition list");
     }
-    rules.routes.iter().any(|route| !are_skills(&route.skills)).then_some("a route's skills")
+    rules.routes.iter().any(|route| !are_skills(&route.skills)).then_some("a routing rule's skill list")
 }
 
 /// What is wrong with a site's opening hours; `None`: nothing. The name of the time zone is checked elsewhere.
@@ -211,18 +211,18 @@ fn fault_of_hours(hours: &Hours) -> Option<&'static str> {
     };
     let is_date = |date: u32| (1..=12).contains(&(date / 100 % 100)) && (1..=31).contains(&(date % 100));
     match () {
-        () if !is_name(&hours.zone) => Some("the hours' zone"),
+        () if !is_name(&hours.zone) => Some("the time zone of the business hours"),
         () if hours.week.len() + hours.days.iter().map(|day| 1 + day.open.len()).sum::<usize>() > HOURS_MAX => {
-            Some("the hours: there are too many")
+            Some("the list of business hours")
         }
         () if !ascends(&hours.week, |entry| *entry) || hours.week.iter().any(|(day, _)| day.0 > 6) => {
-            Some("the hours' week")
+            Some("the weekly schedule of the business hours")
         }
-        () if !(0..7).all(|day| follow(&of_day(day))) => Some("the hours' week"),
-        () if !ascends(&hours.days, |day| day.date) => Some("the hours' days"),
+        () if !(0..7).all(|day| follow(&of_day(day))) => Some("the weekly schedule of the business hours"),
+        () if !ascends(&hours.days, |day| day.date) => Some("the date list of the business hours"),
         () => {
             let good = |day: &Day| is_date(day.date) && day.date <= DATE_MAX && follow(&day.open);
-            (!hours.days.iter().all(good)).then_some("the hours' days")
+            (!hours.days.iter().all(good)).then_some("the date list of the business hours")
         }
     }
 }

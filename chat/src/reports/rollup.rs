@@ -252,7 +252,7 @@ impl Shard {
             let row = if is_fresh { None } else { read(rows, key)? };
             Ok::<_, ApplyError>(Some(Some(row.unwrap_or_default())))
         };
-        self.rollups.hold(key, self.work.tick, load)?.ok_or_else(|| corrupt("roll-up", "it cannot be absent"))
+        self.rollups.hold(key, self.work.tick, load)?.ok_or_else(|| corrupt("roll-up", "the row is missing"))
     }
 
     /// The key of a label's roll-up, or that of the common one if there are too many labels.
@@ -341,7 +341,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<QuartersRow, ApplyError> {
             .iter()
             .all(|(quarter, figures)| (1..QUARTERS).contains(&u32::from(*quarter)) && figures.is_sound())
         && rollup.later.is_sorted_by(|one, other| one.0 < other.0);
-    if is_sound { Ok(rollup) } else { Err(corrupt("roll-up", "nobody counts that far")) }
+    if is_sound { Ok(rollup) } else { Err(corrupt("roll-up", "a count is out of range")) }
 }
 
 /// The bytes of a roll-up's row. Those without later quarters are as they always were.

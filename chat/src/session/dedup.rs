@@ -233,7 +233,7 @@ impl Device {
                 let key = keys::page(session, self.party, &self.name, number);
                 let page: Option<PageRow> = rows::read(rows, "page", &key)?;
                 let sent = page.as_ref().and_then(|page| page.sent.get(index));
-                sent.copied().map(Some).ok_or_else(|| corrupt("page", "a page below the last number is not there"))
+                sent.copied().map(Some).ok_or_else(|| corrupt("page", "a page below the last number is missing"))
             }
         }
     }

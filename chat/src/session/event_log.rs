@@ -78,7 +78,7 @@ impl Log {
         rows::counted("session", &[head, block_first])?;
         let mut events = VecDeque::new();
         if block_first == 0 {
-            return Err(corrupt("session", "seqs count from 1"));
+            return Err(corrupt("session", "seq must start at 1"));
         }
         if block_first <= head {
             let block: BlockRow = rows::read(rows, "block", &keys::block(session, block_first))?

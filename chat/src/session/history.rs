@@ -82,7 +82,7 @@ impl Page {
             let (next, events) = (self.next, log.cold.events(rows, self.next)?);
             self.take_block(&events);
             if self.next == next && !self.is_full() {
-                return Err(corrupt("archived", "an object does not hold its events"));
+                return Err(corrupt("archived", "an object does not contain its events"));
             }
         }
         Ok(())

@@ -244,7 +244,7 @@ fn refusal_of(code: u64) -> Result<Rejection, ApplyError> {
         Rejection::TooOften,
     ];
     let found = known.into_iter().find(|refusal| u64::from(refusal.code().0) == code);
-    found.ok_or_else(|| corrupt("device", "an unknown refusal is remembered"))
+    found.ok_or_else(|| corrupt("device", "the stored refusal code is unknown"))
 }
 
 fn is_name(name: &str, bytes_max: usize) -> bool {

@@ -152,7 +152,7 @@ impl Session {
     fn of_row(rows: &dyn Rows, id: SessionId, row: SessionRow) -> Result<Session, ApplyError> {
         rows::counted("session", &[row.conversations, row.erased])?;
         if row.open.is_some_and(|open| !(1..=row.head).contains(&open.first_seq)) {
-            return Err(rows::corrupt("session", "the open conversation begins at no event"));
+            return Err(rows::corrupt("session", "the open conversation starts at a nonexistent event"));
         }
         let mut session = Session {
             log: Log::load(rows, id, row.head, row.block_first)?,

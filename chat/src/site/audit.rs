@@ -79,7 +79,7 @@ fn load(rows: &dyn Rows, site: SiteId) -> Result<ChainRow, ApplyError> {
     let row: ChainRow = rows::read(rows, "audit chain", &keys::chain(site))?.unwrap_or_default();
     rows::counted("audit chain", &[row.head.seq, row.cut.seq])?;
     if row.cut.seq > row.head.seq || row.seen.len() > AUDIT_SEEN_MAX {
-        return Err(corrupt("audit chain", "it is cut behind its head, or remembers too much"));
+        return Err(corrupt("audit chain", "it is truncated beyond its head, or has too many deduplication entries"));
     }
     Ok(row)
 }
@@ -98,7 +98,7 @@ impl Shard {
     pub(crate) fn audit_act(&mut self, rows: &dyn Rows, site: SiteId, act: AuditAct) -> Result<Reply, ApplyError> {
         let (tick, clock_ms) = (self.work.tick, self.work.clock_ms);
         let held = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
-        let mut chain = held.ok_or_else(|| corrupt("audit chain", "it cannot be absent"))?;
+        let mut chain = held.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
         if chain.is_wrong(&act) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("an audit entry")));
         }

@@ -76,7 +76,7 @@ pub fn check_personal_limits(kind: ItemKind, stored: &[Item], item: &Item) -> Re
         items.clone().count() > items_max || items.map(item_bytes).sum::<u64>() > bytes_max
     };
     if exceeds(&|owner| owner == agent, PERSONAL_RESOURCES_MAX) {
-        return Err("you can have at most 200 personal entries with 128 KiB in total: delete some first");
+        return Err("you can have at most 200 personal entries, 128 KiB in total: delete some first");
     }
     if exceeds(&|_| true, ALL_PERSONAL_RESOURCES_MAX) {
         return Err("the site has reached its limit of personal entries: delete some, or use a shared one");

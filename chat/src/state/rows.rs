@@ -460,7 +460,7 @@ pub(crate) fn each<T: Frozen>(
     rows.scan(prefix, None, false, &mut |key, value| {
         count += 1;
         let visited = match count > max {
-            true => Err(corrupt(name, "there are more than anybody could make")),
+            true => Err(corrupt(name, "there are too many rows")),
             false => decode(name, value).and_then(|row| visit(key, row)),
         };
         failed = visited.err();
@@ -475,7 +475,7 @@ const COUNT_MAX: u64 = 1 << 62;
 /// Refuses counters that cannot be real, because counting on from them could overflow.
 pub(crate) fn counted(row: &'static str, counters: &[u64]) -> Result<(), ApplyError> {
     match counters.iter().find(|counter| **counter > COUNT_MAX) {
-        Some(counter) => Err(corrupt(row, format!("a counter stands at {counter}"))),
+        Some(counter) => Err(corrupt(row, format!("a counter is out of range: {counter}"))),
         None => Ok(()),
     }
 }

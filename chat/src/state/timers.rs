@@ -75,7 +75,7 @@ impl Dues {
                 (Some((due_ms, site, session)), Ok(what)) => {
                     self.table.fill(Due { due_ms, site, session }, tick, Some(what));
                 }
-                (None, _) => broken = Some(corrupt("due", "its key has another length")),
+                (None, _) => broken = Some(corrupt("due", "its key has the wrong length")),
                 (_, Err(error)) => broken = Some(error),
             }
             broken.is_none()

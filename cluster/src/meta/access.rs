@@ -43,13 +43,13 @@ impl MetaState {
             return MetaReply::Done;
         }
         if !good_name(&row.name) {
-            return refused("a token's name has 1 to 64 letters, digits or -_.@");
+            return refused("the token name must be 1 to 64 letters, digits or -_.@");
         }
         if self.api_tokens.values().any(|known| known.name == row.name) {
-            return refused("a token has this name already: revoke it first, or choose another");
+            return refused("a token with this name already exists: revoke it first, or choose another name");
         }
         if self.api_tokens.len() >= API_TOKENS_MAX {
-            return refused("there are as many tokens as there can be: revoke some");
+            return refused("the token limit has been reached: revoke unused tokens");
         }
         self.api_tokens.insert(token, row);
         self.changed(b'P', &token);
@@ -71,7 +71,7 @@ impl MetaState {
             name.len() > SETTING_BYTES_MAX || value.as_ref().is_some_and(|text| text.len() > SETTING_BYTES_MAX);
         let is_new = value.is_some() && !self.settings.contains_key(&name);
         if too_long || is_new && self.settings.len() >= SETTINGS_MAX {
-            return refused("a setting has at most 256 bytes, and there are at most 256");
+            return refused("a setting must be at most 256 bytes, and the cluster can have at most 256 settings");
         }
         self.changed(b'G', name.as_bytes());
         match value {
@@ -99,7 +99,7 @@ impl MetaState {
             }
         } else if self.once.len() >= ONCE_MAX {
             let Some(oldest) = self.oldest_once(now_ms) else {
-                return refused("as many writes with a key are under way as there may be");
+                return refused("too many requests with an idempotency key are in progress");
             };
             self.once.remove(&oldest);
             self.changed(b'O', &oldest);
@@ -127,7 +127,7 @@ impl MetaState {
         let Some(row) = self.once.get_mut(&key).filter(|row| row.holder == holder) else { return MetaReply::Done };
         match answer {
             Some(OnceAnswer { body: Some(body), .. }) if body.len() > ONCE_BODY_BYTES_MAX => {
-                return refused("the answer is too long to be kept");
+                return refused("the response is too large to store");
             }
             Some(answer) => row.answer = Some(answer),
             None => drop(self.once.remove(&key)),

@@ -72,7 +72,11 @@ impl MetaState {
         if let Some((agent, row)) = self.agent_by_name(site, &name) {
             // The command is repeated because its first answer was lost.
             let is_again = row.password == password && row.role == role && !password.is_empty();
-            return if is_again { MetaReply::Agent { agent } } else { refused("somebody of this site has that name") };
+            return if is_again {
+                MetaReply::Agent { agent }
+            } else {
+                refused("an agent with this name already exists in this site")
+            };
         }
         let is_limited = by != ChangedBy::Operator && self.version() >= STRICT_SINCE;
         let has_room = if is_limited { self.check_site_limit(site) } else { Ok(()) };
@@ -91,7 +95,7 @@ impl MetaState {
     /// Checks the name of a new agent, and that the cluster has room for one.
     pub(super) fn check_new_agent(&self, name: &str) -> Result<(), &'static str> {
         if !good_name(name) {
-            return Err("an agent's name has 1 to 64 letters, digits or -_.@");
+            return Err("the agent name must be 1 to 64 letters, digits or -_.@");
         }
         let rows_max = if self.version() >= STRICT_SINCE { AGENT_ROWS_MAX } else { AGENTS_MAX };
         match self.is_full(self.agents.keys().copied(), AGENTS_MAX, rows_max) {
@@ -105,9 +109,9 @@ impl MetaState {
     /// The reason for the refusal.
     pub fn check_site_limit(&self, site: SiteId) -> Result<(), &'static str> {
         match self.is_full(self.agents_of(site), SITE_AGENTS_MAX, SITE_AGENT_ROWS_MAX) {
-            true => {
-                Err("the site has reached its limit of 10000 agents, or 20000 including removed ones: ask the operator")
-            }
+            true => Err(
+                "the site has reached its limit of 10000 agents, or 20000 including removed ones: contact the operator",
+            ),
             false => Ok(()),
         }
     }
@@ -128,7 +132,7 @@ impl MetaState {
     pub(super) fn change_account(&mut self, agent: AgentId, by: ChangedBy, change: AccountChange) -> MetaReply {
         let Some(row) = self.agents.get(&agent).filter(|_| !self.is_removed(agent)) else { return refused(NO_AGENT) };
         let is_own = by == ChangedBy::Agent(agent);
-        let Some(rank) = self.rank(by) else { return refused("you have no access any more") };
+        let Some(rank) = self.rank(by) else { return refused("you no longer have access") };
         // Somebody who sets a password, or creates a link for one, could log in as that person. So this needs a higher role than theirs.
         let is_above = row.role < rank || by == ChangedBy::Operator;
         let may = match &change {
@@ -138,10 +142,10 @@ impl MetaState {
             AccountChange::EndLogins => is_own || row.role <= rank,
         };
         if !may {
-            return refused(if is_own { "somebody else has to do that for you" } else { ABOVE_YOU });
+            return refused(if is_own { "you cannot make this change to your own account" } else { ABOVE_YOU });
         }
         if self.version() >= STRICT_SINCE && self.demotes_peer(agent, by, &change) {
-            return refused("you can lower only a role that is below yours");
+            return refused("you can demote only agents whose role is lower than yours");
         }
         self.apply_change(agent, change);
         MetaReply::Agent { agent }
@@ -232,7 +236,7 @@ impl MetaState {
     /// Sets the password of the agent for whom the link was created. A link can be used once.
     pub(super) fn use_link(&mut self, now_ms: u64, link: TokenHash, password: String) -> MetaReply {
         let Some(agent) = self.agent_of_link(now_ms, &link) else {
-            return refused("this link was used already, or has expired: ask for a new one");
+            return refused("this link has expired or was already used: ask for a new one");
         };
         self.apply_change(agent, AccountChange::Password(password));
         MetaReply::Agent { agent }

@@ -27,17 +27,17 @@ impl MetaState {
         }
         let is_scope = |scope: &String| (1..=SCOPE_BYTES_MAX).contains(&scope.len());
         if !good_name(&row.name) || row.scopes.len() > SCOPES_MAX || !row.scopes.iter().all(is_scope) {
-            return refused("a key's name has 1 to 64 letters, digits or -_.@");
+            return refused("the key name must be 1 to 64 letters, digits or -_.@");
         }
         if !self.sites.contains_key(&row.site) {
             return refused("no such site");
         }
         let of_site = || self.api_keys.values().filter(|known| known.site == row.site);
         if of_site().any(|known| known.name == row.name) {
-            return refused("a key has this name already: revoke it first, or choose another");
+            return refused("a key with this name already exists: revoke it first, or choose another name");
         }
         if of_site().count() >= PER_SITE_MAX || self.api_keys.len() >= KEYS_MAX {
-            return refused("there are as many keys as there can be: revoke some");
+            return refused("the API key limit has been reached: revoke unused keys");
         }
         self.api_keys.insert(key, row);
         self.changed(b'Y', &key);

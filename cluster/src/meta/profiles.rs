@@ -16,7 +16,9 @@ impl MetaState {
                 && !name.chars().any(char::is_control)
         };
         if !name.as_ref().is_none_or(is_name) {
-            return refused("name: has 1 to 128 bytes, no control characters and no blanks around it");
+            return refused(
+                "name: must be 1 to 128 bytes, with no control characters and no leading or trailing spaces",
+            );
         }
         self.change_profile(site, agent, |profile| profile.name = name)
     }

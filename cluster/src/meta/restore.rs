@@ -48,8 +48,8 @@ impl MetaState {
     /// # Errors
     /// The state contains no cluster.
     pub fn start_over(&mut self, fresh: &Fresh) -> Result<(NodeId, BTreeMap<ShardId, ReplicaId>), String> {
-        let name = self.name().ok_or("the meta group holds no cluster")?;
-        let cluster = self.cluster.as_mut().ok_or("the meta group holds no cluster")?;
+        let name = self.name().ok_or("the meta group contains no cluster")?;
+        let cluster = self.cluster.as_mut().ok_or("the meta group contains no cluster")?;
         let mut before = self.lineage.take().map(|row| row.before).unwrap_or_default();
         before.push(cluster.cluster);
         self.lineage = Some(LineageRow { name: name.0, before, at_ms: fresh.at_ms, restored: fresh.restored });

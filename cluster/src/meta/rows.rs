@@ -35,7 +35,7 @@ impl ClusterRow {
             numbers.into_iter().all(|next| next <= NUMBER_MAX) && self.next_agent.max(self.next_webhook) <= AGENT_MAX;
         match is_counted && self.shards <= SHARDS_MAX && self.version < u16::MAX {
             true => Ok(self),
-            false => Err(Halt("the row of the cluster holds numbers that no cluster gets to".into())),
+            false => Err(Halt("the cluster row contains out-of-range numbers".into())),
         }
     }
 }

@@ -75,7 +75,7 @@ impl MetaState {
         match change {
             SiteChange::Logins { idle_days, age_days } => {
                 if idle_days.max(age_days) > RETENTION_DAYS_MAX {
-                    return refused("a login is good for 1 to 36500 days, or 0: for ever");
+                    return refused("the login lifetime must be 1 to 36500 days, or 0 for no limit");
                 }
                 let logins = Some(LoginRules { idle_days, age_days });
                 return self.change_site_rules(site, |rules| rules.logins = logins);
@@ -83,12 +83,12 @@ impl MetaState {
             SiteChange::Closed { closed } => return self.change_site_rules(site, |rules| rules.closed = closed),
             SiteChange::KeepLogins { keep } => return self.change_site_rules(site, |rules| rules.keeps_logins = keep),
             SiteChange::Retention { days } | SiteChange::Archive { days } if days > RETENTION_DAYS_MAX => {
-                return refused("what was said is kept, here or in the archive, for 1 to 36500 days, or 0: for ever");
+                return refused("retention and archive periods must be 1 to 36500 days, or 0 for no limit");
             }
             SiteChange::Retention { days } => config.retention_days = days,
             SiteChange::Archive { days } => config.archive_days = days,
             SiteChange::ArchiveFiles { hours: Some(hours) } if hours > FILES_HOURS_MAX => {
-                return refused("files go to the archive after 876000 hours at most");
+                return refused("the delay before files are archived must be at most 876000 hours");
             }
             SiteChange::ArchiveFiles { hours } => config.archive_files_hours = hours,
             SiteChange::Identity { mode } => config.identity = mode,
@@ -110,10 +110,10 @@ impl MetaState {
     fn set_email_rules(&mut self, site: SiteId, rules: EmailRules) -> MetaReply {
         let texts = [&rules.forms_to, &rules.sender, &rules.base_url];
         if texts.iter().any(|text| text.len() > EMAIL_TEXT_BYTES_MAX || text.chars().any(char::is_control)) {
-            return refused("a text is longer than 254 bytes, or has control characters");
+            return refused("each email setting must be at most 254 bytes, with no control characters");
         }
         if rules.missed_after_s > EMAIL_AFTER_S_MAX || rules.form_after_s > EMAIL_AFTER_S_MAX {
-            return refused("e-mails wait for a week at most");
+            return refused("the email delay must be at most one week");
         }
         self.site_emails.insert(site, SiteEmailRow { rules });
         self.changed(b'm', &site.0.to_be_bytes());
@@ -122,17 +122,19 @@ impl MetaState {
 
     fn set_identity_key(&mut self, site: SiteId, name: String, secret: Option<SecretBytes>) -> MetaReply {
         if !good_name(&name) || secret.as_ref().is_some_and(|secret| !KEY_BYTES.contains(&secret.0.len())) {
-            return refused("a key has a name of 1 to 64 letters, digits or -_.@, and 32 to 64 bytes");
+            return refused("the key name must be 1 to 64 letters, digits or -_.@, and the key must be 32 to 64 bytes");
         }
         let keys = &mut self.identity_keys.entry(site).or_default().keys;
         let known = keys.iter().position(|(known, _)| *known == name);
         match (known, secret) {
             (Some(at), Some(secret)) if keys[at].1 == secret => return MetaReply::Done,
-            (Some(_), Some(_)) => return refused("a key has this name already: remove it first, or choose another"),
+            (Some(_), Some(_)) => {
+                return refused("a key with this name already exists: remove it first, or choose another name");
+            }
             (Some(at), None) => drop(keys.remove(at)),
             (None, None) => return MetaReply::Done,
             (None, Some(_)) if keys.len() >= KEYS_MAX => {
-                return refused("there are two keys already: remove one first");
+                return refused("the site already has two keys: remove one first");
             }
             (None, Some(secret)) => keys.push((name, secret)),
         }

@@ -84,7 +84,9 @@ pub fn good_name(name: &str) -> bool {
 impl MetaState {
     pub fn apply(&mut self, now_ms: u64, command: MetaCommand) -> MetaReply {
         match command {
-            MetaCommand::Bootstrap { shards, .. } if shards > SHARDS_MAX => refused("a cluster has at most 64 shards"),
+            MetaCommand::Bootstrap { shards, .. } if shards > SHARDS_MAX => {
+                refused("a cluster can have at most 64 shards")
+            }
             MetaCommand::Bootstrap { cluster, shards, address, admin_token, admin_password } => {
                 self.bootstrap(cluster, shards, address, admin_token, admin_password)
             }
@@ -92,7 +94,7 @@ impl MetaState {
             MetaCommand::Join { token, request, address } => self.join(now_ms, token, request, address),
             MetaCommand::MoveNode { node, address } => self.change_node(node, |row| row.address = address),
             MetaCommand::AddReplica { shard, node } => self.add_replica(shard, node),
-            MetaCommand::SetVoter { .. } => refused("voters follow from the replicas"),
+            MetaCommand::SetVoter { .. } => refused("voters are derived from the replicas and cannot be set directly"),
             MetaCommand::RetireReplica { replica } => self.retire(replica),
             MetaCommand::AddSite { name } => self.add_site(&name),
             MetaCommand::AddAgent { site, name, password } => self.add_agent(&site, name, password),
@@ -101,7 +103,7 @@ impl MetaState {
             MetaCommand::SetNodeZone { node, zone } if zone.len() <= NAME_BYTES_MAX => {
                 self.change_node(node, |row| row.zone = zone)
             }
-            MetaCommand::SetNodeZone { .. } => refused("a zone's name has at most 64 bytes"),
+            MetaCommand::SetNodeZone { .. } => refused("the zone name must be at most 64 bytes"),
             MetaCommand::RetireExcess { replica } => self.retire_excess(replica),
             MetaCommand::MoveReplica { replica, to } => self.move_replica(replica, to),
             MetaCommand::AddAuthority { certificate, key } => self.add_authority(certificate, key),
@@ -145,7 +147,7 @@ impl MetaState {
         admin_password: String,
     ) -> MetaReply {
         if let Some(row) = &self.cluster {
-            return if row.cluster == cluster { MetaReply::Done } else { refused("the cluster exists already") };
+            return if row.cluster == cluster { MetaReply::Done } else { refused("the cluster already exists") };
         }
         let node = NodeId(1);
         self.cluster = Some(ClusterRow {
@@ -180,7 +182,7 @@ impl MetaState {
             self.dirty.insert(token_key(&hash));
         }
         if self.tokens.len() >= TOKENS_MAX {
-            return refused("too many join tokens are open");
+            return refused("there are too many unused join tokens");
         }
         self.tokens.insert(token, TokenRow { expires_ms, spent: None });
         self.dirty.insert(token_key(&token));
@@ -194,12 +196,12 @@ impl MetaState {
         let Some(row) = self.tokens.get_mut(&token) else { return refused("unknown join token") };
         match row.spent {
             Some((spender, node)) if spender == request => return MetaReply::Node { node, shards },
-            Some(_) => return refused("this join token was used already"),
+            Some(_) => return refused("this join token was already used"),
             None if row.expires_ms <= now_ms => return refused("this join token has expired"),
             None => {}
         }
         if members >= NODES_MAX {
-            return refused("the cluster has as many nodes as it can have");
+            return refused("the cluster has reached its node limit");
         }
         let node = NodeId(cluster.next_node);
         cluster.next_node += 1;
@@ -236,14 +238,16 @@ impl MetaState {
         let others = self.nodes.iter().filter(|(id, row)| **id != node && row.is_placeable()).count();
         match state {
             NodeState::Draining if before == Some(NodeState::Leaving) => {
-                return refused("this node is leaving: call that off first");
+                return refused("this node is being removed: cancel the removal first");
             }
-            NodeState::Draining if others == 0 => return refused("no other node could serve the clients"),
+            NodeState::Draining if others == 0 => return refused("no other node is available to serve clients"),
             NodeState::Leaving if others < REPLICATION => {
-                return refused("fewer than three active nodes would be left: its replicas would have nowhere to go");
+                return refused("fewer than three active nodes would remain to hold the replicas: add a node first");
             }
-            NodeState::Removed if before != Some(NodeState::Leaving) => return refused("a node must leave first"),
-            NodeState::Removed if self.holds_data(node) => return refused("its replicas have not moved yet"),
+            NodeState::Removed if before != Some(NodeState::Leaving) => {
+                return refused("the node must be in the leaving state before it can be removed");
+            }
+            NodeState::Removed if self.holds_data(node) => return refused("the node's replicas have not moved yet"),
             _ => {}
         }
         let reply = self.change_node(node, |row| row.state = state);
@@ -278,7 +282,7 @@ impl MetaState {
     fn add_replica(&mut self, shard: ShardId, node: NodeId) -> MetaReply {
         match self.nodes.get(&node).map(|row| row.state) {
             None => return refused("no such node"),
-            Some(NodeState::Leaving | NodeState::Removed) => return refused("that node does not take replicas now"),
+            Some(NodeState::Leaving | NodeState::Removed) => return refused("that node is not accepting replicas"),
             Some(_) => {}
         }
         let live = self.live(shard).find(|(_, row)| row.node == node).map(|(id, _)| id);
@@ -316,7 +320,7 @@ impl MetaState {
     fn retire_excess(&mut self, replica: ReplicaId) -> MetaReply {
         let Some(row) = self.replicas.get(&replica) else { return refused("no such replica") };
         if !row.retired && !GroupPlan::of(self, row.shard).excess.contains(&replica) {
-            return refused("its group still needs it");
+            return refused("the group still needs this replica");
         }
         self.retire(replica)
     }
@@ -330,16 +334,16 @@ impl MetaState {
             return refused("the cluster is not set up yet");
         }
         if shard == META_SHARD {
-            return refused("every node has a replica of the meta group: they do not move");
+            return refused("replicas of the meta group cannot be moved, because every node has one");
         }
         match self.live(shard).find(|(_, row)| row.node == to).map(|(id, _)| id) {
             Some(there) if leaving => return MetaReply::Replica { replica: there },
-            Some(_) => return refused("that node has a replica of this shard"),
-            None if leaving => return refused("this replica is moving already"),
+            Some(_) => return refused("that node already has a replica of this shard"),
+            None if leaving => return refused("this replica is already being moved"),
             None => {}
         }
         if !self.nodes.get(&to).is_some_and(NodeRow::is_placeable) {
-            return refused("that node does not take replicas now");
+            return refused("that node is not accepting replicas");
         }
         if let Some(row) = self.replicas.get_mut(&replica) {
             row.leaving = true;
@@ -353,7 +357,7 @@ impl MetaState {
             return MetaReply::Site { site };
         }
         if !good_name(name) || self.sites.len() >= SITES_MAX {
-            return refused("a site's name has 1 to 64 letters, digits or -_.@");
+            return refused("the site name must be 1 to 64 letters, digits or -_.@");
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
         let site = SiteId(cluster.next_site);

@@ -45,10 +45,10 @@ impl MetaState {
             return MetaReply::Done;
         }
         if self.authorities.len() > 1 {
-            return refused("the certificates are being renewed already");
+            return refused("a certificate renewal is already in progress");
         }
         if certificate.len() > DER_BYTES_MAX || secret.0.len() > DER_BYTES_MAX {
-            return refused("a certificate or key has at most 4096 bytes");
+            return refused("a certificate or key must be at most 4096 bytes");
         }
         let number = self.newest_authority().map_or(1, |(newest, _)| newest + 1);
         self.authorities.insert(number, AuthorityRow { certificate, key: secret });
@@ -59,7 +59,7 @@ impl MetaState {
     pub(super) fn drop_authorities(&mut self) -> MetaReply {
         let Some((newest, _)) = self.newest_authority() else { return MetaReply::Done };
         if !self.is_shown_by_all(newest) {
-            return refused("a node still has a certificate of the authority before");
+            return refused("a node still uses a certificate from the previous authority");
         }
         let older: Vec<u32> = self.authorities.range(..newest).map(|(number, _)| *number).collect();
         for number in older {

@@ -47,10 +47,10 @@ impl MetaState {
             return MetaReply::Done;
         }
         if version < current {
-            return refused("a newer version is in force: there is no way back");
+            return refused("the cluster is already at a newer version and cannot be downgraded");
         }
         if version != current + 1 || !self.is_spoken_by_all(version) {
-            return refused("not every node speaks that version");
+            return refused("not every node supports that version");
         }
         if let Some(row) = &mut self.cluster {
             row.version = version;

@@ -42,13 +42,13 @@ impl MetaState {
             return refused("no such site");
         }
         if rules.url.is_empty() || rules.url.len() > URL_BYTES_MAX || rules.url.chars().any(char::is_control) {
-            return refused("a webhook's address has 1 to 2048 bytes");
+            return refused("the webhook URL must be 1 to 2048 bytes");
         }
         if rules.kinds.len() > KINDS_MAX || !ascends || !rules.kinds.iter().all(is_kind) {
-            return refused("a webhook names at most 32 kinds of events, each once");
+            return refused("a webhook can have at most 32 event types, with no duplicates");
         }
         if !GIVE_UP_S.contains(&rules.give_up_s) {
-            return refused("a webhook gives an event up after 1 to 604800 seconds");
+            return refused("the webhook retry period must be 1 to 604800 seconds");
         }
         if let Some(webhook) = self.webhook_by_name(site, &name).map(|(id, _)| id) {
             self.webhooks.insert(webhook, WebhookRow { site, name, rules });
@@ -58,11 +58,11 @@ impl MetaState {
             return MetaReply::Webhook { webhook, is_new };
         }
         if !good_name(&name) || secret.0.is_empty() || secret.0.len() > SECRET_BYTES_MAX {
-            return refused("a webhook's name has 1 to 64 letters, digits or -_.@");
+            return refused("the webhook name must be 1 to 64 letters, digits or -_.@");
         }
         let of_site = self.webhooks.values().filter(|row| row.site == site).count();
         if of_site >= PER_SITE_MAX || self.webhooks.len() >= WEBHOOKS_MAX {
-            return refused("there are as many webhooks as there can be: remove some");
+            return refused("the webhook limit has been reached: remove unused webhooks");
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };
         let webhook = WebhookId(cluster.next_webhook);

@@ -77,9 +77,9 @@ impl Cuts {
     fn take(&self, id: u64) -> Result<Cut, CutReply> {
         let failed = |reason: &str| CutReply::Failed { reason: reason.into() };
         let mut open = self.open.lock();
-        let held = open.cuts.get_mut(&id).ok_or_else(|| failed("no such cut: it was let go"))?;
+        let held = open.cuts.get_mut(&id).ok_or_else(|| failed("the backup snapshot was closed or has expired"))?;
         held.used = Instant::now();
-        held.cut.take().ok_or_else(|| failed("this cut is being read"))
+        held.cut.take().ok_or_else(|| failed("the backup snapshot is already being read"))
     }
 
     fn put_back(&self, id: u64, cut: Cut) {
@@ -128,7 +128,7 @@ impl ClusterNode {
                 }
                 Ok(CutReply::NotLeader { hint: other }) => hint = other.filter(|other| *other != node),
                 Ok(CutReply::Failed { reason }) => last = reason,
-                Ok(_) => last = "unexpected answer".into(),
+                Ok(_) => last = "unexpected response".into(),
                 Err(error) => last = error,
             }
             tokio::time::sleep(RETRY_AFTER).await;
@@ -141,7 +141,7 @@ impl ClusterNode {
     /// The node that keeps the cut is unreachable, or has closed it.
     pub async fn next_chunk(&self, cut: &mut OpenCut) -> Result<Option<Vec<u8>>, CutError> {
         let until = Instant::now() + CALL_WITHIN;
-        let mut last = String::from("no answer");
+        let mut last = String::from("no response");
         while Instant::now() < until {
             let call = CutCall::Next { cut: cut.id, number: cut.next };
             match self.call_cut(cut.node, cut.shard, call).await {
@@ -151,7 +151,7 @@ impl ClusterNode {
                 }
                 Ok(CutReply::End) => return Ok(None),
                 Ok(CutReply::Failed { reason }) => return Err(CutError { shard: cut.shard, reason }),
-                Ok(_) => return Err(CutError { shard: cut.shard, reason: "unexpected answer".into() }),
+                Ok(_) => return Err(CutError { shard: cut.shard, reason: "unexpected response".into() }),
                 Err(error) => last = error,
             }
             tokio::time::sleep(RETRY_AFTER).await;
@@ -208,7 +208,7 @@ impl ClusterNode {
     }
 
     fn too_many_cuts(&self) -> CutReply {
-        CutReply::Failed { reason: format!("{} holds {CUTS_MAX} cuts already", self.me) }
+        CutReply::Failed { reason: format!("{} already has {CUTS_MAX} open backup snapshots", self.me) }
     }
 
     async fn read_cut(&self, id: u64, number: u32) -> CutReply {
@@ -223,7 +223,7 @@ impl ClusterNode {
         }
         if number != cut.next {
             self.cuts.put_back(id, cut);
-            return CutReply::Failed { reason: format!("chunk {number} was not due") };
+            return CutReply::Failed { reason: format!("chunk {number} was requested out of order") };
         }
         let read = crate::blocking(move || {
             let chunk = cut.rows.next_chunk(CHUNK_BYTES);
@@ -250,7 +250,7 @@ impl ClusterNode {
 fn checkpointed(group: &Arc<Group>) -> Result<(StateSnapshot, AppliedRow), String> {
     group.core.checkpoint().map_err(|error| error.to_string())?;
     let rows = group.core.table.snapshot().map_err(|error| error.to_string())?;
-    let header = rows.header().ok_or("nothing was applied yet")?;
+    let header = rows.header().ok_or("no log entry has been applied yet")?;
     let applied = codec::decode(header).map_err(|error| error.to_string())?;
     Ok((rows, applied))
 }

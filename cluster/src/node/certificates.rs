@@ -96,7 +96,7 @@ impl ClusterNode {
             Some(true) => {
                 let kept = Credentials { authority: None, ..self.credentials.lock().clone() };
                 if let Err(error) = self.keep_credentials(kept).await {
-                    tracing::error!(%error, "certificate not saved");
+                    tracing::error!(%error, "failed to save the certificate");
                 }
             }
         }
@@ -113,7 +113,7 @@ impl ClusterNode {
         let Some((trusted, signing)) = due.flatten() else { return Ok(()) };
         let fresh = match signing {
             Some(signing) => {
-                tracing::info!(authority = ?signing, "this node gets a new certificate");
+                tracing::info!(authority = ?signing, "renewing this node's certificate");
                 let authority = known.authority.clone();
                 Credentials { authority, ..Credentials::issue(&signing, trusted, self.cluster, self.me)? }
             }

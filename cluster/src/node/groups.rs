@@ -131,10 +131,10 @@ impl ClusterNode {
         match crate::blocking(destroy).await {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
-                tracing::warn!(%replica, %error, "old replica's rows remain");
+                tracing::warn!(%replica, %error, "failed to delete the rows of an old replica");
                 self.writer.heed(&error);
             }
-            Err(error) => tracing::warn!(%replica, %error, "old replica's rows remain"),
+            Err(error) => tracing::warn!(%replica, %error, "failed to delete the rows of an old replica"),
         }
     }
 
@@ -173,7 +173,7 @@ impl ClusterNode {
     /// Stops the process when a replica has halted by itself, so that it is not mistaken for a working one. The service manager restarts the process.
     fn check_halt(&self, group: &Group) {
         if let Some(reason) = group.halted() {
-            self.end(&format!("the replica {} of {} has halted: {reason}", group.replica, group.shard));
+            self.end(&format!("replica {} of {} has halted: {reason}", group.replica, group.shard));
         }
     }
 
@@ -184,7 +184,7 @@ impl ClusterNode {
             return;
         }
         self.end(&format!(
-            "the replica {replica} of {shard} does not start: {error}. If this is so after a restart, let the node join anew with an empty data directory"
+            "replica {replica} of {shard} failed to start: {error}. If this persists after a restart, rejoin the node with an empty data directory"
         ));
     }
 
@@ -250,7 +250,7 @@ fn check_whole(log: &RaftLog, core: &Core) -> Result<(), String> {
     let (stored, needed) = (vote.map_or(0, |vote| vote.term), known.last.map_or(0, |(_, term)| term));
     // A vote is stored before any entry of its term.
     if stored < needed {
-        return Err(format!("the vote is of term {stored}, the log of term {needed}"));
+        return Err(format!("the stored vote is for term {stored}, but the log has term {needed}"));
     }
     Ok(())
 }

@@ -28,10 +28,10 @@ pub enum TransferError {
     NotLeader,
     #[error("that node has no voting replica of this shard")]
     NoVoter,
-    #[error("that replica is not linked, or has not caught up")]
+    #[error("that replica is not connected or has not caught up")]
     Behind,
     /// Check who leads, and try again.
-    #[error("that replica did not take the leadership in time")]
+    #[error("timed out waiting for that replica to become leader")]
     NotTaken,
 }
 

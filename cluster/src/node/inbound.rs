@@ -126,7 +126,7 @@ impl Inbound for NodeInbound {
                 MessageKind::MetaCall => Self::meta_call(&node, caller, message),
                 MessageKind::Pushes => match codec::decode::<Pushes>(&message.body) {
                     Ok(pushes) => node.hooks.pushes(peer.node, pushes),
-                    Err(error) => tracing::error!(peer = %peer.node, %error, "pushes not understood"),
+                    Err(error) => tracing::error!(peer = %peer.node, %error, "failed to decode pushes"),
                 },
                 MessageKind::Leads => {
                     node.router.leader_announced(ShardId(message.group), peer.node, Epoch(message.call));
@@ -239,7 +239,7 @@ impl ClusterNode {
                 silent && suspects.insert(peer.node)
             };
             if is_new {
-                tracing::warn!(peer = %peer.node, "peer is silent");
+                tracing::warn!(peer = %peer.node, "peer is not responding");
                 self.leader_links_broke(peer.node);
             }
         }

@@ -21,8 +21,8 @@ const ADMIT_WITHIN: Duration = Duration::from_secs(8);
 /// When a member restarts with `--join`, longest time to check which cluster listens at that address.
 const RECOGNISE_WITHIN: Duration = Duration::from_secs(3);
 /// What to give with `--join`.
-const PEER_ADDRESS: &str = "--join takes the address that a node's --peer-listen names, port 7080 by default";
-const NO_AUTHORITY: &str = "this node does not know the cluster's authority yet, try again";
+const PEER_ADDRESS: &str = "--join takes the --peer-listen address of an existing node (default port: 7080)";
+const NO_AUTHORITY: &str = "this node has not loaded the cluster's certificate authority yet: try again";
 
 /// Joins the cluster through any of its nodes.
 /// # Errors
@@ -58,18 +58,18 @@ pub(super) async fn join_cluster(
             Ok(HelloReply::Refused { reason }) => return Err(StartError::JoinRefused(reason)),
             Ok(HelloReply::WrongVersion { version }) => return Err(StartError::JoinRefused(version_text(version))),
             Ok(HelloReply::Elsewhere { peer }) => target = peer,
-            Ok(HelloReply::Linked { .. } | HelloReply::Joined { .. }) => return refused("unexpected answer"),
+            Ok(HelloReply::Linked { .. } | HelloReply::Joined { .. }) => return refused("unexpected response"),
             Err(HandshakeError::Tls(rustls::Error::InvalidCertificate(error))) => {
-                let told = "has not the key that the token names, so the token was not sent";
-                return refused(&format!("another cluster listens there: {target} {told} ({error})"));
+                let told = "does not have the key that the token expects, so the token was not sent";
+                return refused(&format!("the address belongs to another cluster: {target} {told} ({error})"));
             }
             // Something other than a peer port answers, usually the port for clients.
             Err(HandshakeError::Magic | HandshakeError::Tls(rustls::Error::InvalidMessage(_))) => {
-                return refused(&format!("{target} is not for other nodes: {PEER_ADDRESS}"));
+                return refused(&format!("{target} is not a peer address: {PEER_ADDRESS}"));
             }
             Err(error) => {
                 if last.is_empty() {
-                    tracing::warn!(address = target, %error, "no node answers yet, trying for half a minute: {PEER_ADDRESS}");
+                    tracing::warn!(address = target, %error, "no response yet, retrying for 30 seconds: {PEER_ADDRESS}");
                 }
                 last = error.to_string();
                 target = join.address.clone();
@@ -77,7 +77,7 @@ pub(super) async fn join_cluster(
         }
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    Err(StartError::JoinRefused(format!("{} does not answer ({last}): {PEER_ADDRESS}", join.address)))
+    Err(StartError::JoinRefused(format!("{} is not responding ({last}): {PEER_ADDRESS}", join.address)))
 }
 
 /// Refuses to start when the data directory belongs to another cluster than the one that `--join` names. Otherwise the operator would unknowingly run a second
@@ -97,7 +97,8 @@ pub(super) async fn check_same_cluster(join: &Join, credentials: &Credentials) -
         }
         Ok(Ok(())) => Ok(()),
         Ok(Err(_)) | Err(_) => {
-            let text = "nobody answers at the address of --join, so it cannot be checked whether this node belongs to that cluster";
+            let text =
+                "the --join address is not responding, so this node cannot verify that it belongs to that cluster";
             tracing::warn!(address = join.address, "{text}");
             Ok(())
         }
@@ -156,7 +157,7 @@ impl ClusterNode {
         }
         // Check this before the token is used up.
         if let Err(error) = check_request(&certificate_request) {
-            return refused(format!("the certificate request is of no use: {error}"));
+            return refused(format!("invalid certificate request: {error}"));
         }
         if self.with_meta(|state| state.signing_authority()).flatten().is_none() {
             return refused(NO_AUTHORITY.into());
@@ -168,7 +169,7 @@ impl ClusterNode {
                 self.certify(node, shards, &certificate_request)
             }
             MetaReply::Refused { reason } => refused(reason),
-            _ => refused("the cluster has no leader now, try again".into()),
+            _ => refused("the cluster has no leader right now: try again".into()),
         }
     }
 
@@ -187,7 +188,7 @@ impl ClusterNode {
                 let version = self.version();
                 HelloReply::Enrolled { cluster, node, shards, nodes, certificate, issuer, trusted, version }
             }
-            Err(error) => refused(&format!("no certificate: {error}")),
+            Err(error) => refused(&format!("failed to issue a certificate: {error}")),
         }
     }
 }

@@ -43,7 +43,7 @@ impl ClusterNode {
         if wanted == NodeState::Removed
             && let Err(error) = mark_removed(&self.data_dir)
         {
-            tracing::error!(%error, "the data directory could not be marked: it will be refused by the others");
+            tracing::error!(%error, "failed to mark the data directory as removed; the other nodes will reject it");
         }
         self.wanted.send_if_modified(|known| std::mem::replace(known, wanted) != wanted);
         match wanted {
@@ -54,7 +54,7 @@ impl ClusterNode {
                     let HandedOver { moved, kept } = self.hand_over(HAND_OVER_WITHIN, false).await;
                     // Groups that could not be moved are tried again in every round, so they are not logged.
                     if moved > 0 {
-                        tracing::info!(moved, kept, "this node is drained: handed leaders over");
+                        tracing::info!(moved, kept, "transferred leadership away from this drained node");
                     }
                 }
                 true
@@ -70,7 +70,7 @@ impl ClusterNode {
             return;
         }
         if let Err(error) = mark_removed(&self.data_dir) {
-            tracing::error!(%error, "the data directory could not be marked: the others will refuse this node again");
+            tracing::error!(%error, "failed to mark the data directory as removed; the other nodes will reject it again");
         }
         self.end(REMOVED_TEXT);
     }
@@ -148,7 +148,7 @@ impl ClusterNode {
         let command = format!("{command:?}");
         // Certificates are lists of numbers: long, and of no use in a log file.
         let command: String = command.chars().take_while(|c| *c != '[').take(COMMAND_CHARS_MAX).collect();
-        tracing::info!(command, ?reply, "asked the meta group to change the cluster");
+        tracing::info!(command, ?reply, "proposed a cluster change to the meta group");
         reply
     }
 

@@ -21,7 +21,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// The answer to requests for something that nodes of the version in force cannot read.
 pub const UPGRADE_FIRST: &str =
-    "the cluster is being upgraded: this works once `everdesk admin upgrade finalize` has ended the upgrade";
+    "the cluster is being upgraded: this feature is available after `everdesk admin upgrade finalize`";
 
 impl ClusterNode {
     /// Logs a command in the meta group, through its leader, and waits until this node's replica has applied it too.

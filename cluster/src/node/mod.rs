@@ -160,7 +160,7 @@ impl ClusterNode {
             is_news
         });
         if is_news {
-            tracing::error!(reason, "this node must end");
+            tracing::error!(reason, "this node must shut down");
         }
     }
 

@@ -113,7 +113,7 @@ impl ClusterNode {
             identity.clone()
         };
         if let Err(error) = self.save_identity(identity).await {
-            tracing::error!(%error, "peer addresses not saved");
+            tracing::error!(%error, "failed to save peer addresses");
         }
     }
 
@@ -153,7 +153,7 @@ impl ClusterNode {
                 self.amnesiac.lock().retain(|(id, _, _)| *id != replica);
                 continue;
             }
-            tracing::warn!(%replica, %shard, "asks meta to replace a replica that lost its log");
+            tracing::warn!(%replica, %shard, "asking the meta group to replace a replica that lost its log");
             let reply = self.tell_meta(MetaCommand::RetireReplica { replica }).await;
             if shard == META_SHARD && reply == MetaReply::Done {
                 let mut identity = self.identity.lock();
@@ -238,7 +238,7 @@ impl ClusterNode {
         let preferred = self.with_meta(|state| preferred_leaders(state).get(&group.shard).copied()).flatten();
         let me = u64::from(group.replica.0);
         let Some(preferred) = preferred.filter(|best| *best != me && self.can_lead(group, *best)) else { return false };
-        tracing::info!(shard = %group.shard, to = preferred, "giving the shard to its preferred leader");
+        tracing::info!(shard = %group.shard, to = preferred, "transferring the shard to its preferred leader");
         group.raft.trigger().transfer_leader(preferred).await.is_ok()
     }
 }
@@ -247,7 +247,7 @@ impl ClusterNode {
 async fn changed_in_time<T, E: std::fmt::Display>(change: impl Future<Output = Result<T, E>>) -> Result<(), String> {
     match tokio::time::timeout(CHANGE_WITHIN, change).await {
         Ok(changed) => changed.map(drop).map_err(|error| error.to_string()),
-        Err(_) => Err("not in time; it is looked at again".into()),
+        Err(_) => Err("timed out, will retry".into()),
     }
 }
 

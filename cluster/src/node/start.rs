@@ -76,25 +76,27 @@ pub enum StartError {
     #[error("{0}")]
     Tls(#[from] TlsError),
     #[error(
-        "the data directory belongs to a node but holds no file `tls`: restore that file, or join anew with an empty directory"
+        "the data directory belongs to a node but has no `tls` file: restore that file, or rejoin with an empty directory"
     )]
     NoCredentials,
     #[error(
-        "the data directory holds replicas but no file `identity`: restore that file, or start with an empty directory"
+        "the data directory contains replicas but no `identity` file: restore that file, or start with an empty directory"
     )]
     NoIdentity,
     #[error("{REMOVED_TEXT}")]
     Removed,
     #[error(
-        "a restore or recovery into this data directory has not ended well: run it again, or remove the directory; a node would found an empty cluster here"
+        "a restore or recovery into this data directory did not finish, so starting here would create an empty cluster: run it again, or remove the directory"
     )]
     Unfinished,
-    #[error("the data directory is at version {version}; this build speaks {speaks}: start one that speaks {version}")]
+    #[error(
+        "the data directory is at version {version}, but this build supports {speaks}: use a build that supports version {version}"
+    )]
     Version { version: u16, speaks: Versions },
     #[error("join refused: {0}")]
     JoinRefused(String),
     #[error(
-        "the data directory belongs to another cluster than the node at {0}, which --join names: to join that one, start with an empty directory; to go on with this one, leave --join away"
+        "the data directory and the --join node at {0} belong to different clusters: start with an empty directory to join that cluster, or omit --join to stay in this one"
     )]
     OtherCluster(String),
     #[error("the data directory lost log entries that it had stored ({0}); no other replica can restore them")]
@@ -265,7 +267,8 @@ async fn open_storage(config: &NodeConfig) -> Result<Storage, StartError> {
 
 pub(super) fn random_u128() -> Result<u128, StartError> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|error| StartError::Invalid(format!("no randomness: {error}")))?;
+    getrandom::fill(&mut bytes)
+        .map_err(|error| StartError::Invalid(format!("failed to generate random bytes: {error}")))?;
     Ok(u128::from_le_bytes(bytes))
 }
 

@@ -45,7 +45,7 @@ pub(super) fn check_mark(data_dir: &Path) -> Result<Option<u16>, StartError> {
     match marked(&text) {
         Some(version) if Versions::MINE.speaks(version) => Ok(Some(version)),
         Some(version) => Err(StartError::Version { version, speaks: Versions::MINE }),
-        None => Err(FileError::damaged(FILE, "it names no version").into()),
+        None => Err(FileError::damaged(FILE, "it contains no version").into()),
     }
 }
 
@@ -95,9 +95,9 @@ impl ClusterNode {
         let names: Vec<String> = behind.iter().map(ToString::to_string).collect();
         let version = self.version();
         if names.is_empty() || !Versions::MINE.speaks(version + 1) {
-            return format!("no newer version than {version} is spoken by every node");
+            return format!("no version newer than {version} is supported by every node");
         }
-        format!("{} do not speak a newer version than {version}: upgrade them first", names.join(", "))
+        format!("these nodes support no version newer than {version} and must be upgraded first: {}", names.join(", "))
     }
 
     /// One round of the meta leader. `spoken`: the version that could be put in force in the last round, and since when.
@@ -126,7 +126,7 @@ impl ClusterNode {
             let dir = self.data_dir.clone();
             match on_disk(move || put_mark(&dir, version)).await {
                 Ok(()) => self.marked.store(version, Ordering::Release),
-                Err(error) => tracing::error!(%error, "the data directory could not be marked with its version"),
+                Err(error) => tracing::error!(%error, "failed to write the version to the data directory"),
             }
         }
         let node = self.me;
@@ -142,7 +142,7 @@ impl ClusterNode {
             if shard.serving().is_some() && shard.version() < version {
                 // If this is lost, the next round repeats it. Setting the same version twice changes nothing.
                 shard.propose(&Command::SetShardVersion { version }, ReplyTo::Nobody);
-                tracing::info!(shard = %shard.id, version, "brings the shard to the version in force");
+                tracing::info!(shard = %shard.id, version, "upgrading the shard to the cluster version");
             }
         }
     }
@@ -161,9 +161,9 @@ mod tests {
         for wrong in [0, Versions::MINE.max + 1] {
             put_mark(dir.path(), wrong).unwrap();
             let text = check_mark(dir.path()).unwrap_err().to_string();
-            assert!(text.contains(&format!("start one that speaks {wrong}")), "{text}");
+            assert!(text.contains(&format!("use a build that supports version {wrong}")), "{text}");
         }
         std::fs::write(dir.path().join(FILE), "garbage").unwrap();
-        assert!(check_mark(dir.path()).unwrap_err().to_string().contains("names no version"));
+        assert!(check_mark(dir.path()).unwrap_err().to_string().contains("contains no version"));
     }
 }

@@ -82,13 +82,13 @@ impl Survivors {
             if let Some(other) = survivors.iter().find(|one| one.identity.cluster != found.identity.cluster) {
                 let (a, b) = (other.dir.display(), dir.display());
                 return Err(OfflineError::Refused(format!(
-                    "{a} and {b} belong to different clusters: give only directories of one cluster"
+                    "{a} and {b} belong to different clusters: pass directories from one cluster only"
                 )));
             }
             if let Some(other) = survivors.iter().find(|one| one.identity.node == found.identity.node) {
                 let (node, a, b) = (found.identity.node, other.dir.display(), dir.display());
                 return Err(OfflineError::Refused(format!(
-                    "{a} and {b} both belong to {node}: give only the newer one"
+                    "{a} and {b} both belong to {node}: pass only the newer one"
                 )));
             }
             survivors.push(found);
@@ -98,11 +98,11 @@ impl Survivors {
                 "no directory has a readable replica of the meta group: add the directory of another node".into(),
             )
         };
-        let first = survivors.first().ok_or_else(|| OfflineError::Refused("no directory was given".into()))?;
+        let first = survivors.first().ok_or_else(|| OfflineError::Refused("no directory was specified".into()))?;
         let (shards, cluster) = (first.identity.shards, first.identity.cluster);
         let mut names = survivors.iter().filter_map(|one| one.meta.as_ref()?.name());
         let name = names.next_back().ok_or_else(no_meta)?;
-        tracing::debug!(%name, cluster = %ClusterId(cluster), "survivors read");
+        tracing::debug!(%name, cluster = %ClusterId(cluster), "read the surviving data directories");
         Ok(Survivors { survivors, name, shards })
     }
 
@@ -154,12 +154,13 @@ impl Survivors {
                     ));
                 }
                 None => {
-                    let text = "no directory has a replica of it: add one that has, or lose its conversations with";
+                    let text = "no directory has a replica of this shard: add one that does, or accept the loss of its conversations with";
                     return Err(OfflineError::of(shard, format!("{text} --accept-empty {shard}")));
                 }
                 Some(Choice { node, damage: Some(damage), .. }) if !accepted.damaged.contains(&shard) => {
                     let text = format!("its newest log, on {node}, is damaged ({damage})");
-                    let text = format!("{text}: add the directory of another replica, or use what can be read with");
+                    let text =
+                        format!("{text}: add the directory of another replica, or recover the readable part with");
                     return Err(OfflineError::of(shard, format!("{text} --accept-damaged {shard}")));
                 }
                 Some(_) => {}
@@ -201,7 +202,7 @@ impl Survivor {
         let identity = Identity::load(dir)?;
         let identity = identity.ok_or_else(|| {
             OfflineError::Refused(format!(
-                "{} is not the data directory of a node: it has no file `identity`",
+                "{} is not the data directory of a node: it has no `identity` file",
                 dir.display()
             ))
         })?;

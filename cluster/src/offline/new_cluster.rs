@@ -116,7 +116,7 @@ impl Draft {
     /// `Shard` when a shard was not filled or cannot be read; `Storage`, `Identity`.
     pub fn finish(mut self) -> Result<Drafted, OfflineError> {
         if let Some(missing) = self.data_shards().find(|shard| !self.filled.contains_key(shard)) {
-            return Err(OfflineError::of(missing, "it was not filled"));
+            return Err(OfflineError::of(missing, "no data was written for this shard"));
         }
         let (told, unknown_agents) = self.reconcile()?;
         let without_identity_keys = self.meta.without_identity_keys();
@@ -249,7 +249,7 @@ fn check_empty(dir: &Path) -> Result<(), OfflineError> {
     };
     for entry in entries.flatten() {
         if entry.file_name() != "everdesk.lock" && entry.file_name() != UNFINISHED {
-            return refused("is not empty: name a new directory");
+            return refused("is not empty: specify a new directory");
         }
     }
     Ok(())

@@ -161,7 +161,7 @@ impl Group {
                 return linearizer.await_ready(&self.raft).await.map(|_| ()).map_err(|error| error.to_string());
             }
         }
-        Err("a majority answered only earlier calls".to_owned())
+        Err("a majority acknowledged only earlier requests".to_owned())
     }
 
     /// The current voters, and all members with their nodes. Includes a membership change that is not committed yet.

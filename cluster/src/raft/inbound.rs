@@ -76,7 +76,7 @@ async fn feed(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>)
 async fn append(group: Arc<Group>, caller: Caller, message: Message) {
     let reply = match wire::get_append(message.body.clone()) {
         Err(reason) => {
-            tracing::error!(shard = %group.shard, reason, "append not understood");
+            tracing::error!(shard = %group.shard, reason, "failed to decode an append request");
             AppendReply::Gone
         }
         Ok(request) => {

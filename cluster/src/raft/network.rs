@@ -142,7 +142,7 @@ impl Network {
             if is_early && reply == AppendReply::Success {
                 taken.store(link, Ordering::Relaxed);
             }
-            wire::append_response(reply).ok_or_else(|| unreachable(Text("no such replica there".into())))
+            wire::append_response(reply).ok_or_else(|| unreachable(Text("the peer has no such replica".into())))
         })
     }
 
@@ -296,7 +296,11 @@ impl RaftNetworkV2<TypeConfig> for Network {
         let answer =
             self.start(Lane::Pulse, MessageKind::Transfer, VOTE_WITHIN, |out| codec::encode_into(&call, out)).await?;
         // One byte: 1 = accepted, 0 = refused. A replica that cannot take over simply stays a follower.
-        if answer.first() == Some(&1) { Ok(Ok(())) } else { Err(unreachable(Text("transfer was not taken up".into()))) }
+        if answer.first() == Some(&1) {
+            Ok(Ok(()))
+        } else {
+            Err(unreachable(Text("the leadership transfer was not accepted".into())))
+        }
     }
 
     fn backoff(&self) -> Option<Backoff> {

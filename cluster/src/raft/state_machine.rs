@@ -133,7 +133,9 @@ impl Core {
             }
             if self.has_halted.load(Ordering::Relaxed) {
                 // The next start applies that entry again, so no part of it may be in the rows.
-                return Err(storage::StorageError::Invalid { what: "the replica has halted within an entry".into() });
+                return Err(storage::StorageError::Invalid {
+                    what: "the replica halted while applying an entry".into(),
+                });
             }
             (self.machine.begin_checkpoint(), applied_row(applied.0.as_ref(), &applied.1), next)
         };
@@ -232,7 +234,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotData) -> io::Result<()> {
         let SnapshotData::Received(installer) = snapshot else {
-            return Err(io::Error::other("a replica installs only what it received"));
+            return Err(io::Error::other("a replica can install only a snapshot that it received"));
         };
         let header = codec::encode(&applied_row(meta.last_log_id.as_ref(), &meta.last_membership));
         let core = self.core.clone();

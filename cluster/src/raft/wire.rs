@@ -37,7 +37,7 @@ pub fn put_append(request: &AppendEntriesRequest<TypeConfig>, out: &mut Vec<u8>)
 /// # Errors
 /// The bytes are not a valid append call.
 pub fn get_append(mut body: Bytes) -> Result<AppendEntriesRequest<TypeConfig>, String> {
-    let short = || "append is cut short".to_string();
+    let short = || "append request is truncated".to_string();
     if body.len() < 2 {
         return Err(short());
     }
@@ -65,7 +65,7 @@ pub fn get_append(mut body: Bytes) -> Result<AppendEntriesRequest<TypeConfig>, S
         entries.push(from_log(LogEntry { index, term, body: body.split_to(length) })?);
     }
     if !body.is_empty() {
-        return Err("append has bytes left over".into());
+        return Err("append request has trailing bytes".into());
     }
     Ok(AppendEntriesRequest {
         vote: vote(&head.vote),

@@ -193,7 +193,7 @@ impl Router {
     pub fn answered(self: &Arc<Self>, from: NodeId, message: &Message) {
         let Some(lane) = self.lane(ShardId(message.group)) else { return };
         let reply = proto::codec::decode(&message.body).unwrap_or_else(|error| {
-            tracing::error!(%from, %error, "answer not understood");
+            tracing::error!(%from, %error, "failed to decode a response");
             ShardReply::Unknown
         });
         lane.answered(self, from, message.call, reply);
@@ -206,7 +206,7 @@ impl Router {
         match proto::codec::decode::<ShardCall>(&message.body) {
             Ok(call) => self.serve(caller.peer.node, shard, Arc::new(call), reply),
             Err(error) => {
-                tracing::error!(peer = %caller.peer.node, %error, "call not understood");
+                tracing::error!(peer = %caller.peer.node, %error, "failed to decode a request");
                 reply.send(ShardReply::Unknown);
             }
         }

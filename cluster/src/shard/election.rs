@@ -46,7 +46,7 @@ pub async fn fast_election(group: Arc<Group>, transport: Arc<Transport>, me: Nod
             if group.leader_vote() != Some(vote) {
                 return;
             }
-            tracing::info!(shard = %group.shard, %dead, place, "leader's links broke, standing for election");
+            tracing::info!(shard = %group.shard, %dead, place, "lost the connection to the leader, starting an election");
             let _ = group.raft.handle_transfer_leader(TransferLeaderRequest::new(vote, my_id, None)).await;
         }
         tokio::time::sleep(STAGGER * 2).await;

@@ -66,7 +66,7 @@ async fn run(wake: Arc<Notify>, shard: Weak<Shard>, router: Weak<Router>) {
             }
         }
         for (target, lowest, head) in shard.peek(|state, _| state.outbox_targets()) {
-            tracing::debug!(shard = %shard.id, %target, lowest, head, busy = busy.contains(&target), "mail waits");
+            tracing::debug!(shard = %shard.id, %target, lowest, head, busy = busy.contains(&target), "mail is pending");
             if lowest <= head && busy.insert(target) {
                 let (shard, router) = (shard.clone(), router.clone());
                 under_way.push(async move {
@@ -103,7 +103,7 @@ async fn deliver_to(shard: &Arc<Shard>, router: &Arc<Router>, to: ShardId, lowes
             ShardReply::Done | ShardReply::Sent { .. } => upto = Some(seq),
             // The target has already applied more than this leader knows: the acknowledgement was lost with the old leader.
             ShardReply::Refused(Refused::InboxGap { expected }) => {
-                tracing::debug!(shard = %shard.id, %to, seq, expected, "the target expects another mail");
+                tracing::debug!(shard = %shard.id, %to, seq, expected, "the target expects a different mail seq");
                 upto = expected.checked_sub(1).filter(|seen| *seen >= lowest).or(upto);
                 break;
             }

@@ -137,7 +137,7 @@ impl FromStr for Pin {
         let mut bytes = [0; 32];
         match Base64UrlUnpadded::decode(text, &mut bytes) {
             Ok(read) if read.len() == 32 => Ok(Pin(bytes)),
-            _ => Err("not the pin of a key: 43 characters of base64url"),
+            _ => Err("invalid key pin: expected 43 base64url characters"),
         }
     }
 }

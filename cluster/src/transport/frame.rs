@@ -102,7 +102,7 @@ pub fn put_message(out: &mut Vec<u8>, kind: MessageKind, group: u32, call: u64, 
 pub enum FrameError {
     #[error("frame of {0} bytes is longer than the limit of {FRAME_BYTES_MAX}")]
     TooLong(usize),
-    #[error("frame is cut short")]
+    #[error("frame is truncated")]
     Short,
     #[error("unknown message kind {0}")]
     UnknownKind(u8),

@@ -12,13 +12,13 @@ pub enum HandshakeError {
     Magic,
     #[error("handshake message of {0} bytes is longer than the limit of {HELLO_BYTES_MAX}")]
     TooLong(usize),
-    #[error("handshake message not understood: {0}")]
+    #[error("invalid handshake message: {0}")]
     Codec(#[from] CodecError),
     #[error("connection lost: {0}")]
     Io(std::io::Error),
     #[error("TLS: {0}")]
     Tls(rustls::Error),
-    #[error("no handshake in time")]
+    #[error("handshake timed out")]
     Timeout,
     #[error("refused: {0}")]
     Refused(String),

@@ -181,8 +181,7 @@ impl Transport {
                 Ok(Ok(socket)) => self.run_link(&peer, socket).await,
                 Ok(Err(HandshakeError::Io(_))) | Err(_) => {}
                 Ok(Err(HandshakeError::Tls(error))) => {
-                    let text =
-                        "another cluster answers where this peer was: perhaps this one, started over without this node";
+                    let text = "a different cluster responded at this peer's address; the cluster may have been recreated without this node";
                     tracing::warn!(peer = %peer.node, %error, "{text}");
                     pause = REFUSED_PAUSE;
                 }
@@ -212,7 +211,7 @@ impl Transport {
                 }
                 Err(HandshakeError::Refused(version_text(version)))
             }
-            _ => Err(HandshakeError::Refused("unexpected answer".into())),
+            _ => Err(HandshakeError::Refused("unexpected response".into())),
         }
     }
 
@@ -295,12 +294,12 @@ impl Transport {
                     return refuse(reason);
                 }
                 if !self.config.tls.is_of(socket.get_ref().1.peer_certificates(), *node) {
-                    return refuse("the certificate is not that of this node");
+                    return refuse("the certificate does not belong to this node");
                 }
                 // Versions are checked only now, so that a stranger cannot make a node stop.
                 if *protocol_min > VERSION_MAX {
                     self.inbound.outdated(*protocol_min);
-                    return refuse("this node speaks only older versions, and ends");
+                    return refuse("this node supports only older versions and is shutting down");
                 }
                 let version = self.inbound.version();
                 if *protocol_max < version {
@@ -308,7 +307,7 @@ impl Transport {
                 }
                 HelloReply::Linked { incarnation: self.config.incarnation, protocol: VERSION_MAX.min(*protocol_max) }
             }
-            Hello::Join { .. } => refuse("this cluster asks for a certificate request: join with a newer version"),
+            Hello::Join { .. } => refuse("this cluster requires a certificate request: join with a newer version"),
             Hello::Enroll { .. } => self.inbound.join(hello).await,
         }
     }

@@ -21,7 +21,7 @@ pub enum CallError {
     Down,
     #[error("the lane is full")]
     Full,
-    #[error("no answer in time")]
+    #[error("the request timed out")]
     Timeout,
 }
 

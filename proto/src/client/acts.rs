@@ -200,7 +200,7 @@ pub(super) struct AnyAct<'a> {
 /// Checks the text of a message, a note or an edit.
 pub(super) fn text<'a>(text: Cow<'a, str>, field: &'static str) -> Result<Cow<'a, str>, Fault> {
     match text.len() {
-        0 => Err(Fault::bad(format!("{field}: is empty"))),
+        0 => Err(Fault::bad(format!("{field}: must not be empty"))),
         len if len > TEXT_BYTES_MAX => {
             let message = Cow::Owned(format!("{field}: is larger than 16384 bytes"));
             Err(Fault { code: ErrorCode::TooLarge, message })
@@ -310,7 +310,7 @@ fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, Fault> {
 
 fn score(reader: &mut Reader<'_>) -> Result<u8, Fault> {
     let score = u8::try_from(reader.u64("score")?).ok().filter(|score| (1..=SCORE_MAX).contains(score));
-    score.ok_or_else(|| Fault::bad("score: is 1 to 5"))
+    score.ok_or_else(|| Fault::bad("score: must be 1 to 5"))
 }
 
 fn comment<'a>(reader: &mut Reader<'a>) -> Result<Cow<'a, str>, Fault> {

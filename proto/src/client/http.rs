@@ -7,11 +7,11 @@ use super::party::text_id;
 use super::reply::ErrorInfo;
 use crate::ids::{AgentId, SessionId, VisitorId};
 
-/// Answers `POST /v1/sites/{site}/visitors`.
+/// The response to `POST /v1/sites/{site}/visitors`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct VisitorCreated {
-    /// The visitor: a new one, or the one who proved who they are.
+    /// The id of the new visitor, or of the existing visitor whose identity was verified.
     #[serde(with = "text_id")]
     #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub visitor: VisitorId,
@@ -21,36 +21,36 @@ pub struct VisitorCreated {
     pub session: SessionId,
     /// The token for `hello`. It is shown only once, because only its hash is stored.
     pub token: String,
-    /// Whether the session of the token `was` was merged into this one. Left out when the request has no `was`.
+    /// Whether the session of the token `was` was merged into this one. Omitted when the request has no `was`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merged: Option<bool>,
 }
 
-/// Answers `GET /v1/sites/{site}`.
+/// The response to `GET /v1/sites/{site}`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct SiteState {
-    /// True during the site's opening hours, when agents are assigned conversations.
+    /// True during the site's business hours, when conversations are assigned to agents.
     pub open: bool,
-    /// When the site opens, in milliseconds since 1970; left out while it is open or the time is not known.
+    /// When the site next opens, in milliseconds since the Unix epoch. Omitted while it is open or if the time is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub opens: Option<u64>,
 }
 
-/// Body of `POST /v1/agents/login`.
+/// The request body of `POST /v1/agents/login`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Login {
     /// The site's name, e.g. `demo`.
     pub site: String,
-    /// The agent's name within the site.
+    /// The agent's username within the site.
     pub name: String,
-    /// Not encrypted: put a proxy with TLS in front.
+    /// The agent's password. It is sent in plain text, so run the node behind a TLS proxy.
     #[cfg_attr(feature = "openapi", schema(format = "password", write_only))]
     pub password: String,
 }
 
-/// Answers `POST /v1/agents/login`.
+/// The response to `POST /v1/agents/login`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LoggedIn {
     /// The agent.

@@ -33,38 +33,38 @@ pub struct InboxLine {
     pub state: Standing,
     /// The number of the conversation within the session, counted from 1.
     pub conversation: u64,
-    /// The agent who has the conversation, or had it last.
+    /// The agent that the conversation is assigned to, or was last assigned to.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, example = "a17"))]
     pub agent: Option<AgentId>,
-    /// The team that the conversation waits for, or was assigned through; null: any team.
+    /// The team that the conversation is queued for or was assigned through. Null means any team.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, example = "t2"))]
     pub team: Option<TeamId>,
     pub labels: Vec<String>,
-    /// The channel through which the visitor writes: `web`, `app`, `api`, `email`, `wechat`, `wecom` or `feishu`.
+    /// The visitor's channel: `web`, `app`, `api`, `email`, `wechat`, `wecom` or `feishu`.
     pub channel: String,
     /// The visitor's name, if it is known.
     pub name: Option<String>,
     pub email: Option<String>,
-    /// True when the visitor proved who they are.
+    /// Whether the visitor's identity is verified.
     pub identified: bool,
-    /// The beginning of the last message, or the name of its first file. Plain text; empty if the message was recalled or is in the archive.
+    /// The beginning of the last message, or the name of its first file. Plain text. Empty if the message was unsent or archived.
     pub text: String,
-    /// Who wrote the last message; null: it is in the archive.
+    /// The sender of the last message. Null if the message is archived.
     #[cfg_attr(feature = "openapi", schema(inline))]
     pub by: Option<SaidBy>,
     /// The agent who wrote the last message.
     #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
     pub author: Option<AgentId>,
-    /// When the conversation last changed, in milliseconds since 1970.
+    /// When the conversation last changed, in milliseconds since the Unix epoch.
     pub at_ms: u64,
-    /// Since when the visitor has waited for an agent or an answer, in milliseconds since 1970.
+    /// When the visitor started waiting for an agent or a reply, in milliseconds since the Unix epoch.
     pub waits_since_ms: Option<u64>,
     /// The number of the visitor's messages that no agent has read, up to 20.
     pub unread: u64,
     /// The visitor's last rating, 1 to 5.
     pub score: Option<u8>,
-    /// The visitor's comment with that rating; null: there is none, or it is too old.
+    /// The comment on that rating. Null if there is none or it is too old.
     pub comment: Option<String>,
-    /// Until when the conversation is snoozed, in milliseconds since 1970.
+    /// When the snooze ends, in milliseconds since the Unix epoch.
     pub snoozed_until_ms: Option<u64>,
 }

@@ -134,7 +134,7 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
                 act = Some(acts::parse(reader, name)?);
                 Ok(true)
             }
-            Some(_) => Err(Fault::bad("send: holds more than one thing")),
+            Some(_) => Err(Fault::bad("send: must contain only one message or action")),
             None => Ok(false),
         },
     })?;
@@ -146,13 +146,13 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     }
     let content = match act {
         Some(_) if text.is_some() || reply_to.is_some() || files.is_some() => {
-            return Err(Fault::bad("send: holds more than one thing"));
+            return Err(Fault::bad("send: must contain only one message or action"));
         }
         Some(act) => Content::Act(act),
         None => message(text, reply_to, files.unwrap_or_default())?,
     };
     if n == Some(0) {
-        return Err(Fault::bad("send.n: counts from 1"));
+        return Err(Fault::bad("send.n: must be at least 1"));
     }
     Ok(Verb::Send(Send { session, cid, content, n }))
 }
@@ -181,7 +181,7 @@ fn history<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     })?;
     let session = need(session, "history.session")?;
     let from = match (after, before) {
-        (Some(_), Some(_)) => return Err(Fault::bad("history: after and before exclude each other")),
+        (Some(_), Some(_)) => return Err(Fault::bad("history: after and before are mutually exclusive")),
         (Some(seq), None) => HistoryFrom::After(seq),
         (None, Some(seq)) => HistoryFrom::Before(seq),
         (None, None) => HistoryFrom::Latest,
@@ -202,7 +202,7 @@ fn cursor<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     })?;
     let session = need(session, "cursor.session")?;
     if received.is_none() && read.is_none() {
-        return Err(Fault::bad("cursor: needs received or read"));
+        return Err(Fault::bad("cursor: received or read is required"));
     }
     Ok(Verb::Cursor(Cursor { session, received, read }))
 }
@@ -302,7 +302,7 @@ fn transfer<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         _ => Ok(false),
     })?;
     let to = match (agent, team) {
-        (Some(_), Some(_)) => return Err(Fault::bad("transfer: agent and team exclude each other")),
+        (Some(_), Some(_)) => return Err(Fault::bad("transfer: agent and team are mutually exclusive")),
         (Some(agent), None) => TransferTo::Agent(agent),
         (None, Some(team)) => TransferTo::Team(team),
         (None, None) => TransferTo::Queue,

@@ -30,8 +30,8 @@ impl Fault {
 const ENDS_EARLY: &str = "the frame ends in the middle of a value";
 const NOT_JSON: &str = "the frame is not JSON";
 const TOO_DEEP: &str = "nested deeper than 16 levels";
-const BAD_STRING: &str = "a string holds an unescaped control character";
-const BAD_ESCAPE: &str = "a string holds an invalid escape";
+const BAD_STRING: &str = "a string contains an unescaped control character";
+const BAD_ESCAPE: &str = "a string contains an invalid escape";
 
 pub(super) struct Reader<'a> {
     text: &'a str,
@@ -300,7 +300,7 @@ impl<'a> Reader<'a> {
             return Ok(plain);
         }
         // Only surrogates are left here. A high one must be followed by an escaped low one.
-        let lone = Fault::malformed("a string holds half a surrogate pair");
+        let lone = Fault::malformed("a string contains an unpaired surrogate");
         if high >= 0xdc00 || self.literal("\\u").is_err() {
             return Err(lone);
         }

@@ -383,10 +383,10 @@ impl<'de> Visitor<'de> for FrameVisitor {
                 other => return Err(de::Error::unknown_field(other, &REPLIES)),
             };
             if body.replace(reply).is_some() {
-                return Err(de::Error::custom("a frame holds two replies"));
+                return Err(de::Error::custom("a frame contains two replies"));
             }
         }
-        let body = body.ok_or_else(|| de::Error::custom("a frame holds no reply"))?;
+        let body = body.ok_or_else(|| de::Error::custom("a frame contains no reply"))?;
         Ok(ServerFrame { id, body })
     }
 }

@@ -18,7 +18,7 @@ pub(super) fn visit<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     })?;
     let (session, trail) = (need(session, "visit.session")?, need(trail, "visit.trail")?);
     if referrer.as_deref().is_some_and(|from| !is_page(from)) {
-        return Err(Fault::bad("visit.referrer: is not http or https"));
+        return Err(Fault::bad("visit.referrer: must be an http or https URL"));
     }
     Ok(Verb::Visit(Visit { session, trail, referrer, visits }))
 }
@@ -49,12 +49,12 @@ fn trail<'a>(reader: &mut Reader<'a>) -> Result<Vec<PageSeen<'a>>, Fault> {
         })?;
         let (url, at) = (need(url, "visit.trail.url")?, need(at, "visit.trail.at")?);
         if !is_page(&url) {
-            return Err(Fault::bad("visit.trail.url: is not http or https"));
+            return Err(Fault::bad("visit.trail.url: must be an http or https URL"));
         }
         pages.push(PageSeen { url, title: title.unwrap_or_default(), at });
         Ok(())
     })?;
-    if pages.is_empty() { Err(Fault::bad("visit.trail: is empty")) } else { Ok(pages) }
+    if pages.is_empty() { Err(Fault::bad("visit.trail: must not be empty")) } else { Ok(pages) }
 }
 
 /// True for `http` and `https`. Links that run a script must not get through, because agents see these as links.

@@ -64,45 +64,49 @@ impl Refused {
             Refused::BadToken => (C::Unauthorized, 403, "the token is not valid"),
             Refused::NotYours => (C::Forbidden, 403, "this session is not yours"),
             Refused::ConversationClosed => (C::Closed, 422, "no conversation is open"),
-            Refused::CidGap { .. } => (C::CidGap, 422, "a message before this one is missing: send it first"),
-            Refused::TextTooLarge => (C::TooLarge, 422, "a text has at most 16384 bytes"),
+            Refused::CidGap { .. } => (C::CidGap, 422, "an earlier message is missing: send it first"),
+            Refused::TextTooLarge => (C::TooLarge, 422, "the text must be at most 16384 bytes"),
             Refused::TextEmpty => (C::BadRequest, 422, "the text is empty"),
             Refused::CidInvalid => (C::BadCid, 422, "send.cid: must have 1 to 64 bytes and no control characters"),
             Refused::DeviceInvalid => {
                 (C::BadRequest, 422, "hello.device: must have 1 to 64 bytes and no control characters")
             }
             Refused::InboxGap { .. } => (C::Internal, 422, "a message between shards is missing"),
-            Refused::LimitReached => (C::RateLimited, 422, "the limit is reached: remove something first"),
-            Refused::Changed => (C::Closed, 409, "the conversation has changed meanwhile: look again"),
+            Refused::LimitReached => (C::RateLimited, 422, "the limit has been reached: remove an existing item first"),
+            Refused::Changed => (C::Closed, 409, "the conversation has changed: reload it and try again"),
             Refused::OfferGone => (C::Closed, 409, "this conversation is no longer offered to you"),
-            Refused::RulesInvalid => (C::BadRequest, 422, "the rules do not allow it"),
-            Refused::SeatFull => (C::Closed, 422, "the agent has as many conversations as the seat allows"),
-            Refused::NotThere => (C::Closed, 422, "the agent is not online in this site"),
-            Refused::TargetInvalid => (C::BadRequest, 422, "there is no such message, or this cannot be done to it"),
-            Refused::TooLate => (C::Closed, 422, "it is too late for that"),
-            Refused::ActInvalid => (C::BadRequest, 422, "a part of it is empty, too long, or out of range"),
-            Refused::Blocked => (
-                C::Forbidden,
-                422,
-                "this visitor is blocked, or the message holds something that the site does not allow",
-            ),
-            Refused::AttachmentInvalid => {
-                (C::BadRequest, 422, "there is no such attachment, it is not finished, or it is not yours to send now")
+            Refused::RulesInvalid => (C::BadRequest, 422, "the request contains an invalid setting or value"),
+            Refused::SeatFull => (C::Closed, 422, "the agent is at capacity"),
+            Refused::NotThere => (C::Closed, 422, "the agent is not online for this site"),
+            Refused::TargetInvalid => {
+                (C::BadRequest, 422, "the message does not exist or does not support this action")
             }
+            Refused::TooLate => (C::Closed, 422, "the time limit for this action has passed"),
+            Refused::ActInvalid => (C::BadRequest, 422, "a field is empty, too long, or out of range"),
+            Refused::Blocked => (C::Forbidden, 422, "this visitor is blocked, or the message contains blocked content"),
+            Refused::AttachmentInvalid => (
+                C::BadRequest,
+                422,
+                "the attachment does not exist, is not fully uploaded, or cannot be used in this message",
+            ),
             Refused::DayFull => (
                 C::RateLimited,
                 422,
-                "this session has uploaded its 100 files or 200 MiB for today: try again tomorrow",
+                "this session has reached its daily upload limit of 100 files or 200 MiB: try again tomorrow",
             ),
-            Refused::SiteFull => (C::RateLimited, 422, "the site has no room for more files: remove some first"),
-            Refused::Talking => (C::Closed, 409, "somebody talks with the visitor already, or is about to"),
-            Refused::Invited => (C::Closed, 409, "the visitor is invited already"),
+            Refused::SiteFull => {
+                (C::RateLimited, 422, "the site has reached its file storage limit: remove some files first")
+            }
+            Refused::Talking => (C::Closed, 409, "the visitor is already in a conversation, or one is about to start"),
+            Refused::Invited => (C::Closed, 409, "the visitor already has a pending invitation"),
             Refused::TooOften => {
                 (C::Closed, 422, "the visitor has declined, or was invited too often today: try again later")
             }
-            Refused::ArchiveAway => {
-                (C::Unavailable, 503, "this is in the archive, which does not answer just now: try again in a moment")
-            }
+            Refused::ArchiveAway => (
+                C::Unavailable,
+                503,
+                "this data is in the archive, which is temporarily unavailable: try again shortly",
+            ),
         }
     }
 }

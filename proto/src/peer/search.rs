@@ -32,7 +32,7 @@ pub struct SearchAsk {
     pub limit: u32,
 }
 
-/// Who wrote a text.
+/// The sender of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -40,7 +40,7 @@ pub enum SaidBy {
     Visitor,
     Agent,
     System,
-    /// An agent, in a note that only agents see.
+    /// An agent, in a private note.
     Note,
 }
 
@@ -49,12 +49,12 @@ pub enum SaidBy {
 #[serde(rename_all = "lowercase")]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum Standing {
-    /// It is open, and an agent has it.
+    /// Open and assigned to an agent.
     Open,
-    /// It is open, and waits for an agent.
+    /// Open and waiting for an agent.
     Waiting,
     Closed,
-    /// It is open, but snoozed.
+    /// Open but snoozed.
     Snoozed,
 }
 

@@ -44,7 +44,7 @@ fn a_stopped_node_opens_again() {
 fn a_lost_last_entry_is_noticed() {
     let engine = used();
     delete(&engine, Family::Log, &log_key(9));
-    assert_eq!(reason(&engine), "the log ends at 8, the watermark knows of 9");
+    assert_eq!(reason(&engine), "the log ends at 8, but the watermark records 9");
 }
 
 #[test]
@@ -84,7 +84,7 @@ fn a_flipped_bit_in_a_body_is_noticed_at_open_and_at_a_later_read() {
 fn a_lost_vote_is_noticed() {
     let engine = used();
     delete(&engine, Family::Meta, &vote_key());
-    assert_eq!(reason(&engine), "0 votes are stored, the watermark knows of 2");
+    assert_eq!(reason(&engine), "0 votes are stored, but the watermark records 2");
     let engine = used();
     assert!(engine.flip_bit(Family::Meta, &vote_key()));
     assert_eq!(reason(&engine), "vote row: checksum");
@@ -130,5 +130,5 @@ fn a_lost_purge_point_of_an_installed_snapshot_is_noticed() {
     node.writer.stop();
     let engine = engine.restart();
     delete(&engine, Family::Meta, &[&REPLICA.0.to_be_bytes()[..], &[4]].concat());
-    assert_eq!(reason(&engine), "the log ends at nothing, the watermark knows of 50");
+    assert_eq!(reason(&engine), "the log ends at nothing, but the watermark records 50");
 }

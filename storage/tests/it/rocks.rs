@@ -89,7 +89,7 @@ fn a_shortened_write_ahead_log_is_noticed() {
     let len = longest.metadata().unwrap().len();
     std::fs::File::options().write(true).open(longest).unwrap().set_len(len * 3 / 4).unwrap();
     let reason = amnesia(Node::rocks(dir.path()).open(REPLICA));
-    assert!(reason.starts_with("the log ends at ") && reason.ends_with(", the watermark knows of 49"), "{reason}");
+    assert!(reason.starts_with("the log ends at ") && reason.ends_with(", but the watermark records 49"), "{reason}");
 }
 
 #[test]

@@ -76,7 +76,7 @@ fn a_log_that_lost_its_end_is_told_and_read_up_to_there() {
     }
     let (_, found, _) = survey(dir.path());
     let damage = found.damage.expect("the end of the log is gone");
-    assert!(damage.contains("the watermark knows of"), "{damage}");
+    assert!(damage.contains("the watermark records"), "{damage}");
 }
 
 #[test]

@@ -108,5 +108,5 @@ fn acknowledged_entries_that_became_zeros_are_noticed() {
     let copied = crashed(dir.path());
     let wal = newest_wal(copied.path());
     zero(&wal, start..written_len(&wal));
-    assert_eq!(amnesia(Node::rocks(copied.path()).open(REPLICA)), "the log ends at 9, the watermark knows of 19");
+    assert_eq!(amnesia(Node::rocks(copied.path()).open(REPLICA)), "the log ends at 9, but the watermark records 19");
 }

@@ -180,7 +180,7 @@ fn marks_follow_the_last_append_without_another_write() {
     batch.delete(storage::Family::Log, &[&REPLICA.0.to_be_bytes()[..], &2u64.to_be_bytes()].concat());
     storage::Engine::write(&*engine, batch, storage::Durability::Synced).unwrap();
     let reason = crate::support::amnesia(Node::mem(&engine).open(REPLICA));
-    assert_eq!(reason, "the log ends at 1, the watermark knows of 2");
+    assert_eq!(reason, "the log ends at 1, but the watermark records 2");
 }
 
 #[test]
