@@ -52,7 +52,7 @@ pub async fn run(args: &BackupArgs, target: &TargetArgs, load: &Load) -> anyhow:
                 match cluster.command(&command, "").await {
                     Ok(text) => said.borrow_mut().push(text.trim().to_owned()),
                     // The backup that the previous rate started last may still run. It ends by itself.
-                    Err(error) if format!("{error:#}").contains("is making a backup already") => {
+                    Err(error) if format!("{error:#}").contains("a backup is already running") => {
                         tokio::time::sleep(Duration::from_millis(200)).await;
                     }
                     Err(error) => break error,

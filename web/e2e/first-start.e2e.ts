@@ -73,5 +73,5 @@ test('a new user answers a visitor within two minutes', async () => {
   await second.getByLabel('Name', { exact: true }).fill('alder')
   await second.getByLabel('Password').fill(PASSWORD)
   await second.getByRole('button', { name: 'Create the site' }).click()
-  await second.getByText('has an owner already').waitFor()
+  await second.getByText('already has an owner').waitFor()
 })

@@ -141,7 +141,7 @@ fn refusal(detail: &str) -> String {
     match detail {
         "no conversation is open" => "closed",
         _ if detail.contains("not online") => "not_online",
-        _ if detail.contains("as many conversations as the seat allows") => "agent_full",
+        _ if detail.contains("the agent is at capacity") => "agent_full",
         _ => "refused",
     }
     .to_owned()

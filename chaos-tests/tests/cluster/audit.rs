@@ -309,7 +309,7 @@ async fn nothing_is_done_that_the_audit_log_cannot_take() -> anyhow::Result<()> 
     cluster.kill(2);
     cluster.kill(3);
     let refused = ask(&admin, &token, "PUT", path, Some(&body)).await?;
-    ensure!(refused.status == 503 && refused.text().contains("nothing was done"), "{}", refused.text());
+    ensure!(refused.status == 503 && refused.text().contains("nothing was changed"), "{}", refused.text());
     // The node's log filter can still be changed, as operators need the log to find the cause.
     let more = json!({ "filter": "info,node=debug" });
     let log = ask(&admin, &token, "PUT", "/admin/v1/nodes/n1/log", Some(&more)).await?;

@@ -197,7 +197,7 @@ async fn a_second_backup_stores_little_and_a_damaged_chunk_is_named_refused_and_
     let listen = ["--listen", "127.0.0.1:0", "--peer-listen", "127.0.0.1:0", "--admin-listen", "127.0.0.1:0"];
     let start = [&["start", "--data-dir", &target], &listen[..]].concat();
     let told = cluster.offline(&start, "").await.expect_err("a node founded an empty cluster after a failed restore");
-    ensure!(format!("{told:#}").contains("has not ended well"), "{told:#}");
+    ensure!(format!("{told:#}").contains("into this data directory did not finish"), "{told:#}");
 
     let third = create(&cluster, &place, &["--full"]).await?;
     cluster.offline(&["backup", "verify", &place, &third.id], "").await.context("--full did not heal the place")?;

@@ -44,7 +44,7 @@ async fn certificates_are_renewed_while_visitors_talk_and_the_old_authority_ends
     cluster.spawn_with(fifth, Some(&early))?;
     let status = cluster.process(fifth).context("not running")?.wait(SOON).await?;
     let log = cluster.log_tail(fifth);
-    assert!(!status.success() && log.contains("another cluster listens there"), "{status}: {log}");
+    assert!(!status.success() && log.contains("the address belongs to another cluster"), "{status}: {log}");
     cluster.forget(fifth);
     load.talk(1_000, TALK_WITHIN).await?;
     load.stop().await?;
@@ -64,7 +64,7 @@ async fn a_token_is_shown_only_to_the_cluster_that_made_it() -> anyhow::Result<(
     cluster.spawn_with(joins, Some(&format!("{secret}.{pin}")))?;
     let status = cluster.process(joins).context("not running")?.wait(SOON).await?;
     let log = cluster.log_tail(joins);
-    assert!(!status.success() && log.contains("another cluster listens there"), "{status}: {log}");
+    assert!(!status.success() && log.contains("the address belongs to another cluster"), "{status}: {log}");
     // The token was not used up.
     cluster.spawn_with(joins, Some(&token))?;
     cluster.wait_ready(joins).await?;

@@ -52,7 +52,7 @@ async fn the_setup_link_creates_one_owner_at_whichever_node() -> anyhow::Result<
 
     for node in 1..=3 {
         let late = set_up(&cluster, node, &link, "other", "eve").await?;
-        ensure!(late.status == 422 && late.text().contains("has an owner already"), "n{node}: {}", late.text());
+        ensure!(late.status == 422 && late.text().contains("already has an owner"), "n{node}: {}", late.text());
     }
     let admin = cluster.admin_token()?;
     let another = ask(&cluster.node(2).admin, &admin, "POST", "/admin/v1/setup-links", None).await?;
@@ -79,7 +79,7 @@ async fn an_owner_from_the_command_line_ends_the_setup_link() -> anyhow::Result<
     };
     set_role("owner").await?;
     let late = set_up(&cluster, 1, &link, SITE, "olga").await?;
-    ensure!(late.status == 422 && late.text().contains("has an owner already"), "{}", late.text());
+    ensure!(late.status == 422 && late.text().contains("already has an owner"), "{}", late.text());
     Ok(())
 }
 
@@ -123,7 +123,7 @@ async fn a_first_start_in_a_terminal_ends_with_what_to_do_next() -> anyhow::Resu
     node.wait()?;
     let text = text.with_context(|| String::from_utf8_lossy(&printed.lock().unwrap()).into_owned())?;
     let place = |part: &str| text.find(part).with_context(|| format!("{part} is missing in {text}"));
-    let places = [place("/demo/")?, place("agent add")?, place("admin password: ")?, place("Begin here")?];
+    let places = [place("/demo/")?, place("agent add")?, place("admin password: ")?, place("To get started")?];
     ensure!(places.is_sorted(), "{text}");
     // Bytes of a certificate.
     ensure!(!text.contains("[48, 130"), "{text}");

@@ -49,14 +49,14 @@ async fn status_tells_every_lag_while_healthy_and_a_lost_majority_first() -> any
     let (admin, dir) = (format!("http://{}", cluster.node(3).admin), cluster.node(3).data_dir.display().to_string());
     let shown = cluster.offline(&["status", "--admin", &admin, "--data-dir", &dir], "").await?;
     let first = shown.lines().next().unwrap_or_default();
-    ensure!(first.starts_with("FAILING: n1 and n2 are down.") && first.contains("Start n1 or n2 again"), "{shown}");
+    ensure!(first.starts_with("FAILING: n1 and n2 are down.") && first.contains("Restart n1 or n2"), "{shown}");
     // Commands that change the cluster say the same at once. What this node logs can still be changed.
     let at = ["--admin", &admin, "--data-dir", &dir];
     let agent = ["agent", "add", "--site", "demo", "--name", "ann", "--password-stdin"];
     for command in [&["token", "create"][..], &agent] {
         let refused = cluster.offline(&[command, &at].concat(), "long enough").await.expect_err("no majority");
         let refused = format!("{refused:#}");
-        ensure!(refused.contains("no majority, as n1 and n2 are down: start n1 or n2 again"), "{refused}");
+        ensure!(refused.contains("lost quorum because n1 and n2 are down: restart n1 or n2"), "{refused}");
     }
     let set_log = ["admin", "nodes", "set-log", "n3", "--filter", "node=debug,info"];
     let shown = cluster.offline(&[&set_log[..], &at].concat(), "").await?;
@@ -86,7 +86,7 @@ async fn a_forgotten_or_late_join_makes_no_second_cluster() -> anyhow::Result<()
     other.kill(1);
     let late = [&start[..], &join[..], &["--token", &token]].concat();
     let refused = cluster.offline(&late, "").await.expect_err("the directory is of another cluster");
-    ensure!(format!("{refused:#}").contains("belongs to another cluster"), "{refused:#}");
+    ensure!(format!("{refused:#}").contains("belong to different clusters"), "{refused:#}");
     Ok(())
 }
 

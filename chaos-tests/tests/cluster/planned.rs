@@ -25,7 +25,7 @@ async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() ->
     let status = process.terminate(STOP_WITHIN).await?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     let log = cluster.log_tail(leaving);
-    assert!(log.contains("handed its leaders over") && log.contains("kept=0"), "{log}");
+    assert!(log.contains("transferred shard leadership") && log.contains("kept=0"), "{log}");
     let others = cluster.status(if leaving == 1 { 2 } else { 1 }).await?;
     assert_eq!(others.led_by(leaving), [] as [u64; 0], "somebody else leads each of {shards:?} already");
     load.talk(1_500, TALK_WITHIN).await?;
@@ -97,7 +97,7 @@ async fn a_removed_node_moves_all_it_has_ends_and_is_refused_for_ever() -> anyho
     assert!(!status.success() && log.contains("this node was removed from the cluster"), "{log}");
     cluster.forget(leaving);
     let refused = cluster.command(&["admin", "remove", "n3"], "").await.expect_err("three nodes are the least");
-    assert!(format!("{refused:#}").contains("nowhere to go"), "{refused:#}");
+    assert!(format!("{refused:#}").contains("fewer than three active nodes"), "{refused:#}");
     let tally = oracle::check(&cluster, &load).await?;
     println!("removed n{leaving}: {tally:?}");
     Ok(())

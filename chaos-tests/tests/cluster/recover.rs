@@ -109,7 +109,7 @@ async fn recover(dead: &Dead, survivors: &[u64], place: u64) -> anyhow::Result<C
     let before = survivors.iter().map(|number| image(&dead.cluster.node(*number).data_dir));
     let before = before.collect::<anyhow::Result<Vec<_>>>()?;
     let refused = cluster.offline(&args, "some other name\n").await.expect_err("another name was given");
-    ensure!(format!("{refused:#}").contains("nothing was done") && !into.exists(), "{refused:#}");
+    ensure!(format!("{refused:#}").contains("nothing was changed") && !into.exists(), "{refused:#}");
     let text = cluster.offline(&args, &format!("{}\n", dead.name)).await?;
     println!("{}", text.trim());
     for (number, before) in survivors.iter().zip(before) {
@@ -153,7 +153,7 @@ async fn one_directory_of_three_becomes_a_cluster_again_and_the_dead_are_refused
     // An old node comes back. Alone it is no majority, and the recovered node must not help it to become one.
     dead.cluster.spawn(1).await?;
     let refused = wait::until("the old node is refused", REFUSED_WITHIN, async || {
-        dead.cluster.log_tail(1).contains("started over without this node").then_some(())
+        dead.cluster.log_tail(1).contains("recreated without this node").then_some(())
     });
     refused.await.with_context(|| dead.cluster.log_tail(1))?;
     let lost = check_recovered(&dead, &mut cluster).await?;

@@ -102,7 +102,7 @@ async fn a_build_that_is_too_old_or_too_new_for_its_directory_ends_and_says_whic
         let log = cluster.log_tail(1);
         let speaks = Versions::MINE;
         let told = format!(
-            "the data directory is at version {wrong}; this build speaks {speaks}: start one that speaks {wrong}"
+            "the data directory is at version {wrong}, but this build supports {speaks}: use a build that supports version {wrong}"
         );
         ensure!(!status.success() && log.contains(&told), "{status}: {log}");
     }

@@ -197,13 +197,14 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     assert_eq!(up.counted_by_all("chat_next_tally_total").await?, 0, "nothing new before it is in force");
     let refused = up.cluster.command(&["admin", "upgrade", "finalize"], "").await.expect_err("two are old");
     let refused = format!("{refused:#}");
-    assert!(refused.contains("n3, n4 do not speak a newer version"), "{refused}");
+    assert!(refused.contains("must be upgraded first: n3, n4"), "{refused}");
     up.change(3, &new).await?;
     up.change(fourth, &new).await?;
     restored::wait_whole(&up.cluster, SOON).await?;
 
-    let refused =
-        format!("at version {NEXT}; this build speaks {VERSION_MIN} to {VERSION_MAX}: start one that speaks {NEXT}");
+    let refused = format!(
+        "at version {NEXT}, but this build supports {VERSION_MIN} to {VERSION_MAX}: use a build that supports version {NEXT}"
+    );
     // One node is down while the version comes into force. Its directory has no mark of that, so its peers must tell it.
     let process = up.cluster.process(fifth).context("not running")?;
     process.terminate(STOP_WITHIN).await?;

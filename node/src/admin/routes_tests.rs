@@ -20,7 +20,7 @@ fn no_two_forms_of_the_document_have_one_name() {
 
 #[test]
 fn the_guide_holds_the_table_of_routes() {
-    guide_holds("ADMIN.md", &table(), |route| format!("{} | `{}`", role_name(route.access), route.words));
+    guide_holds("ROUTES.md", &table(), |route| format!("{} | `{}`", role_name(route.access), route.words));
 }
 
 #[test]

@@ -3,10 +3,11 @@
 use super::line_of_all;
 use std::path::Path;
 
-const GUIDES: [&str; 10] = [
+const GUIDES: [&str; 11] = [
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
+    "docs/BACKUP.md",
     "docs/PACKAGES.md",
     "docs/MEASUREMENTS.md",
     "docs/AUDIT.md",

@@ -83,6 +83,6 @@ mod tests {
             assert_eq!(read(body.clone()).await, Ok(json!({ "name": "Zoë" })), "{body:?}");
         }
         let old = read(b"{\"name\": \"Zo\xeb\"}".to_vec()).await;
-        assert_eq!(old, Err("the body is not UTF-8: save the file again with the encoding UTF-8".to_owned()));
+        assert_eq!(old, Err("the body is not UTF-8: save the file with UTF-8 encoding".to_owned()));
     }
 }

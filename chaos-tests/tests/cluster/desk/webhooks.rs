@@ -231,7 +231,7 @@ async fn a_webhook_reaches_nothing_within_unless_the_operator_allows_it() -> any
             (lag["tries"].as_u64()? >= 2).then_some(lag["why"].as_str()?.to_owned())
         });
         let why = why.await?;
-        ensure!(why.contains("not on the internet"), "{name}: {why}");
+        ensure!(why.contains("is not public"), "{name}: {why}");
     }
     ensure!(inside.connections() == 0, "somebody came in");
     ensure!(outside.connections() > 0 && outside.deliveries().len() >= 2);

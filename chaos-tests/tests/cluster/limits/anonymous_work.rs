@@ -29,7 +29,11 @@ async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result
     ensure!(count(400) <= 16 && count(503) > 0, "4 MiB wait for their deadline, the rest is refused: {statuses:?}");
     for (answer, status) in others.into_iter().zip([400, 400, 503]) {
         let answer = answer?;
-        ensure!(answer.status == status && answer.text().contains("did not arrive in time"), "{}", answer.text());
+        ensure!(
+            answer.status == status && answer.text().contains("timed out waiting for the request body"),
+            "{}",
+            answer.text()
+        );
     }
     Ok(())
 }

@@ -95,7 +95,7 @@ async fn the_peer_port_closes_on_what_is_no_peer_and_allocates_nothing_for_it() 
         report.holds(name, wanted, member.reason(&member.way, &hello).await);
     }
     let hello = link_hello(member.cluster, member.node, NodeId(1));
-    let (name, wanted) = ("a member's link without its certificate", "the certificate is not that of this node");
+    let (name, wanted) = ("a member's link without its certificate", "the certificate does not belong to this node");
     report.same(name, wanted, member.reason(&member.stranger, &hello).await);
     let refused = format!("WrongVersion {{ version: {VERSION_MAX} }}");
     let told = format!("{refused} {refused}");
@@ -106,13 +106,13 @@ async fn the_peer_port_closes_on_what_is_no_peer_and_allocates_nothing_for_it() 
     let name = "the longest frame, announced and not sent";
     report.same(name, "closed by this side", member.announces(FRAME_BYTES_MAX as u32).await);
     let name = "a call of garbage, which is answered and leaves the link open";
-    report.same(name, "call not understood", member.garbage_call(&cluster).await);
+    report.same(name, "failed to decode a request", member.garbage_call(&cluster).await);
     check_growth(&mut cluster, before)?;
     let closed = until_closed(&mut silent, SILENCE).await;
     // The node closes the socket before it writes the log line.
     let log = Log { cluster: &cluster };
-    log.line_after(0, "no handshake in time").await?;
-    let logged = log.lines_with("no handshake in time");
+    log.line_after(0, "handshake timed out").await?;
+    let logged = log.lines_with("handshake timed out");
     report.same("silence", "1 line", closed.map(|()| format!("{logged} line")));
     check_still_serves(&cluster).await?;
     report.end(8)
@@ -171,10 +171,10 @@ fn stray_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
         ),
         ("half a handshake", stray_of(hello.len() as u32, &hello[..hello.len() / 2]), "connection lost: early eof"),
         ("half the magic", MAGIC[..4].to_vec(), "connection lost: early eof"),
-        ("an empty handshake", message_of(b""), "handshake message not understood: no bytes"),
+        ("an empty handshake", message_of(b""), "invalid handshake message: no bytes"),
         ("a message of another kind", message_of(&foreign_tag), "tag 41 where 40 was expected"),
-        ("a handshake with a byte changed", message_of(&flipped), "handshake message not understood: not decodable"),
-        ("a handshake with a byte too many", message_of(&longer), "1 bytes left over"),
+        ("a handshake with a byte changed", message_of(&flipped), "invalid handshake message: cannot decode"),
+        ("a handshake with a byte too many", message_of(&longer), "1 trailing bytes"),
     ]
 }
 
@@ -190,8 +190,8 @@ fn link_cases() -> Vec<(&'static str, Vec<u8>, &'static str)> {
             "frame of 4294967295 bytes is longer than the limit of 25165824",
         ),
         ("a message kind that is not there", unknown_kind, "unknown message kind 99"),
-        ("a message longer than its frame", too_long, "frame is cut short"),
-        ("a frame that ends in a message's head", [&3u32.to_le_bytes()[..], b"abc"].concat(), "frame is cut short"),
+        ("a message longer than its frame", too_long, "frame is truncated"),
+        ("a frame that ends in a message's head", [&3u32.to_le_bytes()[..], b"abc"].concat(), "frame is truncated"),
     ]
 }
 
@@ -292,7 +292,7 @@ impl Member {
         let (token, address) = (self.token.clone(), self.address.clone());
         let (protocol_min, protocol_max) = (VERSION_MIN, VERSION_MAX);
         let old_join = Hello::Join { token, request: 1, address, protocol_min, protocol_max };
-        let no_request = "the certificate request is of no use";
+        let no_request = "invalid certificate request";
         vec![
             (
                 "a foreign cluster id",
@@ -314,10 +314,10 @@ impl Member {
             (
                 "a join token that was spent",
                 self.join_hello(&self.token, 2, self.certificate_request.clone()),
-                "this join token was used already",
+                "this join token was already used",
             ),
             ("a repeat without a certificate request", self.join_hello(&self.token, 1, Vec::new()), no_request),
-            ("a join without a certificate request", old_join, "this cluster asks for a certificate request"),
+            ("a join without a certificate request", old_join, "this cluster requires a certificate request"),
         ]
     }
 
@@ -377,7 +377,7 @@ impl Member {
 
     /// Sends two calls of garbage for a shard's leader. The second one shows that the link still carries messages.
     async fn garbage_call(&self, cluster: &Cluster) -> anyhow::Result<String> {
-        let (log, part) = (Log { cluster }, "call not understood");
+        let (log, part) = (Log { cluster }, "failed to decode a request");
         let before = log.lines_with(part);
         let mut stream = self.link().await?;
         for _ in 0..2 {

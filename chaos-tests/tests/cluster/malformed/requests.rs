@@ -30,25 +30,25 @@ const FOR_CLIENTS: &[Case] = &[
     ("an unknown site", "POST /v1/sites/nowhere/visitors", "", "", "404 not_found: no such site"),
     ("a site that is not UTF-8", "POST /v1/sites/%ff%00/visitors", "", "", "404 not_found: no such site"),
     ("visitors with GET", "GET /v1/sites/demo/visitors", "", "", "405 method_not_allowed: use POST"),
-    ("visitors with words", VISITORS, JSON, "hello", "400 malformed: the body is not JSON"),
+    ("visitors with words", VISITORS, JSON, "hello", "400 malformed: the body is not valid JSON"),
     ("visitors with a list", VISITORS, JSON, "[]", "400 bad_request: the body must be an object"),
     ("visitors with a form", VISITORS, "", "a=b", "415 unsupported_media: the body must be application/json"),
     ("a login with PUT", "PUT /v1/agents/login", JSON, "{}", "405 method_not_allowed: use POST"),
-    ("a login without a body", LOGIN, JSON, "", "400 malformed: the body is not JSON"),
-    ("a login that is cut off", LOGIN, JSON, r#"{"site":"demo","na"#, "400 malformed: the body is not JSON"),
+    ("a login without a body", LOGIN, JSON, "", "400 malformed: the body is not valid JSON"),
+    ("a login that is cut off", LOGIN, JSON, r#"{"site":"demo","na"#, "400 malformed: the body is not valid JSON"),
     (
         "a login without a password",
         LOGIN,
         JSON,
         r#"{"site":"demo","name":"ann"}"#,
-        "400 bad_request: a field is missing or of the wrong type",
+        "400 bad_request: a field is missing or has the wrong type",
     ),
     (
         "a login with a number as password",
         LOGIN,
         JSON,
         r#"{"site":"demo","name":"ann","password":1}"#,
-        "400 bad_request: a field is missing or of the wrong type",
+        "400 bad_request: a field is missing or has the wrong type",
     ),
     (
         "a login as plain text",
@@ -62,21 +62,21 @@ const FOR_CLIENTS: &[Case] = &[
         LOGIN,
         JSON,
         r#"{"site":"demo","name":"ann","password":"x"}"#,
-        "401 unauthorized: name or password is wrong",
+        "401 unauthorized: incorrect username or password",
     ),
     (
         "a login of nobody",
         LOGIN,
         JSON,
         r#"{"site":"demo","name":"nobody","password":"x"}"#,
-        "401 unauthorized: name or password is wrong",
+        "401 unauthorized: incorrect username or password",
     ),
     (
         "a login at an unknown site",
         LOGIN,
         JSON,
         r#"{"site":"nowhere","name":"ann","password":"x"}"#,
-        "401 unauthorized: name or password is wrong",
+        "401 unauthorized: incorrect username or password",
     ),
     ("a socket with POST", "POST /v1/ws", "", "", "405 method_not_allowed: use GET"),
     (
@@ -84,7 +84,7 @@ const FOR_CLIENTS: &[Case] = &[
         "GET /v1/ws",
         UPGRADE,
         "",
-        "400 bad_request: offer the subprotocol everdesk.v1.json",
+        "400 bad_request: the client must request the WebSocket subprotocol everdesk.v1.json",
     ),
     ("readiness with POST", "POST /health/ready", "", "", "405 method_not_allowed: use GET"),
     ("the metrics with DELETE", "DELETE /metrics", "", "", "405 method_not_allowed: use GET"),
@@ -92,16 +92,16 @@ const FOR_CLIENTS: &[Case] = &[
 
 /// Name, headers in addition to the subprotocol, and part of the message.
 const HANDSHAKES: &[(&str, &str, &str)] = &[
-    ("a socket without an upgrade", "", "400 bad_request: this is no WebSocket handshake: "),
+    ("a socket without an upgrade", "", "400 bad_request: invalid WebSocket handshake: "),
     (
         "a socket of WebSocket version 6",
         "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: AAAA\r\nSec-WebSocket-Version: 6\r\n",
-        "400 bad_request: this is no WebSocket handshake: ",
+        "400 bad_request: invalid WebSocket handshake: ",
     ),
     (
         "a socket without a key",
         "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n",
-        "400 bad_request: this is no WebSocket handshake: ",
+        "400 bad_request: invalid WebSocket handshake: ",
     ),
 ];
 
@@ -147,8 +147,8 @@ async fn malformed_requests_get_a_status_and_a_code_each() -> anyhow::Result<()>
     report.same("a login above 16 KiB in chunks", too_large, got.map(|answer| line_of(&answer)));
     let bomb = format!(r#"{{"x":{}"#, "[".repeat(CLIENT_BODY_MAX - 5));
     let bomb = ask(addr, LOGIN, JSON, &bomb).await;
-    report.same("a depth bomb", "400 malformed: the body is not JSON", bomb.map(|answer| line_of(&answer)));
-    report.same("a crowd of logins", "401 unauthorized: name or password is wrong", crowd(addr).await);
+    report.same("a depth bomb", "400 malformed: the body is not valid JSON", bomb.map(|answer| line_of(&answer)));
+    report.same("a crowd of logins", "401 unauthorized: incorrect username or password", crowd(addr).await);
     report.same("an eleventh wrong password", "429 rate_limited: too many failed logins", guesses(addr).await);
     check_still_serves(&cluster).await?;
     report.end(10)
@@ -216,7 +216,13 @@ const FOR_ADMINS: &[Case] = &[
         "400 Json deserialize error: unknown variant `tired`",
     ),
     ("a state for meta alone", NODE_1, JSON, r#"{"state":"removed"}"#, "400 Json deserialize error: unknown variant"),
-    ("the only node drained", NODE_1, JSON, r#"{"state":"draining"}"#, "422 no other node could serve the clients"),
+    (
+        "the only node drained",
+        NODE_1,
+        JSON,
+        r#"{"state":"draining"}"#,
+        "422 no other node is available to serve clients",
+    ),
     ("a site as plain text", SITES, "", "{}", "415 the body must be application/json"),
     ("a site that is not JSON", SITES, JSON, "{", "400 Json deserialize error: EOF while parsing"),
     ("a site without a name", SITES, JSON, "{}", "400 Json deserialize error: missing field `name`"),
@@ -227,7 +233,13 @@ const FOR_ADMINS: &[Case] = &[
         r#"{"name":"a","b":1}"#,
         "400 Json deserialize error: unknown field `b`",
     ),
-    ("a site without letters", SITES, JSON, r#"{"name":""}"#, "422 a site's name has 1 to 64 letters, digits or -_.@"),
+    (
+        "a site without letters",
+        SITES,
+        JSON,
+        r#"{"name":""}"#,
+        "422 the site name must be 1 to 64 letters, digits or -_.@",
+    ),
     (
         "an agent of an unknown site",
         AGENTS,
@@ -240,7 +252,7 @@ const FOR_ADMINS: &[Case] = &[
         AGENTS,
         JSON,
         r#"{"site":"demo","name":"a n n","password":"long enough"}"#,
-        "422 an agent's name has 1 to 64 letters, digits or -_.@",
+        "422 the agent name must be 1 to 64 letters, digits or -_.@",
     ),
     (
         "an agent with a short password",

@@ -75,7 +75,11 @@ const OPEN: &[(&str, &str, &str)] = &[
         r#"{"id":6,"close":{"session":"OTHER"}}"#,
         "6 forbidden: this session is not yours",
     ),
-    ("a second hello", r#"{"id":7,"hello":{"token":"t","device":"d"}}"#, "7 already_hello: this socket has said hello"),
+    (
+        "a second hello",
+        r#"{"id":7,"hello":{"token":"t","device":"d"}}"#,
+        "7 already_hello: hello was already sent on this connection",
+    ),
     (
         "a send that skips numbers",
         r#"{"id":8,"send":{"session":"OWN","cid":"c","text":"x","n":5}}"#,
@@ -158,7 +162,11 @@ async fn protocol_breakers_are_told_why_and_disconnected() -> anyhow::Result<()>
     report.same(name, "- malformed: the frame is not JSON", fault_then_hello(&cluster).await);
     let told = line_of(&silent.next(SILENCE).await?);
     let closed = line_of(&silent.next(SOON).await?);
-    report.same("silence", "- hello_timeout: no hello within 5 s; closed 1008", Ok(format!("{told}; {closed}")));
+    report.same(
+        "silence",
+        "- hello_timeout: no hello frame was received within 5 seconds; closed 1008",
+        Ok(format!("{told}; {closed}")),
+    );
     check_still_serves(&cluster).await?;
     report.end(16)
 }

@@ -297,7 +297,8 @@ impl Everybody {
             let answer = ask(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
             let is_known = answer.status == route.success.0 || route.refusals().contains(&answer.status);
             // The conversation belongs to somebody else or to nobody, which has nothing to do with roles.
-            let is_of_others = IN_ONE_S_OWN.contains(&route.words) && answer.text().contains("is not yours");
+            let is_of_others = IN_ONE_S_OWN.contains(&route.words)
+                && ["is not yours", "not assigned to you"].iter().any(|part| answer.text().contains(part));
             if !is_known || matches!(answer.status, 401 | 403) && !is_of_others {
                 wrong.push(format!("{} is for {who}: {} {}", route.words, answer.status, answer.text()));
             }

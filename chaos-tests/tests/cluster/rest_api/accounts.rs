@@ -319,7 +319,11 @@ async fn a_site_keeps_an_owner() -> anyhow::Result<()> {
     ];
     for (method, path, body) in &leaves {
         let answer = ask(addr, &token, method, path, body.as_ref()).await?;
-        ensure!(answer.status == 422 && answer.text().contains("no owner"), "{method} {path}: {}", answer.text());
+        ensure!(
+            answer.status == 422 && answer.text().contains("must have an owner"),
+            "{method} {path}: {}",
+            answer.text()
+        );
     }
     person(&cluster, SITE, "ned", "owner").await?;
     let answer = ask(addr, &token, "PUT", &role, Some(&json!({ "role": "admin" }))).await?;

@@ -7,7 +7,7 @@ use proto::client::Party;
 use serde_json::Deserializer;
 
 /// What the examples need and a node of a test does not have: the route, and why it refuses.
-const REFUSED: [(&str, &str); 1] = [("/v1/visitors/transcript/mail", "does not know the visitor's address")];
+const REFUSED: [(&str, &str); 1] = [("/v1/visitors/transcript/mail", "has no email address on file")];
 
 #[tokio::test]
 async fn a_node_takes_every_example_of_the_guides() -> anyhow::Result<()> {

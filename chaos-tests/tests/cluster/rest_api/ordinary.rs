@@ -60,7 +60,7 @@ async fn what_a_change_leaves_out_stays() -> anyhow::Result<()> {
     ensure!(team["name"] == "Sales" && team["accept_s"] == 20 && team["helps"] == true, "{team}");
     let nameless = json!({ "accept_s": 1 });
     let new = ask(&site.cluster.node(1).client, &site.owner, "PUT", "/v1/teams/t9", Some(&nameless)).await?;
-    ensure!(new.text().contains("needs a name"), "{}", new.text());
+    ensure!(new.text().contains("name is required"), "{}", new.text());
     Ok(())
 }
 
@@ -88,7 +88,7 @@ async fn a_dry_run_of_the_rules_names_who_would_get_a_visitor() -> anyhow::Resul
     let many: serde_json::Map<String, Value> = (0..33).map(|at| (format!("fact{at}"), json!("x"))).collect();
     let many = json!({ "facts": many });
     let refused = ask(&site.cluster.node(1).client, &site.anns, "POST", "/v1/rules/dry-run", Some(&many)).await?;
-    ensure!(refused.text().contains("at most 32 facts"), "{}", refused.text());
+    ensure!(refused.text().contains("at most 32 entries"), "{}", refused.text());
     Ok(())
 }
 

@@ -151,7 +151,7 @@ async fn of_two_agents_who_invite_at_once_one_does_and_the_answer_is_theirs() ->
         let holder = winner.wait("the inviter has it", |told| told.holder(session)).await?;
         ensure!((holder == bob) == is_bobs);
         let talking = invite(up[1], losers, session, "k-3").await?;
-        ensure!(talking.status == 409 && talking.text().contains("talks"), "{}", talking.text());
+        ensure!(talking.status == 409 && talking.text().contains("already in a conversation"), "{}", talking.text());
         ensure!(visitor.told.lock().events.iter().filter(|event| invited(event)).count() == 1);
         visitor.check()?;
         desk.cluster.restart(&[leader]).await?;
@@ -191,7 +191,7 @@ async fn who_declines_or_is_not_there_is_left_alone(desk: &Desk, addrs: &[String
     });
     gone.await?;
     let absent = invite(&addrs[0], &desk.anns, session, "k-1").await?;
-    ensure!(absent.status == 409 && absent.text().contains("not on the site"), "{}", absent.text());
+    ensure!(absent.status == 409 && absent.text().contains("not currently on the site"), "{}", absent.text());
     // The repetition of an invitation that was sent before still succeeds.
     ensure!(invite(&addrs[2], bobs, session, "k-1").await?.status == 200);
     Ok(())
