@@ -1,7 +1,7 @@
 // Every page of the administration. Each section has an address of its own, and its code comes when it is opened.
 
-import { bolt, shield, tag, users } from '../console/icons.ts'
 import { mail } from '../ui/action-icons.ts'
+import { bolt, shield, tag, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { chart, link, palette, route } from './icons.ts'
 import type { AdminKey } from './words.ts'

@@ -1,4 +1,4 @@
-import type { ConsoleKey } from '../console/words.ts'
+import type { ConsoleKey } from '../ui/console-words.ts'
 import { useSay } from '../ui/say.ts'
 import type { adminEn } from '../ui/words/admin-en.ts'
 import type { adminSystemsEn } from '../ui/words/admin-systems-en.ts'

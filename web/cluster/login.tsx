@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import '../console/login.css'
+import '../ui/login.css'
 import { Icon } from '../ui/icon.tsx'
 import { desk } from '../ui/icons.ts'
 import { type Login, login } from './api/credential.ts'

@@ -1,7 +1,7 @@
 // Every section, in the order of the bar at the side. All of them come with the page: once its node is gone, nothing can be loaded.
 import type { ComponentType } from 'preact'
-import { globe, shield } from '../console/icons.ts'
 import { save } from '../ui/action-icons.ts'
+import { globe, shield } from '../ui/console-icons.ts'
 import type { Role } from './api/types.ts'
 import { Audit } from './audit/audit.tsx'
 import { Backups } from './backups/backups.tsx'

@@ -1,10 +1,24 @@
 // Everything that an agent can do by a key or in the palette, in one table.
 import { check, clock, moon, pen, undo as undoIcon } from '../ui/action-icons.ts'
+import {
+  eye,
+  filter,
+  globe,
+  inbox,
+  keys,
+  layers,
+  note,
+  pass,
+  person,
+  search,
+  star,
+  tag,
+  theme,
+} from '../ui/console-icons.ts'
+import type { ConsoleKey } from '../ui/console-words.ts'
+import { shownTheme, switchTheme } from '../ui/theme.ts'
 import type { ViewId } from './desk/views.ts'
-import { eye, filter, globe, inbox, keys, layers, note, pass, person, search, star, tag, theme } from './icons.ts'
 import type { Screen } from './screen.ts'
-import { shownTheme, switchTheme } from './theme.ts'
-import type { ConsoleKey } from './words.ts'
 
 export interface Act {
   name: ConsoleKey

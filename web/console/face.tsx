@@ -1,6 +1,6 @@
 import type { ComponentProps } from 'preact'
 import { Avatar } from '../ui/avatar.tsx'
-import { personName } from './names.ts'
+import { personName } from '../ui/names.ts'
 import { useDesk } from './use-screen.ts'
 
 /** A colleague's picture, or letters of their name. */

@@ -1,7 +1,7 @@
 import { retry } from '../ui/action-icons.ts'
+import { useWords } from '../ui/console-words.ts'
 import { Icon } from '../ui/icon.tsx'
 import { useDesk } from './use-screen.ts'
-import { useWords } from './words.ts'
 
 /** A lost node or network is one quiet line. */
 export function NetworkLine() {

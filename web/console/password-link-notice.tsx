@@ -1,6 +1,6 @@
+import { useWords } from '../ui/console-words.ts'
 import { useDesk, useScreen } from './use-screen.ts'
 import { until } from './when.ts'
-import { useWords } from './words.ts'
 
 /** Warns of an open password link. It cannot be dismissed, because nothing else informs the account's owner. */
 export function PasswordLinkNotice() {

@@ -1,5 +1,5 @@
 // What is open on the page, and what the agent does there. Everything by which the next conversation opens is decided here.
-import type { WaitingView } from './desk/api-types.ts'
+import type { WaitingView } from '../api/types.ts'
 import type { Desk } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
 import type { Lists } from './desk/lists.ts'

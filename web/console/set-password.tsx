@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
+import { type Account, setPasswordByLink } from '../api/account.ts'
 import { Refused } from '../protocol/api.ts'
 import { Icon } from '../ui/icon.tsx'
 import { desk } from '../ui/icons.ts'
-import { type Account, setPasswordByLink } from './desk/account.ts'
-import './login.css'
-import { passwordProblem } from './password-problem.ts'
-import { type ConsoleKey, useWords } from './words.ts'
+import '../ui/login.css'
+import { passwordProblem } from '../api/password-problem.ts'
+import { type ConsoleKey, useWords } from '../ui/console-words.ts'
 
 interface Props {
   nodes: readonly string[]

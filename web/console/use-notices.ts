@@ -1,9 +1,9 @@
 import { useEffect, useRef } from 'preact/hooks'
+import { useWords } from '../ui/console-words.ts'
+import { visitorName } from '../ui/names.ts'
 import { useStore } from '../ui/store.ts'
-import { visitorName } from './names.ts'
 import { showByWorker } from './notices/browser.ts'
 import type { Screen } from './screen.ts'
-import { useWords } from './words.ts'
 
 const SOUND = 'everdesk.console.sound'
 const WORDS_CHARS_MAX = 120

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
+import { useWords } from '../ui/console-words.ts'
 import { useStore } from '../ui/store.ts'
 import type { Screen } from './screen.ts'
-import { useWords } from './words.ts'
 
 /** The window's title says how much is new: it is all that is seen of a page behind others. */
 export function useTitle(screen: Screen): void {

@@ -1,6 +1,7 @@
 // Times as lists show them: as short as they can be.
+
+import type { ConsoleSay } from '../ui/console-words.ts'
 import { dayNumber, times } from '../ui/times.ts'
-import type { ConsoleSay } from './words.ts'
 
 type Unit = 'minute' | 'hour' | 'day'
 

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { lazy } from '../ui/lazy.tsx'
 import { useStore } from '../ui/store.ts'
-import './dialogs/dialogs.css'
+import '../ui/dialogs.css'
 import { List } from './list/list.tsx'
 import { useBrowserNotices } from './notices/use-browser-notices.ts'
 import type { Dialog, Screen } from './screen.ts'

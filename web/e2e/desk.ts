@@ -2,7 +2,7 @@
 import { resolve } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { createServer, type ViteDevServer } from 'vite'
-import type { InboxPage } from '../console/desk/api-types.ts'
+import type { InboxPage } from '../api/types.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { openPage } from './browser.ts'
 import { PASSWORD, until } from './cluster.ts'

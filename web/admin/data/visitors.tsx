@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { visitorName } from '../../console/names.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
+import { visitorName } from '../../ui/names.ts'
 import { times } from '../../ui/times.ts'
 import { TextField } from '../parts/form.tsx'
 import { ProblemLine } from '../parts/notice.tsx'

@@ -1,5 +1,5 @@
 // Colleagues out of a table.
-import type { Role } from '../../console/desk/api-types.ts'
+import type { Role } from '../../api/types.ts'
 import { listOf, type TeamSettings } from '../people/people-data.ts'
 import { teamOf } from './canned-import.ts'
 import { type Column, type Fault, narrow, readTable } from './table.ts'

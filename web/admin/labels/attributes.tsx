@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { AttributeView } from '../../console/desk/api-types.ts'
+import type { AttributeView } from '../../api/types.ts'
 import { SelectField, TextField } from '../parts/form.tsx'
 import { Rows } from '../parts/rows.tsx'
 import { Sheet } from '../parts/sheet.tsx'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { LabelView } from '../../console/desk/api-types.ts'
+import type { LabelView } from '../../api/types.ts'
 import { TextField } from '../parts/form.tsx'
 import { Rows } from '../parts/rows.tsx'
 import { Sheet } from '../parts/sheet.tsx'

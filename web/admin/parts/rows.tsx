@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
-import { plus } from '../../console/icons.ts'
 import { pen } from '../../ui/action-icons.ts'
+import { plus } from '../../ui/console-icons.ts'
 import { fits } from '../../ui/find-text.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'

@@ -1,6 +1,7 @@
 // People, their seats and their teams, as the API has them.
-import type { AgentView, Role } from '../../console/desk/api-types.ts'
-import { peopleFrom } from '../../console/desk/people.ts'
+
+import { peopleFrom } from '../../api/people.ts'
+import type { AgentView, Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
 import { useKnown } from '../site/use-site.ts'
 

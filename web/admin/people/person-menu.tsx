@@ -1,6 +1,6 @@
-import type { AgentView } from '../../console/desk/api-types.ts'
-import { logout } from '../../console/icons.ts'
+import type { AgentView } from '../../api/types.ts'
 import { more, stop, undo } from '../../ui/action-icons.ts'
+import { logout } from '../../ui/console-icons.ts'
 import { close } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { link } from '../icons.ts'

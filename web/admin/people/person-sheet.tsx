@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { AgentView } from '../../console/desk/api-types.ts'
+import type { AgentView } from '../../api/types.ts'
 import { TextField } from '../parts/form.tsx'
 import { Sheet } from '../parts/sheet.tsx'
 import { useSite } from '../site/use-site.ts'

@@ -1,4 +1,4 @@
-import type { Role } from '../../console/desk/api-types.ts'
+import type { Role } from '../../api/types.ts'
 import { Checks, SelectField, TextField } from '../parts/form.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Person } from '../../console/desk/api-types.ts'
+import type { Person } from '../../api/types.ts'
 import { Checks, Switch, TextField } from '../parts/form.tsx'
 import { Sheet } from '../parts/sheet.tsx'
 import { useSite } from '../site/use-site.ts'

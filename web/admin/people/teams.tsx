@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
-import { plus } from '../../console/icons.ts'
 import { pen } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Empty, Loaded, Title } from '../parts/section.tsx'
 import { useKnown } from '../site/use-site.ts'

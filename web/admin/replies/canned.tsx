@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { CannedView } from '../../console/desk/api-types.ts'
+import type { CannedView } from '../../api/types.ts'
 import { ImportSheet } from '../import/import-sheet.tsx'
 import { cannedKind } from '../import/kinds.ts'
 import { SelectField, TextField } from '../parts/form.tsx'

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { LabelView, MacroView } from '../../console/desk/api-types.ts'
-import { plus } from '../../console/icons.ts'
+import type { LabelView, MacroView } from '../../api/types.ts'
+import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { SelectField, TextField } from '../parts/form.tsx'

@@ -1,7 +1,7 @@
 // What the administration knows of its site. Each answer is kept under its path until something is written that changes it.
-import { type Account, forgetAccount } from '../../console/desk/account.ts'
-import type { AgentView } from '../../console/desk/api-types.ts'
-import { type Method, SiteApi } from '../../console/desk/site-api.ts'
+import { type Account, forgetAccount } from '../../api/account.ts'
+import { type Method, SiteApi } from '../../api/site-api.ts'
+import type { AgentView } from '../../api/types.ts'
 import { type Problem, problemOf } from './problem.ts'
 
 /** What a path answered last. Both parts are null until then. */

@@ -1,7 +1,7 @@
 // The whole administration on a site in memory: `states.html?state=people&theme=dark&locale=zh-CN`; without a state, links to all.
 // Tests take their pictures and look for barriers here. Not shipped.
 import { render } from 'preact'
-import { keepAccount } from '../../console/desk/account.ts'
+import { keepAccount } from '../../api/account.ts'
 import { App } from '../app.tsx'
 import { beginSetUp } from '../set-up.tsx'
 import { FakeApi } from '../testing/fake-api.ts'

@@ -1,9 +1,9 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { barriers, Screens, tooWideEitherWay } from '../../e2e/screens.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import type { Word } from '../../ui/words.ts'
-import { barriers, Screens, tooWideEitherWay } from '../../widget/states/screens.ts'
 import { settingsIn } from '../settings-index.ts'
 import { states } from './states.ts'
 

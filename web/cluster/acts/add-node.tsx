@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { plus } from '../../console/icons.ts'
+import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Modal } from '../../ui/modal.tsx'
 import { ProblemLine } from '../parts/problem-line.tsx'

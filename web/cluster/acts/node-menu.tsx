@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { pass, plus } from '../../console/icons.ts'
 import { more } from '../../ui/action-icons.ts'
+import { pass, plus } from '../../ui/console-icons.ts'
 import { close } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import type { NodeView } from '../api/types.ts'

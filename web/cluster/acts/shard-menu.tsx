@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { pass, star } from '../../console/icons.ts'
 import { down } from '../../ui/action-icons.ts'
+import { pass, star } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import type { ClusterView, ShardView } from '../api/types.ts'

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, Screens, tooWideEitherWay } from '../../widget/states/screens.ts'
+import { barriers, Screens, tooWideEitherWay } from '../../e2e/screens.ts'
 import { states } from './states.ts'
 
 let screens: Screens

@@ -1,9 +1,10 @@
 // What lists say of sessions that the inbox does not list: who is on the site, who was mentioned, where something was found.
 // It is asked for when they are in sight, many at a time.
+
+import type { SiteApi } from '../../api/site-api.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { reuse } from '../../protocol/reuse.ts'
 import { type Line, lineFrom } from './line.ts'
-import type { SiteApi } from './site-api.ts'
 
 const SESSIONS_MAX = 100
 const FRESH_MS = 10_000

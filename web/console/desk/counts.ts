@@ -1,8 +1,9 @@
 // How many conversations wait, are open or laid aside, by team and saved view, and how many visitors are on the site.
+
+import type { SiteApi } from '../../api/site-api.ts'
+import type { CountsView, InboxPage } from '../../api/types.ts'
 import { reuse } from '../../protocol/reuse.ts'
-import type { CountsView, InboxPage } from './api-types.ts'
 import { paced } from './pace.ts'
-import type { SiteApi } from './site-api.ts'
 import { isCounted, isSearch, queryOf, type SavedView } from './views.ts'
 
 export interface Figures {

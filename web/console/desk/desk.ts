@@ -1,5 +1,10 @@
 // An agent's desk: their seat and offers, the conversations that they have, and everybody they work with. What is written goes
 // over HTTP (see sender.ts); the socket tells what happens.
+
+import { type Account, forgetAccount, keepAccount } from '../../api/account.ts'
+import { askPeople } from '../../api/people.ts'
+import { isTemporary, SiteApi } from '../../api/site-api.ts'
+import type { ConversationView, DeskView, LabelView, Person, ProfileView, Role } from '../../api/types.ts'
 import type { InboxChanges, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
 import { Fallback } from '../../protocol/fallback.ts'
@@ -10,14 +15,10 @@ import { reuse } from '../../protocol/reuse.ts'
 import { lateStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
 import { onWake } from '../../protocol/wake.ts'
-import { type Account, forgetAccount, keepAccount } from './account.ts'
-import type { ConversationView, DeskView, LabelView, Person, ProfileView, Role } from './api-types.ts'
 import { Drafts } from './drafts.ts'
 import type { Line } from './line.ts'
 import { paced } from './pace.ts'
-import { askPeople } from './people.ts'
 import { Replies } from './replies.ts'
-import { isTemporary, SiteApi } from './site-api.ts'
 import { Talk } from './talk.ts'
 
 const LOOK_EVERY_MS = 5000

@@ -1,9 +1,10 @@
 // The conversations of one view, as a node lists them. Invariant: what is held is the beginning of the view in its order,
 // without gaps; lines that changed move, come and go as they are told, and a new look at the node mends what was missed.
+
+import type { SiteApi } from '../../api/site-api.ts'
+import type { InboxPage } from '../../api/types.ts'
 import { reuse } from '../../protocol/reuse.ts'
-import type { InboxPage } from './api-types.ts'
 import { type Line, lineFrom, mergeLines } from './line.ts'
-import type { SiteApi } from './site-api.ts'
 import { compareBy, type Filters, fits, type Order, queryOf } from './views.ts'
 
 const PAGE_MIN = 50

@@ -1,7 +1,8 @@
 // One conversation as a list shows it.
+
+import type { ConversationView } from '../../api/types.ts'
 import type { LineView, SessionState } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
-import type { ConversationView } from './api-types.ts'
 
 export interface Line {
   session: string

@@ -1,9 +1,10 @@
 // The list that is shown, whichever view it is. The inbox of the site is held and kept true (see inbox.ts); the agent's own
 // conversations are known from the socket alone; what else a line says is asked for session by session (asked-lines.ts).
+
+import type { HitView, OnlineView } from '../../api/types.ts'
 import type { InboxChanges } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { reuse } from '../../protocol/reuse.ts'
-import type { HitView, OnlineView } from './api-types.ts'
 import { AskedLines } from './asked-lines.ts'
 import { Counts, type Figures } from './counts.ts'
 import type { Desk } from './desk.ts'

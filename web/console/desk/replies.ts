@@ -1,6 +1,7 @@
 // Canned replies and macros: asked for when somebody wants one, and kept for a while.
-import type { CannedView, MacroView } from './api-types.ts'
-import type { SiteApi } from './site-api.ts'
+
+import type { SiteApi } from '../../api/site-api.ts'
+import type { CannedView, MacroView } from '../../api/types.ts'
 
 const FRESH_MS = 60_000
 

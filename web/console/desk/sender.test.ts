@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest'
+import { SiteApi } from '../../api/site-api.ts'
 import type { ServerFrame } from '../../protocol/frames.ts'
 import { Sender } from './sender.ts'
-import { SiteApi } from './site-api.ts'
 
 afterEach(() => void vi.unstubAllGlobals())
 

@@ -1,8 +1,9 @@
 // Carries what the outbox holds to the site's API, one after the other and each until it is answered. It goes under its `cid`
 // as `Idempotency-Key`, so it is there once, however often and from whichever tab it is sent.
+
+import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import { Refused, retryAfterMs } from '../../protocol/api.ts'
 import type { ServerFrame, Verbs } from '../../protocol/frames.ts'
-import { isTemporary, type SiteApi } from './site-api.ts'
 
 const PAUSE_MS_MIN = 200
 const PAUSE_MS_MAX = 5000

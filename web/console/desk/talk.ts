@@ -1,5 +1,8 @@
 // One session as the console holds it: what happened in it, what the agent has not sent yet, who writes and who has read.
 // Invariant: the events are those of the server, without gaps; what the socket does not bring is asked for.
+
+import type { SiteApi } from '../../api/site-api.ts'
+import type { ConversationView } from '../../api/types.ts'
 import { FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import type { VisitorTyping } from '../../protocol/agent-frames.ts'
 import { Refused } from '../../protocol/api.ts'
@@ -11,10 +14,8 @@ import type { Ask } from '../../protocol/session.ts'
 import type { Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
 import { Uploads } from '../../protocol/uploads.ts'
-import type { ConversationView } from './api-types.ts'
 import { afterEvent, isTurn, type Line, lastConversation, lineOf } from './line.ts'
 import { Sender } from './sender.ts'
-import type { SiteApi } from './site-api.ts'
 import { type StoryItem, story } from './story.ts'
 
 const PAGE = 100

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { keysOf } from '../../ui/keys.ts'
 import { type Act, acts } from '../acts.ts'
 import { hasSingleKeys, setSingleKeys } from '../use-keys.ts'
 import { useScreen } from '../use-screen.ts'
-import { type ConsoleKey, useWords } from '../words.ts'
 import { Modal } from './picker.tsx'
 
 const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [

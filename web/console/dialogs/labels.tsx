@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks'
 import { check } from '../../ui/action-icons.ts'
+import { plus, tag } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
 import { fits } from '../../ui/find-text.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
 import { plainName } from '../../ui/text.ts'
-import { plus, tag } from '../icons.ts'
 import { LabelDot } from '../label-dot.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useWords } from '../words.ts'
 import { Picker } from './picker.tsx'
 
 /** Puts labels on the open conversation and takes them off. */

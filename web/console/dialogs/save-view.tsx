@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
+import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
 import { filtersOf } from '../desk/views.ts'
 import { chipsOf } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useWords } from '../words.ts'
 import { Modal } from './picker.tsx'
 
 const NAME_CHARS_MAX = 60

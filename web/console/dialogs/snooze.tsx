@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import { clock, moon } from '../../ui/action-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
 import { fits } from '../../ui/find-text.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { useScreen } from '../use-screen.ts'
 import { until } from '../when.ts'
-import { useWords } from '../words.ts'
 import { Picker } from './picker.tsx'
 
 const HOUR_MS = 3_600_000

@@ -1,13 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { SeatView } from '../../api/types.ts'
 import { clock } from '../../ui/action-icons.ts'
+import { pass, users } from '../../ui/console-icons.ts'
+import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { fits } from '../../ui/find-text.ts'
+import { personName } from '../../ui/names.ts'
 import type { Option } from '../../ui/picker.tsx'
-import type { SeatView } from '../desk/api-types.ts'
 import { Face } from '../face.tsx'
-import { pass, users } from '../icons.ts'
-import { personName } from '../names.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { type ConsoleSay, useWords } from '../words.ts'
 import { Picker } from './picker.tsx'
 
 /** To a team, to a colleague who is there and has room, or back to the queue; perhaps with a note. */

@@ -1,10 +1,11 @@
 // What narrows a list, in words: one chip each, which can be taken away.
+
+import type { Person, TeamView } from '../../api/types.ts'
+import type { ConsoleKey, ConsoleSay } from '../../ui/console-words.ts'
+import { personName } from '../../ui/names.ts'
 import { plainName, shorten } from '../../ui/text.ts'
 import { times } from '../../ui/times.ts'
-import type { Person, TeamView } from '../desk/api-types.ts'
 import type { Filters } from '../desk/views.ts'
-import { personName } from '../names.ts'
-import type { ConsoleKey, ConsoleSay } from '../words.ts'
 
 export interface Chip {
   /** The filters that it stands for. */

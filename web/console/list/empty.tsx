@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact'
+import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { desk } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useWords } from '../words.ts'
 
 /** An empty list says so in a sentence, with the next useful act. */
 export function Empty() {

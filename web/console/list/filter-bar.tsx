@@ -1,9 +1,9 @@
+import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
 import { filtersOf } from '../desk/views.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useWords } from '../words.ts'
 import { chipsOf, without } from './chips.ts'
 
 /** What narrows the list that is shown, and whether that is kept as a view. */

@@ -1,11 +1,11 @@
 import { useRef } from 'preact/hooks'
 import type { Offer as Offered } from '../../protocol/agent-frames.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { KeyHint } from '../key-hint.tsx'
-import { visitorName } from '../names.ts'
 import { useNow, useScreen } from '../use-screen.ts'
 import { waited } from '../when.ts'
-import { useWords } from '../words.ts'
 
 const LAST_SECONDS = 10
 const WORDS_CHARS_MAX = 300

@@ -1,14 +1,14 @@
+import type { Person } from '../../api/types.ts'
 import { undo as undoIcon } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { memo } from '../../ui/memo.ts'
-import type { Person } from '../desk/api-types.ts'
+import { personName, visitorName } from '../../ui/names.ts'
 import type { Entry } from '../desk/lists.ts'
-import { personName, visitorName } from '../names.ts'
 import type { Undo } from '../screen.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { until, waited, when } from '../when.ts'
-import { type ConsoleSay, useWords } from '../words.ts'
 import type { Shown } from './steady.ts'
 
 /** From here on somebody waits too long. Sites cannot set it yet. */

@@ -1,6 +1,6 @@
 // Lets this browser get notices while no page of the console is open. The subscription belongs to the login.
-import type { SiteApi } from '../desk/site-api.ts'
-import type { ConsoleSay } from '../words.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { ConsoleSay } from '../../ui/console-words.ts'
 
 /** `none`: this browser cannot, or the page did not come by https. */
 export type Notices = 'on' | 'off' | 'blocked' | 'none'

@@ -1,6 +1,6 @@
 import { beforeEach, expect, it, vi } from 'vitest'
-import type { SiteApi } from '../desk/site-api.ts'
-import { speakConsole } from '../words.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import { speakConsole } from '../../ui/console-words.ts'
 import { allowNotices, type Browser, dropNotices, noticesOf, renewNotices, stopNotices } from './browser.ts'
 import { type ClickEvent, type Notice, type PushEvent, serve, type WorkerScope } from './serve.ts'
 

@@ -1,6 +1,6 @@
 import { useEffect } from 'preact/hooks'
+import { useWords } from '../../ui/console-words.ts'
 import type { Screen } from '../screen.ts'
-import { useWords } from '../words.ts'
 import { renewNotices } from './browser.ts'
 import type { Opened } from './serve.ts'
 

@@ -1,12 +1,12 @@
 import { check, down } from '../../ui/action-icons.ts'
+import { bell, keys, logout, person, shield, theme } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
+import { shownTheme, switchTheme } from '../../ui/theme.ts'
 import { Face } from '../face.tsx'
-import { bell, keys, logout, person, shield, theme } from '../icons.ts'
-import { shownTheme, switchTheme } from '../theme.ts'
 import { hasSound, setSound } from '../use-notices.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useWords } from '../words.ts'
 
 const STATES = ['online', 'busy', 'away'] as const
 

@@ -1,10 +1,10 @@
 import { clock, more } from '../../ui/action-icons.ts'
+import { globe, inbox } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { useStore } from '../../ui/store.ts'
 import type { ViewId } from '../desk/views.ts'
-import { globe, inbox } from '../icons.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { useWords } from '../words.ts'
 
 const PLACES = [
   ['mine', 'con.mine', inbox],

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { Screens } from '../../widget/states/screens.ts'
+import { Screens } from '../../e2e/screens.ts'
 
 let screens: Screens
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 // Texts that mean harm, in every place where people's words are shown: `harmful 0`, `harmful 1`, ...
-import { TEXTS } from '../../widget/states/harmful.ts'
+import { TEXTS } from '../../ui/testing/harmful-texts.ts'
 import type { FakeSite } from '../testing/fake-site.ts'
 import { online, type State } from './states.ts'
 

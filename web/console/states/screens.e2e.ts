@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, harmIn, Screens, tooWide, tooWideEitherWay } from '../../widget/states/screens.ts'
+import { barriers, harmIn, Screens, tooWide, tooWideEitherWay } from '../../e2e/screens.ts'
 import { harmful } from './harmful.ts'
 import { states } from './states.ts'
 

@@ -1,5 +1,5 @@
 // Every screen of the console, as a site and what an agent did there.
-import type { OnlineView } from '../desk/api-types.ts'
+import type { OnlineView } from '../../api/types.ts'
 import type { Screen } from '../screen.ts'
 import { type FakeSite, minutes } from '../testing/fake-site.ts'
 

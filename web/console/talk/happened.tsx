@@ -1,11 +1,11 @@
+import type { Person } from '../../api/types.ts'
+import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { memo } from '../../ui/memo.ts'
+import { personName } from '../../ui/names.ts'
 import { plainName, shorten } from '../../ui/text.ts'
 import { times } from '../../ui/times.ts'
-import type { Person } from '../desk/api-types.ts'
 import type { Happened } from '../desk/story.ts'
-import { personName } from '../names.ts'
 import { until } from '../when.ts'
-import { type ConsoleSay, useWords } from '../words.ts'
 
 interface HappenedProps {
   item: Happened

@@ -1,5 +1,5 @@
+import type { Person } from '../../api/types.ts'
 import { RichText } from '../../ui/rich-text.tsx'
-import type { Person } from '../desk/api-types.ts'
 import { byLength } from './suggest.ts'
 
 /** A note, with the colleagues who were told of it underlined. */

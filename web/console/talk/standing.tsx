@@ -1,10 +1,10 @@
+import { eye } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { personName } from '../../ui/names.ts'
 import type { TalkState } from '../desk/talk.ts'
-import { eye } from '../icons.ts'
-import { personName } from '../names.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { until } from '../when.ts'
-import { useWords } from '../words.ts'
 
 /** Says whose a conversation is when it is not the reader's. */
 export function Standing({ state: { view } }: { state: TalkState }) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Person } from '../desk/api-types.ts'
+import type { Person } from '../../api/types.ts'
 import { choicesFor } from './suggest.ts'
 
 const person = (name: string): Person => ({ agent: name, name, role: 'agent', suspended: false })

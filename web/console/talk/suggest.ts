@@ -1,6 +1,7 @@
 // What the composer offers while somebody writes: canned replies behind `/`, macros behind `\`, colleagues behind `@` in notes.
+
+import type { CannedView, MacroView, Person } from '../../api/types.ts'
 import { fits, split } from '../../ui/find-text.ts'
-import type { CannedView, MacroView, Person } from '../desk/api-types.ts'
 import type { Mode } from '../desk/drafts.ts'
 
 export type Wanted = { kind: 'canned' | 'macro' | 'colleague'; query: string; from: number; to: number }

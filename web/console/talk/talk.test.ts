@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Person } from '../desk/api-types.ts'
+import type { Person } from '../../api/types.ts'
 import { cutAt } from './note-text.tsx'
 import { choicesFor, mentionsIn, wanted } from './suggest.ts'
 

@@ -1,4 +1,4 @@
-import type { SiteApi } from '../desk/site-api.ts'
+import type { SiteApi } from '../../api/site-api.ts'
 
 /** Saves what was said as a page to print or to send. */
 export async function keepTranscript(api: SiteApi, session: string): Promise<void> {

@@ -1,11 +1,11 @@
 import type { Upload } from '../../protocol/state.ts'
 import { file, image } from '../../ui/action-icons.ts'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { fileSize } from '../../ui/sizes.ts'
 import { plainName } from '../../ui/text.ts'
 import type { Talk } from '../desk/talk.ts'
-import { type ConsoleKey, useWords } from '../words.ts'
 
 const WHY: Record<NonNullable<Upload['failure']>, ConsoleKey> = {
   too_large: 'file.big',

@@ -2,12 +2,12 @@
 // - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
 // - Each way to send reads only its own draft, and only a reply has files.
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Mode } from '../desk/drafts.ts'
 import type { Said } from '../desk/story.ts'
 import type { Talk } from '../desk/talk.ts'
 import { useScreen } from '../use-screen.ts'
-import type { ConsoleKey } from '../words.ts'
 import { mentionsIn } from './suggest.ts'
 
 /** A message that is being answered or edited. */

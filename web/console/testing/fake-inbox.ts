@@ -1,6 +1,7 @@
 // The inbox of the site in memory: `GET /v1/inbox`, its counts, and what is told of changes.
+
+import type { CountsView, InboxPage } from '../../api/types.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
-import type { CountsView, InboxPage } from '../desk/api-types.ts'
 import { type Line, lineOf } from '../desk/line.ts'
 import { compareBy, filtersOf, fits, isCounted, type Order } from '../desk/views.ts'
 import type { FakeSession } from './fake-site.ts'

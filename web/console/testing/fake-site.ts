@@ -1,7 +1,5 @@
 // A site with its API and sockets in memory, as far as the console uses them: for tests, and for the page of states.
-import type { Offer, Seat } from '../../protocol/agent-frames.ts'
-import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
-import type { Connect, TransportEvents } from '../../protocol/transport.ts'
+
 import type {
   AgentView,
   AttributeView,
@@ -14,7 +12,10 @@ import type {
   OnlineView,
   Person,
   ProfileView,
-} from '../desk/api-types.ts'
+} from '../../api/types.ts'
+import type { Offer, Seat } from '../../protocol/agent-frames.ts'
+import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
+import type { Connect, TransportEvents } from '../../protocol/transport.ts'
 import type { SavedView } from '../desk/views.ts'
 import { inboxCounts, inboxPage, lineView } from './fake-inbox.ts'
 

@@ -1,9 +1,9 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { AttributeView, ConversationView, OnlineView } from '../../api/types.ts'
+import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { plainName } from '../../ui/text.ts'
-import type { AttributeView, ConversationView, OnlineView } from '../desk/api-types.ts'
 import type { Talk } from '../desk/talk.ts'
 import { useScreen } from '../use-screen.ts'
-import { type ConsoleSay, useWords } from '../words.ts'
 
 /** Said elsewhere on the panel. */
 const KNOWN = new Set(['name', 'email', 'user', 'language', 'country', 'channel'])

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { OnlineView } from '../desk/api-types.ts'
+import type { OnlineView } from '../../api/types.ts'
 import { useScreen } from '../use-screen.ts'
 
 const LOOK_EVERY_MS = 10_000

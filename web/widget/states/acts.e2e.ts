@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Screens } from '../../e2e/screens.ts'
 import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
-import { Screens } from './screens.ts'
 
 let screens: Screens
 beforeAll(async () => {

@@ -1,18 +1,7 @@
 // Texts that mean harm, in every place where people's words are shown: `harmful talk 0`, `harmful home 3`, ...
+import { TEXTS } from '../../ui/testing/harmful-texts.ts'
 import { agent, conversation, ended, file, joined, message, prompt, site, state } from './fixtures.ts'
 import type { Shown } from './states.ts'
-
-export const TEXTS = [
-  '<img src=x onerror="window.harmed=1"><script>window.harmed=1</script>',
-  "\"><svg/onload=window.harmed=1> ' onfocus=window.harmed=1 autofocus x='",
-  'javascript:window.harmed=1 JavaScript://https://a.example/%0Awindow.harmed=1 data:text/html,<script>window.harmed=1</script>',
-  '\u202egpj.exe \u2066\u202e left over \u2067\u202d',
-  'W'.repeat(16_000),
-  '🙂'.repeat(4_000),
-  `https://shop.example/${'very-long-address/'.repeat(100)}?a=<b>&c="d"`,
-  `Z${'\u0301\u0489\u0335\u0360'.repeat(300)}algo`,
-  '{name} {n} $& $1 %s \u0000\u0007\u0085\n\n\n\n\nlast',
-]
 
 function statesOf(text: string): Record<string, Shown> {
   const now = Date.now()

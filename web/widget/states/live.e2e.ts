@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Screens } from '../../e2e/screens.ts'
 import type { ServerFrame, SessionEvent } from '../../protocol/frames.ts'
-import { Screens } from './screens.ts'
 
 const agent = { kind: 'agent', id: 'a1' } as const
 

@@ -1,7 +1,7 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { barriers, harmIn, Screens, tooWide, tooWideEitherWay } from '../../e2e/screens.ts'
 import { harmful } from './harmful.ts'
-import { barriers, harmIn, Screens, tooWide, tooWideEitherWay } from './screens.ts'
 import { states } from './states.ts'
 
 let screens: Screens

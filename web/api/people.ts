@@ -1,7 +1,7 @@
 // Everybody who works at the site, under the names and with the pictures that visitors see of them.
-import { addressOf } from '../../protocol/api.ts'
-import type { AgentView, Person } from './api-types.ts'
+import { addressOf } from '../protocol/api.ts'
 import type { SiteApi } from './site-api.ts'
+import type { AgentView, Person } from './types.ts'
 
 const PAGE = 200
 

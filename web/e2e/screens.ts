@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { build, type PreviewServer, preview } from 'vite'
-import { launch } from '../../e2e/browser.ts'
+import { launch } from './browser.ts'
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-const WEB = resolve(import.meta.dirname, '../..')
+const WEB = resolve(import.meta.dirname, '..')
 const READY_WITHIN_MS = 10_000
 const TRIES_MAX = 3
 /** A page mostly waits, so a few are looked at side by side. */

@@ -1,6 +1,6 @@
-import { useSay } from '../ui/say.ts'
-import type { consoleEn } from '../ui/words/console-en.ts'
-import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word } from '../ui/words.ts'
+import { useSay } from './say.ts'
+import type { consoleEn } from './words/console-en.ts'
+import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word } from './words.ts'
 
 export type ConsoleKey = Key | keyof typeof consoleEn
 export type ConsoleSay = Say<ConsoleKey>
@@ -10,12 +10,12 @@ type ConsoleWords = Readonly<Record<ConsoleKey, Word>>
 /** The widget's words are there, too: parts that both show say them. */
 const loaders: Record<Language, () => Promise<ConsoleWords>> = {
   en: async () => ({
-    ...(await import('../ui/words/en.ts')).en,
-    ...(await import('../ui/words/console-en.ts')).consoleEn,
+    ...(await import('./words/en.ts')).en,
+    ...(await import('./words/console-en.ts')).consoleEn,
   }),
   'zh-CN': async () => ({
-    ...(await import('../ui/words/zh-CN.ts')).zhCN,
-    ...(await import('../ui/words/console-zh-CN.ts')).consoleZhCN,
+    ...(await import('./words/zh-CN.ts')).zhCN,
+    ...(await import('./words/console-zh-CN.ts')).consoleZhCN,
   }),
 }
 

@@ -1,6 +1,6 @@
 // Translates a node's reason for refusing a new password. Nodes give the reason only as an English `detail`.
 import { Refused } from '../protocol/api.ts'
-import type { ConsoleKey } from './words.ts'
+import type { ConsoleKey } from '../ui/console-words.ts'
 
 const REASONS = [
   [/password.* 8 /, 'password.length'],

@@ -1,6 +1,6 @@
 // The API of a site, asked in an agent's name at whichever node answers.
-import { ask, Refused } from '../../protocol/api.ts'
-import { random } from '../../protocol/outbox.ts'
+import { ask, Refused } from '../protocol/api.ts'
+import { random } from '../protocol/outbox.ts'
 
 const PAUSE_MS = 400
 const PAUSE_MS_MAX = 5000

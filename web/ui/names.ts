@@ -1,7 +1,8 @@
 // How people are called on the screen.
-import { plainName, shorten } from '../ui/text.ts'
-import type { Person } from './desk/api-types.ts'
-import type { ConsoleSay } from './words.ts'
+
+import type { Person } from '../api/types.ts'
+import type { ConsoleSay } from './console-words.ts'
+import { plainName, shorten } from './text.ts'
 
 const NAME_CHARS_MAX = 80
 

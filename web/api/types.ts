@@ -1,5 +1,5 @@
 // What the API of a site answers, as far as the console reads it: see docs/REST.md.
-import type { LineView, SessionState } from '../../protocol/agent-frames.ts'
+import type { LineView, SessionState } from '../protocol/agent-frames.ts'
 
 export type Role = 'viewer' | 'agent' | 'supervisor' | 'admin' | 'owner'
 

@@ -1,5 +1,5 @@
 // Who is logged in on this device, and how somebody logs in.
-import { ask } from '../../protocol/api.ts'
+import { ask } from '../protocol/api.ts'
 
 export interface Account {
   site: string

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import type { AgentView } from './api-types.ts'
 import { peopleFrom } from './people.ts'
+import type { AgentView } from './types.ts'
 
 const agent = (id: string, name: string, more: Partial<AgentView> = {}): AgentView => ({
   agent: id,

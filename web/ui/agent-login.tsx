@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
+import { type Account, lastLogin, login } from '../api/account.ts'
 import { Refused } from '../protocol/api.ts'
-import { Icon } from '../ui/icon.tsx'
-import { desk } from '../ui/icons.ts'
-import { type Account, lastLogin, login } from './desk/account.ts'
+import { Icon } from './icon.tsx'
+import { desk } from './icons.ts'
 import './login.css'
-import { type ConsoleKey, useWords } from './words.ts'
+import { type ConsoleKey, useWords } from './console-words.ts'
 
 const WHY: Record<number, ConsoleKey> = { 400: 'in.wrong', 401: 'in.wrong', 404: 'in.wrong', 429: 'in.many' }
 

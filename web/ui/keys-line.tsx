@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact'
-import { type ConsoleKey, useWords } from './words.ts'
+import { type ConsoleKey, useWords } from './console-words.ts'
 
 /** How a picker is used with the keyboard. */
 export function KeysLine({ enter = 'find.do', children }: { enter?: ConsoleKey; children?: ComponentChildren }) {
