@@ -1,5 +1,7 @@
 // What is open on the page, and what the agent does there. Everything by which the next conversation opens is decided here.
+
 import type { WaitingView } from '../api/types.ts'
+import { Observable } from '../protocol/observable.ts'
 import type { Desk } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
 import type { Lists } from './desk/lists.ts'
@@ -49,7 +51,7 @@ export interface ComposerHandle {
 export type Doable =
   'invite' | 'begin' | 'write' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
 
-export class Screen {
+export class Screen extends Observable<ScreenState> {
   readonly desk: Desk
   readonly lists: Lists
   writing: ComposerHandle | null = null
@@ -64,10 +66,10 @@ export class Screen {
     hasVisitor: true,
     refused: null,
   }
-  #listeners = new Set<(state: ScreenState) => void>()
   #undoTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(desk: Desk, lists: Lists) {
+    super()
     this.desk = desk
     this.lists = lists
     // Who only reads has none of their own.
@@ -82,14 +84,9 @@ export class Screen {
     return this.#state
   }
 
-  subscribe(listener: (state: ScreenState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   #set(part: Partial<ScreenState>) {
     this.#state = { ...this.#state, ...part }
-    for (const listener of this.#listeners) listener(this.#state)
+    this.notify(() => this.#state)
   }
 
   // --- where the agent is

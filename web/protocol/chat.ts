@@ -1,9 +1,11 @@
 // The visitor's chat, as pages use it: a state to draw and things to do. What is sent is safe in the outbox at once; the talk
 // with the nodes is in online.ts, which comes a moment later.
+
 import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
 import type { SendBody, SessionEvent } from './frames.ts'
 import { forgetVisitor } from './logout.ts'
+import { Observable } from './observable.ts'
 import type { Online } from './online.ts'
 import { Outbox, random } from './outbox.ts'
 import { reuse } from './reuse.ts'
@@ -63,7 +65,7 @@ const BLANK = {
   canRate: false,
 } as const
 
-export class Chat implements ChatActions {
+export class Chat extends Observable<ChatState> implements ChatActions {
   /** Hears of what happens in the session from now on, once each. */
   onLive: (event: SessionEvent) => void = () => {}
   #options: ChatOptions
@@ -74,11 +76,9 @@ export class Chat implements ChatActions {
   /** Resolves when there is a way to the nodes. */
   #whenOnline: Promise<Online>
   #setOnline: (online: Online) => void = () => {}
-  #listeners = new Set<(state: ChatState) => void>()
   #state: ChatState | null = null
   #told: ChatState | null = null
   #isStale = true
-  #isTelling = false
   #isStopped = false
   #site = UNKNOWN_SITE
   #hasSite = true
@@ -91,6 +91,7 @@ export class Chat implements ChatActions {
   #stopWaking = () => {}
 
   constructor(options: ChatOptions) {
+    super()
     const { base, site, nodes = [], storage, store, locale, onLogoutFinished } = options
     this.#options = options
     this.#nodes = [base, ...nodes]
@@ -149,23 +150,14 @@ export class Chat implements ChatActions {
     return this.#state
   }
 
-  subscribe(listener: (state: ChatState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   #changed() {
     this.#isStale = true
-    if (this.#isTelling) return
-    // A burst of events is one new state.
-    this.#isTelling = true
-    queueMicrotask(() => {
-      this.#isTelling = false
+    this.schedule(() => {
       this.#online?.goOn()
       const { state } = this
       if (state === this.#told) return
       this.#told = state
-      for (const listener of this.#listeners) listener(state)
+      this.notify(() => state)
     })
   }
 

@@ -1,9 +1,11 @@
 // The panel's side of the talk with the page that it is on: what the page wants goes to the chat, what happens in the chat
 // is told to the page. The page's side is loader/.
+
 import { type Early, HELLO, type ToLoader, type ToPanel } from '../loader/messages.ts'
 import type { BootOptions } from '../npm/index.d.ts'
 import { Chat } from './chat.ts'
 import { reportEvents } from './host-events.ts'
+import { Observable } from './observable.ts'
 
 /** What the page around the panel wants. */
 export interface HostState {
@@ -96,13 +98,13 @@ type Commands = {
     : never
 }
 
-class Host implements HostActions {
+class Host extends Observable<HostState> implements HostActions {
   state: HostState
   #chat: Chat
   #port: MessagePort | null
-  #listeners = new Set<(state: HostState) => void>()
 
   constructor(chat: Chat, port: MessagePort | null, { locale, theme }: Pick<HostState, 'locale' | 'theme'>) {
+    super()
     this.#chat = chat
     this.#port = port
     this.state = { view: port ? 'closed' : 'open', isFullScreen: !port, locale, theme, prefill: null }
@@ -118,11 +120,6 @@ class Host implements HostActions {
 
   tell(...message: ToLoader): void {
     this.#port?.postMessage(message)
-  }
-
-  subscribe(listener: (state: HostState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
   }
 
   close(): void {
@@ -143,7 +140,7 @@ class Host implements HostActions {
 
   #set(change: Partial<HostState>) {
     this.state = { ...this.state, ...change }
-    for (const listener of this.#listeners) listener(this.state)
+    this.notify(() => this.state)
   }
 
   /** Does what the page says. */

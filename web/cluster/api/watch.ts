@@ -1,5 +1,6 @@
 // Looks at the cluster again and again while the page is seen, and keeps what was seen last.
 // Invariant: a node that does not answer leads nothing in `state`.
+import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../ui/store.ts'
 import { type Door, doors } from './doors.ts'
 import { LeadersSeen } from './leaders-seen.ts'
@@ -44,11 +45,10 @@ const BEGINNING: ClusterState = {
   downSince: {},
 }
 
-export class ClusterWatch implements Store<ClusterState> {
+export class ClusterWatch extends Observable<ClusterState> implements Store<ClusterState> {
   readonly operators: Operators
   state = BEGINNING
   readonly #onLogout: () => void
-  readonly #listeners = new Set<(state: ClusterState) => void>()
   readonly #seen = new LeadersSeen()
   #timers: ReturnType<typeof setInterval>[] = []
   #looks = 0
@@ -57,6 +57,7 @@ export class ClusterWatch implements Store<ClusterState> {
   #historyAt = 0
 
   constructor(operators: Operators, onLogout: () => void) {
+    super()
     this.operators = operators
     this.#onLogout = onLogout
   }
@@ -74,12 +75,7 @@ export class ClusterWatch implements Store<ClusterState> {
   stop(): void {
     for (const timer of this.#timers) clearInterval(timer)
     document.removeEventListener('visibilitychange', this.#lookAgain)
-    this.#listeners.clear()
-  }
-
-  subscribe(listener: (state: ClusterState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    this.clearListeners()
   }
 
   readonly #lookAgain = () => {
@@ -88,7 +84,7 @@ export class ClusterWatch implements Store<ClusterState> {
 
   #set(next: Partial<ClusterState>) {
     this.state = { ...this.state, ...next }
-    for (const listener of this.#listeners) listener(this.state)
+    this.notify(() => this.state)
   }
 
   /** Asks now. Also after something was done, so that it is seen at once. */

@@ -10,6 +10,7 @@ import { Connection } from '../../protocol/connection.ts'
 import { Fallback } from '../../protocol/fallback.ts'
 import type { ServerFrame } from '../../protocol/frames.ts'
 import { onDisturbance } from '../../protocol/network.ts'
+import { Observable } from '../../protocol/observable.ts'
 import { random } from '../../protocol/outbox.ts'
 import { reuse } from '../../protocol/reuse.ts'
 import { lateStore, openStore, type Store } from '../../protocol/store.ts'
@@ -67,7 +68,7 @@ export interface DeskParts {
   onLogout(): void
 }
 
-export class Desk {
+export class Desk extends Observable<DeskState> {
   readonly api: SiteApi
   readonly drafts: Drafts
   readonly replies: Replies
@@ -84,13 +85,12 @@ export class Desk {
   /** Sessions whose offer is accepted at once, until when. */
   #expected = new Map<string, number>()
   #state: DeskState
-  #listeners = new Set<(state: DeskState) => void>()
-  #isTelling = false
   #look: ReturnType<typeof setTimeout> | undefined
   #peopleAt = 0
   #stopNetwork = () => {}
 
   constructor(account: Account, parts: DeskParts) {
+    super()
     this.account = account
     this.#parts = parts
     this.#store = parts.store ?? lateStore(openStore())
@@ -210,19 +210,9 @@ export class Desk {
     return this.#state
   }
 
-  subscribe(listener: (state: DeskState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   #set(part: Partial<DeskState>) {
     this.#state = reuse(this.#state, { ...this.#state, ...part })
-    if (this.#isTelling) return
-    this.#isTelling = true
-    queueMicrotask(() => {
-      this.#isTelling = false
-      for (const listener of this.#listeners) listener(this.#state)
-    })
+    this.schedule(() => this.notify(() => this.#state))
   }
 
   #drawMine() {

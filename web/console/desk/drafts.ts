@@ -1,5 +1,6 @@
 // An agent's unsent text for each conversation. It is stored on the device and shared by all tabs.
 // Invariant: a reply and a note are separate texts, and nothing here copies one into the other.
+import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../protocol/store.ts'
 
 export type Mode = 'reply' | 'note'
@@ -16,16 +17,16 @@ type Change = [session: string, mode: Mode, text: string]
 const EMPTY: Draft = { reply: '', note: '', isNote: false }
 const WRITE_AFTER_MS = 300
 
-export class Drafts {
+export class Drafts extends Observable {
   #store: Store
   #account: string
   #drafts = new Map<string, Draft>()
   #timer: ReturnType<typeof setTimeout> | undefined
   #changed = new Set<string>()
-  #listeners = new Set<() => void>()
   #tabs: BroadcastChannel | null = null
 
   constructor(store: Store, account: string) {
+    super()
     this.#store = store
     this.#account = account
   }
@@ -45,11 +46,6 @@ export class Drafts {
     this.#flush()
     this.#tabs?.close()
     this.#tabs = null
-  }
-
-  subscribe(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
   }
 
   get(session: string): Draft {
@@ -74,7 +70,7 @@ export class Drafts {
 
   #apply(session: string, change: Partial<Draft>) {
     this.#drafts.set(session, { ...this.get(session), ...change })
-    for (const listener of this.#listeners) listener()
+    this.notify(() => {})
   }
 
   #save(session: string, change: Partial<Draft>) {

@@ -4,6 +4,7 @@
 import type { HitView, OnlineView } from '../../api/types.ts'
 import type { InboxChanges } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
+import { Observable } from '../../protocol/observable.ts'
 import { reuse } from '../../protocol/reuse.ts'
 import { AskedLines } from './asked-lines.ts'
 import { Counts, type Figures } from './counts.ts'
@@ -61,7 +62,7 @@ const INBOXES_MAX = 12
 /** Rows that somebody is about to see. */
 const AHEAD_OF_TOTAL = 10
 
-export class Lists {
+export class Lists extends Observable<ListState> {
   #desk: Desk
   #state: ListState = {
     view: 'mine',
@@ -93,13 +94,12 @@ export class Lists {
   #own = new Map<string, Line | undefined>()
   #entries = new WeakMap<Line | Found, Entry>()
   #mentions = new Map<string, Found>()
-  #listeners = new Set<(state: ListState) => void>()
   #timer: ReturnType<typeof setTimeout> | undefined
-  #isTelling = false
   #stop: () => void
   #turn = 0
 
   constructor(desk: Desk) {
+    super()
     this.#desk = desk
     this.#asked = new AskedLines(desk.api, () => this.#changed())
     this.#counts = new Counts(desk.api, figures => {
@@ -125,11 +125,6 @@ export class Lists {
 
   get state(): ListState {
     return this.#state
-  }
-
-  subscribe(listener: (state: ListState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
   }
 
   choose(view: ViewId): void {
@@ -339,12 +334,9 @@ export class Lists {
   // --- the state
 
   #changed() {
-    if (this.#isTelling) return
-    this.#isTelling = true
-    queueMicrotask(() => {
-      this.#isTelling = false
+    this.schedule(() => {
       this.#state = this.#draw()
-      for (const listener of this.#listeners) listener(this.#state)
+      this.notify(() => this.#state)
     })
   }
 

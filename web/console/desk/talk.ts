@@ -8,6 +8,7 @@ import type { VisitorTyping } from '../../protocol/agent-frames.ts'
 import { Refused } from '../../protocol/api.ts'
 import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { EventLog } from '../../protocol/log.ts'
+import { Observable } from '../../protocol/observable.ts'
 import { Outbox, random, type Unsent } from '../../protocol/outbox.ts'
 import { reuse } from '../../protocol/reuse.ts'
 import type { Ask } from '../../protocol/session.ts'
@@ -57,7 +58,7 @@ export interface TalkParts {
   onChange(talk: Talk): void
 }
 
-export class Talk {
+export class Talk extends Observable<TalkState> {
   readonly session: string
   readonly #parts: TalkParts
   readonly #log = new EventLog()
@@ -73,9 +74,7 @@ export class Talk {
   #isLoading = false
   #state: TalkState | null = null
   #told: TalkState | null = null
-  #isTelling = false
   #line: Line | undefined
-  #listeners = new Set<(state: TalkState) => void>()
   #lapse: ReturnType<typeof setTimeout> | undefined
   #look: ReturnType<typeof setTimeout> | undefined
   #refreshing: Promise<void> | null = null
@@ -84,6 +83,7 @@ export class Talk {
   #filesAt = Date.now()
 
   constructor(session: string, parts: TalkParts) {
+    super()
     this.session = session
     this.#parts = parts
     const sender = new Sender(parts.api, session)
@@ -134,17 +134,12 @@ export class Talk {
 
   /** Somebody looks at it, has it, or has written what is not there yet. */
   get isNeeded(): boolean {
-    return this.isMine || this.#listeners.size > 0 || this.#outbox.unsent.length > 0
+    return this.isMine || this.hasListeners || this.#outbox.unsent.length > 0
   }
 
   /** The node tells what happens in it, so it is this agent's, whatever else is known. */
   follow(): void {
     this.#isFollowed = true
-  }
-
-  subscribe(listener: (state: TalkState) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
   }
 
   #draw(): TalkState {
@@ -167,16 +162,13 @@ export class Talk {
 
   #changed() {
     this.#state = null
-    if (this.#isTelling) return
-    this.#isTelling = true
-    queueMicrotask(() => {
-      this.#isTelling = false
+    this.schedule(() => {
       const { state } = this
       // A list shows what the log does not: how much is unread.
       this.#parts.onChange(this)
       if (state === this.#told) return
       this.#told = state
-      for (const listener of this.#listeners) listener(state)
+      this.notify(() => state)
     })
   }
 

@@ -1,22 +1,20 @@
 // A chat and a page without a node: what is done changes the state here. For the page of states and its tests.
+
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostActions, HostState } from '../../protocol/host.ts'
+import { Observable } from '../../protocol/observable.ts'
 import type { ChatState, MessageItem } from '../../protocol/state.ts'
 import { message } from './fixtures.ts'
 
-class Held<State extends object> {
+class Held<State extends object> extends Observable<State> {
   state: State
-  private readonly listeners = new Set<(state: State) => void>()
   constructor(state: State) {
+    super()
     this.state = state
-  }
-  subscribe(listener: (state: State) => void) {
-    this.listeners.add(listener)
-    return () => void this.listeners.delete(listener)
   }
   set(part: Partial<State>) {
     this.state = { ...this.state, ...part }
-    for (const listener of this.listeners) listener(this.state)
+    this.notify(() => this.state)
   }
 }
 
