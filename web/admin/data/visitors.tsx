@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { visitorName } from '../../ui/names.ts'
+import { saveFile } from '../../ui/save-file.ts'
 import { times } from '../../ui/times.ts'
 import { TextField } from '../parts/form.tsx'
 import { ProblemLine } from '../parts/notice.tsx'
@@ -8,7 +9,6 @@ import { Empty, Title } from '../parts/section.tsx'
 import type { Site } from '../site/site.ts'
 import { useAct, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { saveFile } from './save-file.ts'
 
 interface Part {
   session: object

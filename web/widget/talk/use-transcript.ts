@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
+import { saveFile } from '../../ui/save-file.ts'
 import type { Key } from '../../ui/words.ts'
 
 const TOLD_MS = 6000
@@ -21,19 +22,10 @@ export function useTranscript(chat: ChatActions): Transcript {
   const later = () => setTold('end.later')
   return {
     told,
-    save: name => void chat.transcript('html').then(page => download(page, name), later),
+    save: name => void chat.transcript('html').then(page => saveFile(name, page), later),
     mail: () =>
       void chat.mailTranscript().then(result => {
         setTold(result === 'sent' ? 'end.mailed' : result === 'no_address' ? 'end.no_address' : 'end.later')
       }, later),
   }
-}
-
-function download(page: Blob, name: string) {
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(page)
-  link.download = name
-  link.click()
-  // The browser reads it after the click.
-  setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
 }
