@@ -1,7 +1,6 @@
 import { useRef } from 'preact/hooks'
-import { down } from '../../ui/action-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
-import { Icon } from '../../ui/icon.tsx'
+import { MessageLog } from '../../ui/message-log.tsx'
 import { shortName } from '../../ui/names.ts'
 import { RichText } from '../../ui/rich-text.tsx'
 import { times } from '../../ui/times.ts'
@@ -24,7 +23,7 @@ export function Log({ talk, state, name }: { talk: Talk; state: TalkState; name:
   const last = items.at(-1)
   const isSaidNow = last?.kind !== 'happened' && last?.delivery === 'sending'
   const asked = useRef<string | undefined>(undefined)
-  const { log, onScroll, toEnd, hasMore } = useScroll(items[0]?.key, last?.key, isSaidNow, () => {
+  const scroll = useScroll(items[0]?.key, last?.key, isSaidNow, () => {
     // Each page is asked for once, however often the log is drawn.
     if (!state.hasEarlier || state.isLoading || asked.current === items[0]?.key) return
     asked.current = items[0]?.key
@@ -35,61 +34,44 @@ export function Log({ talk, state, name }: { talk: Talk; state: TalkState; name:
     return quoted && quoted.kind !== 'happened' ? quoted.text : undefined
   }
   return (
-    <div class="log-frame">
-      <div
-        ref={log}
-        class="log"
-        role="log"
-        aria-label={say('talk.log')}
-        aria-live={state.isLoading ? 'off' : 'polite'}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard
-        tabIndex={0}
-        onScroll={onScroll}
-      >
-        <ol>
-          {state.view && items.length === 0 && <li class="sys">{say('talk.unwritten')}</li>}
-          {parts.map(part =>
-            part.kind === 'day' ? (
-              <li key={part.key} class="day">
-                {times(say.locale).day(part.at)}
-              </li>
-            ) : part.kind === 'happened' ? (
-              <HappenedLine key={part.key} item={part.item} people={people} me={me.agent} visitor={name} />
-            ) : (
-              <Message
-                key={part.key}
-                item={part.item}
-                isLast={part.isLast}
-                hasState={part.hasState}
-                people={people}
-                me={me.agent}
-                visitor={name}
-                quoted={quotedBy(part.item)}
-                talk={talk}
-                canWrite={talk.isMine}
-              />
-            ),
-          )}
-          {visitorDraft !== null && (
-            <li class="said they is-draft" aria-hidden="true">
-              <div class="m">
-                {visitorDraft ? <RichText text={visitorDraft} /> : '…'}
-                <i class="caret" />
-              </div>
-              <p class="meta">{say('talk.wrote', { name: shortName(name) })}</p>
-            </li>
-          )}
-        </ol>
-      </div>
-      <p class="sr" role="status">
-        {visitorDraft !== null && say('talk.hides')}
-      </p>
-      {hasMore && (
-        <button type="button" class="to-end" onClick={toEnd}>
-          <Icon path={down} size={16} />
-          {say('talk.to_end')}
-        </button>
+    <MessageLog
+      scroll={scroll}
+      isLoading={state.isLoading}
+      status={visitorDraft !== null && say('talk.hides')}
+      jumpLabel={say('talk.to_end')}
+    >
+      {state.view && items.length === 0 && <li class="sys">{say('talk.unwritten')}</li>}
+      {parts.map(part =>
+        part.kind === 'day' ? (
+          <li key={part.key} class="day">
+            {times(say.locale).day(part.at)}
+          </li>
+        ) : part.kind === 'happened' ? (
+          <HappenedLine key={part.key} item={part.item} people={people} me={me.agent} visitor={name} />
+        ) : (
+          <Message
+            key={part.key}
+            item={part.item}
+            isLast={part.isLast}
+            hasState={part.hasState}
+            people={people}
+            me={me.agent}
+            visitor={name}
+            quoted={quotedBy(part.item)}
+            talk={talk}
+            canWrite={talk.isMine}
+          />
+        ),
       )}
-    </div>
+      {visitorDraft !== null && (
+        <li class="said they is-draft" aria-hidden="true">
+          <div class="m">
+            {visitorDraft ? <RichText text={visitorDraft} /> : '…'}
+            <i class="caret" />
+          </div>
+          <p class="meta">{say('talk.wrote', { name: shortName(name) })}</p>
+        </li>
+      )}
+    </MessageLog>
   )
 }

@@ -9,6 +9,7 @@ import { memo } from '../../ui/memo.ts'
 import { MenuButton, MenuItem, openMenuByTap } from '../../ui/menu.tsx'
 import { personName, shortName } from '../../ui/names.ts'
 import { RichText } from '../../ui/rich-text.tsx'
+import { SendFailure } from '../../ui/send-failure.tsx'
 import { plainName } from '../../ui/text.ts'
 import { times } from '../../ui/times.ts'
 import type { Said } from '../desk/story.ts'
@@ -210,21 +211,5 @@ function Below(props: MessageProps & { name: string; at: string }) {
   )
 }
 
-/** A refusal stands beside the text, which can still be copied. */
-function Failure({ item, talk }: MessageProps) {
-  const say = useWords()
-  if (item.delivery !== 'failed') return null
-  return (
-    <p class="meta is-bad" role="alert">
-      {say(item.failure === 'too_long' ? 'talk.too_long' : 'talk.failed')}
-      {item.failure === 'refused' && (
-        <button type="button" onClick={() => talk.retry(item.key)}>
-          {say('again')}
-        </button>
-      )}
-      <button type="button" onClick={() => talk.discard(item.key)}>
-        {say('discard')}
-      </button>
-    </p>
-  )
-}
+const Failure = ({ item, talk }: MessageProps) =>
+  item.delivery === 'failed' ? <SendFailure class="meta" item={item} outbox={talk} /> : null

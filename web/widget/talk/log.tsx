@@ -2,9 +2,8 @@ import type { RefObject } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
-import { down } from '../../ui/action-icons.ts'
-import { Icon } from '../../ui/icon.tsx'
 import { last } from '../../ui/list.ts'
+import { MessageLog } from '../../ui/message-log.tsx'
 import { useSay } from '../../ui/say.ts'
 import { plainName } from '../../ui/text.ts'
 import { times } from '../../ui/times.ts'
@@ -46,100 +45,77 @@ export function Log(props: LogProps) {
   const bySeq = useMemo(() => new Map(state.items.map(item => [item.seq, item])), [state.items])
   const isWhole = thread[0] !== state.items[0] || !state.hasEarlier
   const loadEarlier = useEarlier(chat, !isWhole && state.connection === 'online')
-  const { log, onScroll, toEnd, hasMore } = useScroll(
-    rows[0]?.key,
-    last(rows)?.key,
-    isSaidNow(last(thread)),
-    loadEarlier,
-  )
+  const scroll = useScroll(rows[0]?.key, last(rows)?.key, isSaidNow(last(thread)), loadEarlier)
   const choices = isNewest ? openChoices(thread) : null
   const choose = (choice: string, replyTo: number) => {
     const { draft } = state
     if (!chat.send(choice, { replyTo })) return
     // Whatever was being written is another matter.
     if (draft) chat.typing(draft)
-    ;(props.field ?? log).current?.focus()
+    ;(props.field ?? scroll.log).current?.focus()
   }
   const isWaiting = isNewest && conversation?.state === 'waiting'
   const typing = isNewest ? state.typing : null
   const failed = state.uploads.filter(upload => upload.state === 'failed')
 
   return (
-    <div class="log-frame">
-      <div
-        ref={log}
-        class="log"
-        role="log"
-        aria-label={say('talk.log')}
-        aria-live={state.isLoadingEarlier ? 'off' : 'polite'}
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard
-        tabIndex={0}
-        onScroll={onScroll}
-      >
-        <ol>
-          {!isWhole && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
-          {rows.length === 0 && <Hello site={state.site} />}
-          {rows.map(row => {
-            if (row.kind === 'day') {
-              return (
-                <li key={row.key} class="between day">
-                  {day(row.at)}
-                </li>
-              )
-            }
-            if (row.kind === 'new') {
-              return (
-                <li key={row.key} class="new-line">
-                  {say('talk.new')}
-                </li>
-              )
-            }
-            if (row.kind === 'notice')
-              return <Notice key={row.key} item={row.item} name={nameFor(row.item, state, say)} />
-            const quoted = quotedBy(row.item, bySeq)
-            return (
-              <Message
-                key={row.key}
-                item={row.item}
-                isFirst={row.isFirst}
-                isLast={row.isLast}
-                hasTime={row.hasTime && !(typing && row === last(rows))}
-                hasState={row.hasState}
-                name={nameFor(row.item, state, say)}
-                quoted={quoted}
-                picked={row.picked}
-                isAsking={choices !== null && choices.seq === row.item.seq}
-                isOffline={state.connection === 'offline'}
-                chat={chat}
-                onTarget={props.onTarget}
-              />
-            )
-          })}
-          {failed.map(upload => (
-            <FailedUpload key={upload.key} upload={upload} chat={chat} onPick={props.onPickFile} />
-          ))}
-          {typing && <Typing agent={typing} />}
-          {isWaiting && <QueuePosition queue={state.queue} answerTo={props.answerTo} />}
-          {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
-            <Rating chat={chat} given={conversation.rating} />
-          )}
-          {choices && (
-            <li class="choices-now">
-              <Choices choices={choices.choices} onPick={choice => choose(choice, choices.seq)} />
+    <MessageLog
+      scroll={scroll}
+      isLoading={state.isLoadingEarlier}
+      status={typing && say('talk.typing', { name: nameOf(typing, state.site, say) })}
+      jumpLabel={say('talk.new')}
+    >
+      {!isWhole && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
+      {rows.length === 0 && <Hello site={state.site} />}
+      {rows.map(row => {
+        if (row.kind === 'day') {
+          return (
+            <li key={row.key} class="between day">
+              {day(row.at)}
             </li>
-          )}
-        </ol>
-      </div>
-      <p class="sr" role="status">
-        {typing && say('talk.typing', { name: nameOf(typing, state.site, say) })}
-      </p>
-      {hasMore && (
-        <button type="button" class="to-end" onClick={toEnd}>
-          <Icon path={down} size={16} />
-          {say('talk.new')}
-        </button>
+          )
+        }
+        if (row.kind === 'new') {
+          return (
+            <li key={row.key} class="new-line">
+              {say('talk.new')}
+            </li>
+          )
+        }
+        if (row.kind === 'notice') return <Notice key={row.key} item={row.item} name={nameFor(row.item, state, say)} />
+        const quoted = quotedBy(row.item, bySeq)
+        return (
+          <Message
+            key={row.key}
+            item={row.item}
+            isFirst={row.isFirst}
+            isLast={row.isLast}
+            hasTime={row.hasTime && !(typing && row === last(rows))}
+            hasState={row.hasState}
+            name={nameFor(row.item, state, say)}
+            quoted={quoted}
+            picked={row.picked}
+            isAsking={choices !== null && choices.seq === row.item.seq}
+            isOffline={state.connection === 'offline'}
+            chat={chat}
+            onTarget={props.onTarget}
+          />
+        )
+      })}
+      {failed.map(upload => (
+        <FailedUpload key={upload.key} upload={upload} chat={chat} onPick={props.onPickFile} />
+      ))}
+      {typing && <Typing agent={typing} />}
+      {isWaiting && <QueuePosition queue={state.queue} answerTo={props.answerTo} />}
+      {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
+        <Rating chat={chat} given={conversation.rating} />
       )}
-    </div>
+      {choices && (
+        <li class="choices-now">
+          <Choices choices={choices.choices} onPick={choice => choose(choice, choices.seq)} />
+        </li>
+      )}
+    </MessageLog>
   )
 }
 

@@ -9,6 +9,7 @@ import { memo } from '../../ui/memo.ts'
 import { openMenuByTap } from '../../ui/menu.tsx'
 import { RichText } from '../../ui/rich-text.tsx'
 import { useSay } from '../../ui/say.ts'
+import { SendFailure } from '../../ui/send-failure.tsx'
 import { plainName } from '../../ui/text.ts'
 import { times } from '../../ui/times.ts'
 import { Choices } from './choices.tsx'
@@ -129,19 +130,7 @@ function Below({ item, hasState, hasTime, isOffline, chat }: MessageProps) {
   const say = useSay()
   const at = times(say.locale).clock(item.at)
   if (item.kind === 'message' && item.delivery === 'failed') {
-    return (
-      <p class="below is-bad" role="alert">
-        {say(item.failure === 'too_long' ? 'talk.too_long' : 'talk.failed')}
-        {item.failure === 'refused' && (
-          <button type="button" onClick={() => chat.retry(item.key)}>
-            {say('again')}
-          </button>
-        )}
-        <button type="button" onClick={() => chat.discard(item.key)}>
-          {say('discard')}
-        </button>
-      </p>
-    )
+    return <SendFailure class="below" item={item} outbox={chat} />
   }
   if (item.kind === 'message' && hasState && item.delivery) {
     const isSending = item.delivery === 'sending'

@@ -1,0 +1,25 @@
+import { useSay } from './say.ts'
+
+interface SendFailureProps {
+  class: string
+  item: { key: string; failure?: string | null }
+  outbox: { retry(key: string): void; discard(key: string): void }
+}
+
+/** The line below a message that could not be sent. The message stays visible, so its text can be copied. */
+export function SendFailure({ class: className, item, outbox }: SendFailureProps) {
+  const say = useSay()
+  return (
+    <p class={`${className} is-bad`} role="alert">
+      {say(item.failure === 'too_long' ? 'talk.too_long' : 'talk.failed')}
+      {item.failure === 'refused' && (
+        <button type="button" onClick={() => outbox.retry(item.key)}>
+          {say('again')}
+        </button>
+      )}
+      <button type="button" onClick={() => outbox.discard(item.key)}>
+        {say('discard')}
+      </button>
+    </p>
+  )
+}
