@@ -7,7 +7,7 @@ import './parts/form.css'
 import './parts/lists.css'
 import './admin.css'
 import { type Account, keptAccount } from '../api/account.ts'
-import { Login } from '../ui/agent-login.tsx'
+import { AgentLogin } from '../ui/agent-login.tsx'
 import { setSay } from '../ui/say.ts'
 import { useTheme } from '../ui/theme.ts'
 import { Frame } from './frame.tsx'
@@ -69,7 +69,7 @@ export function App({ nodes, locale }: AppProps) {
   if (startLink) return <Start nodes={nodes} link={startLink} onLogin={begin} />
   const account = keptAccount()
   if (problem && account) return <Retry problem={problem} onRetry={() => open(account)} />
-  if (!site) return account ? null : <Login nodes={nodes} onLogin={open} />
+  if (!site) return account ? null : <AgentLogin nodes={nodes} onLogin={open} />
   const isAdmin = site.me?.role === 'admin' || site.me?.role === 'owner'
   return <SiteContext.Provider value={site}>{isAdmin ? <Frame /> : <NotYours />}</SiteContext.Provider>
 }

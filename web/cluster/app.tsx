@@ -9,7 +9,7 @@ import { type Login, loginAgain, logout } from './api/credential.ts'
 import { ClusterWatch } from './api/watch.ts'
 import './cluster.css'
 import { Frame } from './frame.tsx'
-import { LoginForm } from './login.tsx'
+import { ClusterLogin } from './login.tsx'
 import { ClusterContext } from './use-cluster.ts'
 import { type ClusterSay, speakCluster } from './words.ts'
 
@@ -47,7 +47,7 @@ export function App({ own, locale }: { own: string; locale: string }) {
   }
   if (!say || !isKnown) return null
   setSay(say)
-  if (!login) return <LoginForm own={own} onLogin={setLogin} />
+  if (!login) return <ClusterLogin own={own} onLogin={setLogin} />
   if (!watch) return null
   return (
     <ClusterContext.Provider value={{ watch, role: login.role, leave }}>

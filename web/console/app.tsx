@@ -8,7 +8,7 @@ import { setSay } from '../ui/say.ts'
 import { Desk, type DeskParts } from './desk/desk.ts'
 import { Lists } from './desk/lists.ts'
 import './console.css'
-import { Login } from '../ui/agent-login.tsx'
+import { AgentLogin } from '../ui/agent-login.tsx'
 import { type ConsoleSay, speakConsole } from '../ui/console-words.ts'
 import { useTheme } from '../ui/theme.ts'
 import { dropNotices } from './notices/browser.ts'
@@ -71,5 +71,5 @@ export function App({ nodes, locale, parts }: AppProps) {
     }
     return <SetPassword nodes={nodes} link={link} onLogin={enter} />
   }
-  return screen ? <Workplace screen={screen} /> : <Login nodes={nodes} onLogin={open} />
+  return screen ? <Workplace screen={screen} /> : <AgentLogin nodes={nodes} onLogin={open} />
 }

@@ -1,0 +1,113 @@
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { Icon } from './icon.tsx'
+import { desk } from './icons.ts'
+import './login.css'
+
+export interface LoginField {
+  name: string
+  label: string
+  autocomplete: 'organization' | 'username' | 'current-password' | 'new-password'
+  hint?: ComponentChildren
+  value?: string
+  hasFocus?: boolean
+}
+
+export interface LoginError {
+  text: string
+  /** The names of the fields to mark as invalid. */
+  fields?: readonly string[]
+}
+
+interface LoginFormProps {
+  title: string
+  fields: readonly LoginField[]
+  submitLabel: string
+  onSubmit: (values: Readonly<Record<string, string>>) => Promise<void>
+  /** Explains why `onSubmit` was rejected. */
+  explain: (error: unknown, values: Readonly<Record<string, string>>) => LoginError | Promise<LoginError>
+  /** Shown between the title and the fields. */
+  children?: ComponentChildren
+}
+
+/** A full-page form for signing in, choosing a password, or setting up a cluster. */
+export function LoginForm({ title, fields, submitLabel, onSubmit, explain, children }: LoginFormProps) {
+  const [error, setError] = useState<LoginError | null>(null)
+  const [isSubmitting, setSubmitting] = useState(false)
+  const submit = async (form: HTMLFormElement) => {
+    const values = Object.fromEntries(new FormData(form)) as Record<string, string>
+    setSubmitting(true)
+    setError(null)
+    try {
+      await onSubmit(values)
+    } catch (cause) {
+      setError(await explain(cause, values))
+      setSubmitting(false)
+    }
+  }
+  return (
+    <main class="login">
+      <form
+        onSubmit={event => {
+          event.preventDefault()
+          if (!isSubmitting) void submit(event.currentTarget)
+        }}
+      >
+        <Icon path={desk} />
+        <h1>{title}</h1>
+        {children}
+        {fields.map(field => (
+          <Field key={field.name} {...field} isInvalid={error?.fields?.includes(field.name) ?? false} />
+        ))}
+        <p class="hint bad" id="login-error" role="alert">
+          {error?.text}
+        </p>
+        <button type="submit" class="btn main" aria-disabled={isSubmitting}>
+          {submitLabel}
+        </button>
+      </form>
+    </main>
+  )
+}
+
+function Field({
+  name,
+  label,
+  autocomplete,
+  hint,
+  value = '',
+  hasFocus,
+  isInvalid,
+}: LoginField & { isInvalid: boolean }) {
+  const id = `login-${name}`
+  const input = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => {
+    if (hasFocus) input.current?.focus()
+  }, [])
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      <input
+        ref={input}
+        id={id}
+        class="in"
+        name={name}
+        {...(autocomplete.endsWith('password') ? { type: 'password' } : { type: 'text' })}
+        autocomplete={autocomplete}
+        autocapitalize="none"
+        spellcheck={false}
+        dir="auto"
+        minLength={autocomplete === 'new-password' ? 8 : 1}
+        required
+        defaultValue={value}
+        aria-invalid={isInvalid}
+        aria-describedby={hint ? `login-error ${id}-hint` : 'login-error'}
+      />
+      {hint && (
+        <p class="hint" id={`${id}-hint`}>
+          {hint}
+        </p>
+      )}
+    </div>
+  )
+}
