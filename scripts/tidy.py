@@ -22,7 +22,15 @@ FUNCTION_LINES_MAX = 75  # "about 70"
 
 # A crate uses only the crates listed for it, and nothing uses those who may use all.
 LADDER = ["proto", "chat", "storage", "cluster", "node"]
-BESIDE = {"web": [], "client": ["proto"], "node": ["web", "client"]}
+BESIDE = {
+    "web": [],
+    "client": ["proto"],
+    "host": ["proto", "chat"],
+    "channels": ["proto", "chat", "host"],
+    "node": ["web", "client", "host", "channels"],
+}
+# Extensions reach the node and the network only through `host`.
+NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")
 MAY_USE_ALL = ["bench", "chaos-tests"]
 
 FEATURE_STATES = ["works", "partly", "not yet"]
@@ -180,7 +188,7 @@ def check_dependencies():
             yield f"Cargo.toml:{start + offset}: {line.split('=')[0].strip()} carries no one-line reason"
 
     members = tomllib.loads(manifest)["workspace"]["members"]
-    own = set(members)
+    own = {Path(member).name for member in members}
     for member in members:
         crate = tomllib.loads(read(f"{member}/Cargo.toml"))
         for kind in ("dependencies", "dev-dependencies", "build-dependencies"):
@@ -188,8 +196,10 @@ def check_dependencies():
                 if not (isinstance(spec, dict) and spec.get("workspace")):
                     yield f"{member}/Cargo.toml: {name} names a version: versions live in [workspace.dependencies]"
                 name = name.removeprefix("everdesk-")
-                if name in own and name not in may_use(member):
+                if name in own and name not in may_use(Path(member).name):
                     yield f"{member}/Cargo.toml: uses {name}: a crate uses only crates above it on the ladder"
+                if member.startswith("extensions/") and name.startswith(NOT_IN_EXTENSIONS):
+                    yield f"{member}/Cargo.toml: uses {name}: an extension uses the Host trait instead"
 
 
 def may_use(member):

@@ -33,6 +33,7 @@ pub struct App {
     /// Backups that this node is making.
     pub backups: crate::backup::Jobs,
     pub admin: crate::admin::Shared,
+    pub(crate) outbound: crate::extensions::Outbound,
     pub audit: crate::audit::Audit,
     pub(crate) bodies: BodyBudget,
     pub uploads: crate::attachments::Uploads,

@@ -14,6 +14,7 @@ mod calls;
 pub mod cli;
 pub mod connection;
 mod email;
+mod extensions;
 pub mod gateway;
 pub mod health;
 pub mod http;

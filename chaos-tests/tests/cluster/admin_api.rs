@@ -297,7 +297,9 @@ async fn profiles_are_taken_one_at_a_time_and_the_page_needs_no_token() -> anyho
     }
     ensure!(table().iter().any(|route| route.method == Method::Delete), "no route deletes");
     let page = ask(addr, "", "GET", "/docs/", None).await?;
-    ensure!(page.status == 200 && page.text().contains("swagger-ui"), "{}", page.text());
+    ensure!(page.status == 200 && page.text().contains("/assets/"), "{}", page.text());
+    let old_page = ask(&cluster.node(1).client, "", "GET", "/demo/agent/?nodes=a", None).await?;
+    ensure!(plain::header(&old_page.head, "location") == Some("../../console/?nodes=a"), "{}", old_page.head);
     ensure!(!page.text().contains("//cdn") && !page.text().contains("https://unpkg"), "{}", page.text());
     Ok(())
 }

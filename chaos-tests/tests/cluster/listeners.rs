@@ -98,7 +98,7 @@ async fn the_oldest_of_too_many_tabs_gives_way_and_the_next_one_waits() -> anyho
 }
 
 /// Paths that the OpenAPI documents do not list.
-const OTHER_PATHS: [&str; 14] = [
+const OTHER_PATHS: [&str; 12] = [
     "/",
     "/demo",
     "/demo/link.js",
@@ -109,8 +109,6 @@ const OTHER_PATHS: [&str; 14] = [
     "/v1/openapi.json",
     "/openapi.json",
     "/docs",
-    "/docs/",
-    "/docs/swagger-ui.css",
     "/v1/unsubscribe/00000000000000000000000000000001?key=00",
     "/no/such/path",
 ];

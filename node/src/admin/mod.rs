@@ -35,10 +35,8 @@ use crate::http::extractors::limits;
 use crate::http::problem::Problem;
 use crate::http::registry::{authenticated, register, register_authenticated, register_public};
 use crate::http::route::Route;
-use crate::util::egress::Allowed;
-use actix_web::http::header;
-use actix_web::web::{self, ServiceConfig};
-use actix_web::{HttpResponse, ResponseError};
+use actix_web::ResponseError;
+use actix_web::web::{self, Json, ServiceConfig};
 use proto::log::command::Role;
 use std::sync::LazyLock;
 
@@ -50,25 +48,17 @@ pub struct Shared {
     pub(crate) watchers: std::sync::Arc<tokio::sync::Semaphore>,
     /// Counts the event streams that sites have open.
     pub(crate) site_streams: std::sync::Arc<crate::api::stream_places::StreamPlaces>,
-    /// The networks that webhooks may call.
-    allowed: std::sync::Arc<Allowed>,
 }
 
 impl Shared {
-    pub fn new(allow_drills: bool, allowed: std::sync::Arc<Allowed>) -> Shared {
+    pub fn new(allow_drills: bool) -> Shared {
         Shared {
             allow_drills,
             profiling: tokio::sync::Mutex::default(),
             drills: drills::Drills::default(),
             watchers: std::sync::Arc::new(tokio::sync::Semaphore::new(settings::WATCHERS_MAX)),
             site_streams: std::sync::Arc::default(),
-            allowed,
         }
-    }
-
-    /// What a site's webhooks and notices may call.
-    pub fn allowed_for(&self, site: &str) -> std::sync::Arc<Allowed> {
-        self.allowed.of_site(site).unwrap_or_else(|| self.allowed.clone())
     }
 }
 
@@ -77,6 +67,7 @@ pub fn configure(config: &mut ServiceConfig) {
     let (json, payload, query, path) = limits();
     config.app_data(json).app_data(payload).app_data(query).app_data(path);
     static TABLE: LazyLock<Vec<Route>> = LazyLock::new(table);
+    static DOCUMENT: LazyLock<utoipa::openapi::OpenApi> = LazyLock::new(crate::http::openapi::document);
     register(config, &TABLE, |resource| resource);
     // The metrics are here, too, for any token, so that they need not be open at the clients' listener.
     register_authenticated::<Role>(config, "/metrics", web::get().to(crate::health::figures));
@@ -85,13 +76,7 @@ pub fn configure(config: &mut ServiceConfig) {
     register_public(config, web::resource("/health/ready").get(crate::health::ready));
     // Pages and documentation contain no data of the cluster. A page asks for a token after it has loaded.
     crate::gateway::configure_for_operators(config);
-    register_public(config, web::resource("/docs").get(|| async { to_docs() }));
-    let docs = utoipa_swagger_ui::SwaggerUi::new("/docs/{_:.*}");
-    register_public(config, docs.url("/openapi.json", crate::http::openapi::document()));
+    register_public(config, web::resource("/openapi.json").get(|| async { Json(&*DOCUMENT) }));
     let not_found = web::to(|| async { Problem::not_found("no such path").error_response() });
     config.default_service(authenticated::<Role>(not_found));
-}
-
-fn to_docs() -> HttpResponse {
-    HttpResponse::TemporaryRedirect().insert_header((header::LOCATION, "/docs/")).finish()
 }

@@ -157,7 +157,7 @@ async fn repaint(
     let late = |_| Problem::bad_request(format!("the picture upload timed out after {} s", UPLOAD_WITHIN.as_secs()));
     let bytes = reading.await.map_err(late)?.map_err(|_| too_large())?;
     let bytes = bytes.map_err(|_| Problem::bad_request("the request body is incomplete"))?;
-    let (_, bytes) = file_in(request, bytes.into())?;
+    let (_, bytes) = file_in(request, bytes.into()).await?;
     let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes.into()).await?) };
     let number = picture.as_deref().map(number_of);
     let text = picture.map(|bytes| Base64::encode_string(&bytes));

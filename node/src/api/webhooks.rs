@@ -246,7 +246,7 @@ pub async fn set(
     let parsed =
         url.parse().map_err(|_| Problem::refused("url is not a valid URL: use one like https://example.com/hook"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();
-    app.admin.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
+    app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
     kinds.sort_unstable();
     kinds.dedup();
     if let Some(unknown) = kinds.iter().find(|kind| !EVENT_KINDS.contains(&kind.as_str())) {

@@ -1,50 +1,37 @@
 //! Keeps the archived events and parts of files that were read last. Invariant: it holds a limited number of bytes.
 
-use std::collections::BTreeMap;
+use lru::LruCache;
+use std::hash::Hash;
 
 /// A cache that drops the least recently used value first.
 pub struct Cache<K, V> {
-    held: BTreeMap<K, Held<V>>,
-    used: u64,
+    /// Each value with its size in bytes.
+    entries: LruCache<K, (usize, V)>,
     bytes: usize,
     bytes_max: usize,
 }
 
-struct Held<V> {
-    used: u64,
-    bytes: usize,
-    value: V,
-}
-
-impl<K: Ord + Clone, V: Clone> Cache<K, V> {
+impl<K: Hash + Eq, V: Clone> Cache<K, V> {
     pub fn new(bytes_max: usize) -> Cache<K, V> {
-        Cache { held: BTreeMap::new(), used: 0, bytes: 0, bytes_max }
+        Cache { entries: LruCache::unbounded(), bytes: 0, bytes_max }
     }
 
     pub fn get(&mut self, key: &K) -> Option<V> {
-        self.used += 1;
-        let held = self.held.get_mut(key)?;
-        held.used = self.used;
-        Some(held.value.clone())
+        self.entries.get(key).map(|(_, value)| value.clone())
     }
 
     pub fn put(&mut self, key: K, bytes: usize, value: V) {
-        self.remove(&key);
-        self.used += 1;
         self.bytes += bytes;
-        self.held.insert(key, Held { used: self.used, bytes, value });
-        while self.bytes > self.bytes_max {
-            // There are only few entries, and a fetch takes far longer than this search.
-            let oldest = self.held.iter().min_by_key(|(_, held)| held.used).map(|(key, _)| key.clone());
-            let Some(oldest) = oldest else { return };
-            self.remove(&oldest);
+        self.bytes -= self.entries.put(key, (bytes, value)).map_or(0, |(replaced, _)| replaced);
+        while self.bytes > self.bytes_max
+            && let Some((_, (bytes, _))) = self.entries.pop_lru()
+        {
+            self.bytes -= bytes;
         }
     }
 
     pub fn remove(&mut self, key: &K) {
-        if let Some(held) = self.held.remove(key) {
-            self.bytes -= held.bytes;
-        }
+        self.bytes -= self.entries.pop(key).map_or(0, |(bytes, _)| bytes);
     }
 }
 

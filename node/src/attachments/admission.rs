@@ -154,10 +154,10 @@ impl<'a> Room<'a> {
             turns
         };
         let turns = tokio::time::timeout(TURN_WITHIN, waiting).await;
-        let turns = turns.map_err(|_| busy("this node has too many images to process, try again"))?;
+        let turns = turns.map_err(|_| busy("this node has too many images to process: try again"))?;
         // The turn ends with the work, even if the request has ended before.
-        let done = tokio::task::spawn_blocking(move || (work(), turns).0).await;
-        done.map_err(|_| Problem::unavailable("the node is stopping"))
+        let done = crate::util::background::run(move || (work(), turns).0).await;
+        done.ok_or_else(|| Problem::unavailable("the image could not be processed: try again"))
     }
 
     /// Reserves memory for bytes that have arrived.
@@ -167,7 +167,7 @@ impl<'a> Room<'a> {
         let bytes = self.uploads.share(self.sender).bytes.clone();
         let more = bytes
             .try_acquire_many_owned(count)
-            .map_err(|_| busy("this node takes as many uploads as it can, try again"))?;
+            .map_err(|_| busy("this node is receiving too many uploads: try again"))?;
         match &mut self.held {
             Some(held) => held.merge(more),
             none => *none = Some(more),
@@ -181,7 +181,7 @@ impl<'a> Room<'a> {
     pub async fn turn(&self) -> Result<SemaphorePermit<'a>, Problem> {
         let waiting = self.uploads.share(self.sender).work.acquire();
         let turn = tokio::time::timeout(TURN_WITHIN, waiting).await.ok().and_then(Result::ok);
-        turn.ok_or_else(|| busy("this node has too many files to store, try again"))
+        turn.ok_or_else(|| busy("this node has too many files to store: try again"))
     }
 }
 

@@ -5,7 +5,8 @@
 use crate::http::problem::Problem;
 use actix_web::http::header::{ContentDisposition, HeaderValue};
 use actix_web::{HttpMessage, HttpRequest};
-use std::ops::Range;
+use bytes::Bytes;
+use std::convert::Infallible;
 
 /// What a form may add to the bytes of its file.
 pub const FORM_BYTES_MAX: usize = 64 << 10;
@@ -15,8 +16,6 @@ const PARTS_MAX: usize = 64;
 const HEAD_BYTES_MAX: usize = 8 << 10;
 const BOUNDARY_BYTES_MAX: usize = 70;
 
-const LINE_END: &[u8] = b"\r\n";
-
 pub fn is_form(request: &HttpRequest) -> bool {
     let kind = request.content_type();
     kind.get(..10).is_some_and(|start| start.eq_ignore_ascii_case("multipart/"))
@@ -25,92 +24,47 @@ pub fn is_form(request: &HttpRequest) -> bool {
 /// The file that a body holds, and its name if the body is a form.
 /// # Errors
 /// The form cannot be read, or does not hold exactly one file.
-pub fn file_in(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), Problem> {
+pub async fn file_in(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), Problem> {
     if !is_form(request) {
         return Ok((None, body));
     }
-    let (name, range) = file_of(&body, &boundary_of(request)?)?;
-    let mut file = body;
-    file.truncate(range.end);
-    file.drain(..range.start);
-    Ok((Some(name), file))
+    let invalid = |_| Problem::bad_request("the form ends early, or has another boundary than its Content-Type");
+    let body = futures_util::stream::iter([Ok::<_, Infallible>(Bytes::from(body))]);
+    let (mut form, mut found) = (multer::Multipart::new(body, boundary_of(request)?), None);
+    while let Some(part) = form.next_field().await.map_err(invalid)? {
+        let head_bytes: usize = part.headers().iter().map(|(name, value)| name.as_str().len() + value.len()).sum();
+        if part.index() >= PARTS_MAX || head_bytes > HEAD_BYTES_MAX {
+            return Err(Problem::bad_request("a form can have at most 64 parts, each with a header of at most 8 KiB"));
+        }
+        let name = part.headers().get("content-disposition").and_then(|value| file_name_in(value.as_bytes()));
+        // A form with a field for a file that nobody chose sends an empty name.
+        let Some(name) = name.filter(|name| !name.is_empty()) else { continue };
+        if found.is_some() {
+            return Err(Problem::bad_request("the form contains several files: send each in a separate request"));
+        }
+        found = Some((Some(name), part.bytes().await.map_err(invalid)?.into()));
+    }
+    found.ok_or_else(|| Problem::bad_request("the form contains no file: send one with `curl -F file=@photo.jpg`"))
 }
 
 fn boundary_of(request: &HttpRequest) -> Result<String, Problem> {
     let kind = request.mime_type().ok().flatten();
     let boundary = kind.as_ref().and_then(|kind| kind.get_param("boundary")).map(|boundary| boundary.as_str());
-    let unnamed =
-        || Problem::bad_request("the Content-Type of a form names its boundary: leave the header to your HTTP client");
+    let unnamed = || Problem::bad_request("the Content-Type has no boundary: let your HTTP client set this header");
     boundary
         .filter(|boundary| (1..=BOUNDARY_BYTES_MAX).contains(&boundary.len()))
         .map(str::to_owned)
         .ok_or_else(unnamed)
 }
 
-/// The name of the only file of a form, and where its bytes are.
-fn file_of(body: &[u8], boundary: &str) -> Result<(String, Range<usize>), Problem> {
-    let mut found = None;
-    each_part(body, boundary, |head, range| {
-        // A form with a field for a file that nobody chose sends an empty name.
-        let Some(name) = file_name_in(head).filter(|name| !name.is_empty()) else { return Ok(()) };
-        if found.is_some() {
-            return Err(Problem::bad_request("the form holds several files: send each with a request of its own"));
-        }
-        found = Some((name, range));
-        Ok(())
-    })?;
-    found.ok_or_else(|| Problem::bad_request("the form holds no file: send one with `curl -F file=@photo.jpg`"))
-}
-
-/// Calls `take` with the header of each part of a form, and where its bytes are.
-fn each_part(
-    body: &[u8],
-    boundary: &str,
-    mut take: impl FnMut(&str, Range<usize>) -> Result<(), Problem>,
-) -> Result<(), Problem> {
-    let early = || Problem::bad_request("the form ends early, or has another boundary than its Content-Type says");
-    let delimiter = format!("\r\n--{boundary}").into_bytes();
-    // The first boundary may be the first line.
-    let mut at = match body.starts_with(&delimiter[LINE_END.len()..]) {
-        true => delimiter.len() - LINE_END.len(),
-        false => find(body, &delimiter, 0).ok_or_else(early)? + delimiter.len(),
-    };
-    let mut parts = 0;
-    while !body[at..].starts_with(b"--") {
-        let head_end = find(body, b"\r\n\r\n", at).ok_or_else(early)?;
-        parts += 1;
-        if parts > PARTS_MAX || head_end - at > HEAD_BYTES_MAX {
-            return Err(Problem::bad_request("a form can have at most 64 parts, each with a header of at most 8 KiB"));
-        }
-        let from = head_end + 2 * LINE_END.len();
-        // The line break before the boundary is no part of the file.
-        let to = find(body, &delimiter, from).ok_or_else(early)?;
-        take(&String::from_utf8_lossy(&body[at..head_end]), from..to)?;
-        at = to + delimiter.len();
-    }
-    Ok(())
-}
-
-fn find(bytes: &[u8], what: &[u8], from: usize) -> Option<usize> {
-    Some(from + memchr::memmem::find(bytes.get(from..)?, what)?)
-}
-
-/// What the header of a part says of it.
-fn disposition_of(head: &str) -> Option<ContentDisposition> {
-    let field = |line: &str| {
-        let (name, value) = line.split_once(':')?;
-        name.trim().eq_ignore_ascii_case("content-disposition").then(|| HeaderValue::from_str(value.trim()).ok())?
-    };
-    ContentDisposition::from_raw(&head.lines().find_map(field)?).ok()
-}
-
-/// The name of the file in a part.
-fn file_name_in(head: &str) -> Option<String> {
-    let told = disposition_of(head)?;
-    match told.get_filename_ext() {
+/// The file name in a `Content-Disposition` header. `multer` does not decode `filename*`.
+fn file_name_in(header: &[u8]) -> Option<String> {
+    let disposition =
+        ContentDisposition::from_raw(&HeaderValue::from_str(&String::from_utf8_lossy(header)).ok()?).ok()?;
+    match disposition.get_filename_ext() {
         Some(extended) => Some(String::from_utf8_lossy(&extended.value).into_owned()),
         // Browsers write a quotation mark like this.
-        None => told.get_filename().map(|name| name.replace("%22", "\"")),
+        None => disposition.get_filename().map(|name| name.replace("%22", "\"")),
     }
 }
 
@@ -118,6 +72,7 @@ fn file_name_in(head: &str) -> Option<String> {
 mod tests {
     use super::*;
     use actix_web::test::TestRequest;
+    use futures_util::FutureExt;
 
     const FILE: &str =
         "Content-Disposition: form-data; name=\"file\"; filename=\"a.txt\"\r\nContent-Type: text/plain\r\n\r\n";
@@ -130,7 +85,7 @@ mod tests {
 
     fn read(kind: &str, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), String> {
         let request = TestRequest::post().insert_header(("content-type", kind)).to_http_request();
-        file_in(&request, body).map_err(|problem| problem.detail)
+        file_in(&request, body).now_or_never().unwrap().map_err(|problem| problem.detail)
     }
 
     #[test]
@@ -167,8 +122,8 @@ mod tests {
             ("filename*=utf-8''%E9%80%80.pdf", "退.pdf"),
             ("filename=\"__.pdf\"; filename*=UTF-8''%E9%80%80.pdf", "退.pdf"),
         ] {
-            let head = format!("Content-Type: x/y\r\nContent-Disposition: form-data; name=\"f\"; {written}");
-            assert_eq!(file_name_in(&head).as_deref(), Some(name), "{written}");
+            let head = format!("form-data; name=\"f\"; {written}");
+            assert_eq!(file_name_in(head.as_bytes()).as_deref(), Some(name), "{written}");
         }
     }
 
@@ -176,12 +131,12 @@ mod tests {
     fn a_form_without_exactly_one_file_is_refused_with_the_way_to_do_it() {
         let nothing_chosen = FILE.replace("a.txt", "");
         for (kind, body, told) in [
-            ("multipart/form-data; boundary=xY", form(&[FIELD]), "holds no file"),
-            ("multipart/form-data; boundary=xY", form(&[&nothing_chosen]), "holds no file"),
+            ("multipart/form-data; boundary=xY", form(&[FIELD]), "contains no file"),
+            ("multipart/form-data; boundary=xY", form(&[&nothing_chosen]), "contains no file"),
             ("multipart/form-data; boundary=xY", form(&[FILE, FILE]), "several files"),
             ("multipart/form-data; boundary=other", form(&[FILE]), "another boundary"),
             ("multipart/form-data; boundary=xY", form(&[FILE])[..60].to_vec(), "ends early"),
-            ("multipart/form-data", form(&[FILE]), "names its boundary"),
+            ("multipart/form-data", form(&[FILE]), "has no boundary"),
             ("multipart/form-data; boundary=xY", b"--xY".to_vec(), "ends early"),
         ] {
             let refused = read(kind, body).unwrap_err();

@@ -20,7 +20,7 @@ pub use address::{for_client, for_email};
 pub use admission::{Sender, Uploads};
 pub use form::{file_in, is_form};
 pub use portrait::{UPLOAD_BYTES_MAX as PORTRAIT_UPLOAD_BYTES_MAX, portrait};
-pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_email};
+pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_channel};
 
 use crate::api::conversations::done;
 use crate::app::App;

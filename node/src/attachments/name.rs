@@ -2,9 +2,12 @@
 //! Invariant: a name contains no path and no invisible characters, and cannot end the header that it is written into.
 //! Source: RFC 6266, RFC 8187.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use proto::client::limits::ATTACHMENT_NAME_BYTES_MAX;
-use std::fmt::Write;
 use unicode_segmentation::UnicodeSegmentation;
+
+/// The bytes that are percent-encoded in a header.
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// The name of a file that was uploaded without one.
 const NAMELESS: &str = "file";
@@ -87,15 +90,8 @@ fn joined(stem: &str, ending: &str) -> String {
 pub fn disposition(how: &str, name: &str) -> String {
     // The plain name is for old clients: only letters, digits and harmless characters.
     let plain = |c: char| if c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.' | ' ') { c } else { '_' };
-    let mut header = format!("{how}; filename=\"{}\"; filename*=UTF-8''", name.chars().map(plain).collect::<String>());
-    for byte in name.bytes() {
-        if byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.') {
-            header.push(char::from(byte));
-        } else {
-            write!(header, "%{byte:02X}").expect("a String takes every text");
-        }
-    }
-    header
+    let (plain, encoded) = (name.chars().map(plain).collect::<String>(), utf8_percent_encode(name, ENCODED));
+    format!("{how}; filename=\"{plain}\"; filename*=UTF-8''{encoded}")
 }
 
 #[cfg(test)]

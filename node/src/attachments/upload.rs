@@ -11,16 +11,15 @@ use crate::auth::visitor_login;
 use crate::calls::sessions::of;
 use crate::calls::shards::call_shard;
 use crate::connection::is_heard;
-use crate::http::extractors::Answer;
+use crate::http::extractors::{Answer, content_length, read_body};
 use crate::http::problem::Problem;
 use crate::http::{body_budget, idempotency};
 use crate::rate_limits::Limit;
 use crate::site::storage_quota;
-use crate::util::client_address;
+use crate::util::{background, client_address};
 use actix_web::HttpRequest;
-use actix_web::http::{StatusCode, header};
+use actix_web::http::StatusCode;
 use actix_web::web::{self, Data, Json, Path, Query, ReqData};
-use futures_util::StreamExt;
 use proto::client;
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use proto::ids::{AttachmentId, SessionId, SiteId};
@@ -44,7 +43,7 @@ pub(super) const PAUSE: Duration = Duration::from_millis(200);
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 pub struct UploadQuery {
-    /// The file's name, percent-encoded. Without it, the name in the form.
+    /// The file's name, percent-encoded. Default: the name in the form.
     #[param(nullable = false)]
     name: Option<String>,
 }
@@ -74,9 +73,9 @@ pub struct Uploaded {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub height: Option<u32>,
-    /// The address at which the file can be read without a token, for one to two hours.
+    /// A download URL that needs no token. It is valid for one to two hours.
     pub url: String,
-    /// The address of a small version of an image.
+    /// The URL of the image's thumbnail.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub thumbnail: Option<String>,
@@ -100,8 +99,7 @@ impl From<client::Attachment<'_>> for Uploaded {
 /// An upload: the session it is for, and who sends it.
 struct Upload<'a> {
     app: &'a Data<App>,
-    /// `None` for the files of e-mails, which share one queue.
-    site: Option<SiteId>,
+    site: SiteId,
     session: SessionId,
     by: Party,
     sender: Sender,
@@ -130,7 +128,7 @@ pub async fn of_visitor(
     }
     body_budget::set_sender(&request, body_budget::Sender::Visitor);
     let sender = Sender::Visitor { session, address };
-    let upload = Upload { app: &app, site: Some(site), session, by: Party::Visitor, sender, id, name };
+    let upload = Upload { app: &app, site, session, by: Party::Visitor, sender, id, name };
     upload.take(&request, known, body).await
 }
 
@@ -144,10 +142,6 @@ fn count_upload(app: &App, request: &HttpRequest, session: SessionId, address: O
         limits.take(Limit::AddressUploadBytes, network.into(), bytes.div_ceil(1 << 20) as u32)?;
     }
     Ok(())
-}
-
-fn content_length(request: &HttpRequest) -> Option<u64> {
-    request.headers().get(header::CONTENT_LENGTH)?.to_str().ok()?.parse().ok()
 }
 
 /// Checks that this text or name of a file would be accepted from the visitor over a socket. The same rules hold for files and for e-mails.
@@ -177,7 +171,7 @@ pub async fn check_visitor(
     app.on_raft(async move { drop(hub.blocklists.ensure(&router, site).await) }).await;
     let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
     if is_blocked || !is_heard(&app.hub, site, view.identified, address, name) {
-        let why = "this visitor is blocked or must prove who they are first, or the site does not allow a word of this";
+        let why = "the visitor is blocked or not verified, or the text contains a blocked word";
         return Err(Problem::new(StatusCode::FORBIDDEN, why));
     }
     Ok(site)
@@ -200,20 +194,22 @@ pub async fn of_agent(
     }
     let name = query.into_inner().name();
     let sender = Sender::Agent { credential: caller.hash };
-    let upload = Upload { app: &app, site: Some(caller.site), session, by: caller.party(), sender, id, name };
+    let upload = Upload { app: &app, site: caller.site, session, by: caller.party(), sender, id, name };
     upload.take(&request, known, body).await
 }
 
-/// Stores a file that a visitor sent by e-mail. The same `key` always gives the same attachment.
+/// Stores a file that a visitor sent through a channel, such as email. The same `key` always gives the same attachment.
 /// # Errors
 /// The file is too large, or cannot be stored now.
-pub async fn of_email(
+pub async fn of_channel(
     app: &Data<App>,
+    site: SiteId,
     session: SessionId,
     key: &str,
     name: &str,
     bytes: Vec<u8>,
 ) -> Result<AttachmentId, Problem> {
+    storage_quota::check_room(app, site)?;
     check_size(&bytes)?;
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
     if look(app, session, id, None).await?.is_some() {
@@ -222,8 +218,8 @@ pub async fn of_email(
     let sender = Sender::Visitor { session, address: None };
     let mut room = app.uploads.begin(sender)?;
     room.take_bytes(bytes.len() as u32)?;
-    let source: TokenHash = Sha256::digest(&bytes).into();
-    let upload = Upload { app, site: None, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
+    let (source, bytes) = with_hash(&room, bytes).await?;
+    let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
     upload.keep(&mut room, bytes, source).await?;
     Ok(id)
 }
@@ -253,7 +249,7 @@ fn hashed(what: Sha256) -> AttachmentId {
 
 fn drawn() -> Result<[u8; 16], Problem> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|_| Problem::fault("no randomness"))?;
+    getrandom::fill(&mut bytes).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     Ok(bytes)
 }
 
@@ -265,7 +261,7 @@ impl Upload<'_> {
         body: web::Payload,
     ) -> Answer<Uploaded> {
         let mut room = self.app.uploads.begin(self.sender)?;
-        let (named, bytes) = form::file_in(request, read(request, body, &mut room).await?)?;
+        let (named, bytes) = form::file_in(request, read(request, body, &mut room).await?).await?;
         check_size(&bytes)?;
         if self.name.is_none()
             && let Some(named) = named
@@ -276,7 +272,7 @@ impl Upload<'_> {
             }
             self.name = Some(name);
         }
-        let source: TokenHash = Sha256::digest(&bytes).into();
+        let (source, bytes) = with_hash(&room, bytes).await?;
         let state = match known {
             Some(state) => state,
             None => self.keep(&mut room, bytes, source).await?,
@@ -291,6 +287,7 @@ impl Upload<'_> {
     async fn keep(&self, room: &mut Room<'_>, bytes: Vec<u8>, source: TokenHash) -> Result<AttachmentState, Problem> {
         let started = Instant::now();
         let Prepared { name, media, bytes, width, height, thumbnail } = self.prepared(room, bytes).await?;
+        let (sha256, bytes) = with_hash(room, bytes).await?;
         let _turn = room.turn().await?;
         self.put(Variant::Whole, &bytes).await?;
         self.put(Variant::Thumbnail, &thumbnail).await?;
@@ -304,21 +301,23 @@ impl Upload<'_> {
             thumbnail: thumbnail.len() as u32,
             secret: UrlSecret(drawn()?),
         };
-        let sha256 = Sha256::digest(&bytes).into();
         let (session, by) = (self.session, self.by);
         self.propose(Command::AttachmentDone { session, by, attachment, source, sha256 }).await?;
         metrics::counter!("chat_attachments_kept_total").increment(1);
         metrics::histogram!("chat_attachment_keep_seconds").record(started.elapsed().as_secs_f64());
         // If the upload was repeated in the meantime, this is the attachment that was finished first.
-        look(self.app, session, self.id, None).await?.ok_or_else(|| Problem::conflict("the upload went away meanwhile"))
+        look(self.app, session, self.id, None)
+            .await?
+            .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
     }
 
     async fn prepared(&self, room: &mut Room<'_>, bytes: Vec<u8>) -> Result<Prepared, Problem> {
         let name = self.name.clone().unwrap_or_else(|| name::clean(""));
         if !picture::is_picture(&bytes) {
-            return Ok(picture::as_file(name, bytes));
+            let _turn = room.turn().await?;
+            return in_background(move || picture::as_file(name, bytes)).await;
         }
-        room.encode(self.site, move || picture::anew(name, bytes)).await
+        room.encode(Some(self.site), move || picture::anew(name, bytes)).await
     }
 
     /// Stores the file piece by piece, so that none delays the shard's messages for long.
@@ -338,9 +337,8 @@ impl Upload<'_> {
         loop {
             match call_shard(self.app, shard, ShardCall::Propose(command.clone())).await {
                 ShardReply::Refused(Refused::AttachmentInvalid) => {
-                    return Err(
-                        Problem::conflict("under this key another file is being uploaded").of_kind("key-reused")
-                    );
+                    return Err(Problem::conflict("another file is being uploaded with this idempotency key")
+                        .of_kind("key-reused"));
                 }
                 ShardReply::Done => return Ok(()),
                 other @ ShardReply::Refused(_) => return done(other).map(drop),
@@ -352,7 +350,7 @@ impl Upload<'_> {
 }
 
 fn too_large() -> Problem {
-    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a file has at most {ATTACHMENT_BYTES_MAX} bytes"))
+    Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("a file must have at most {ATTACHMENT_BYTES_MAX} bytes"))
 }
 
 fn check_size(file: &[u8]) -> Result<(), Problem> {
@@ -364,24 +362,20 @@ fn check_size(file: &[u8]) -> Result<(), Problem> {
 }
 
 /// Reads the whole body, but never more than a file and its form may have.
-async fn read(request: &HttpRequest, mut body: web::Payload, room: &mut Room<'_>) -> Result<Vec<u8>, Problem> {
-    let most = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
-    if content_length(request).is_some_and(|length| length > most as u64) {
-        return Err(too_large());
-    }
-    let mut bytes = Vec::new();
-    let reading = async {
-        while let Some(part) = body.next().await {
-            let part = part.map_err(|_| Problem::bad_request("the body ends early"))?;
-            if bytes.len() + part.len() > most {
-                return Err(too_large());
-            }
-            room.take_bytes(part.len() as u32)?;
-            bytes.extend_from_slice(&part);
-        }
-        Ok(())
-    };
-    let late = |_| Problem::bad_request(format!("the body took longer than {} s", BODY_WITHIN.as_secs()));
-    tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??;
-    Ok(bytes)
+async fn read(request: &HttpRequest, body: web::Payload, room: &mut Room<'_>) -> Result<Vec<u8>, Problem> {
+    let bytes_max = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
+    let reading = read_body(request, body, bytes_max, |bytes| room.take_bytes(bytes as u32));
+    let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_WITHIN.as_secs()));
+    tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??.ok_or_else(too_large)
+}
+
+/// Returns the file with its SHA-256 hash.
+async fn with_hash(room: &Room<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+    let _turn = room.turn().await?;
+    in_background(move || (Sha256::digest(&bytes).into(), bytes)).await
+}
+
+/// A pass over a large file takes some milliseconds, for which the sockets of an HTTP thread must not wait.
+async fn in_background<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
+    background::run(work).await.ok_or_else(|| Problem::unavailable("the file could not be processed: try again"))
 }

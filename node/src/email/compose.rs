@@ -1,12 +1,12 @@
 //! Writes the headers, the plain text and the HTML of emails.
 //! Invariant: whatever people wrote appears as plain text. No name can add a header, and writing the same email again gives the same result.
 
-use super::reply_address::{self, day_of};
-use super::reply_text::SentText;
 use super::texts::{self, Texts, language_of};
 use crate::api::transcript::{Line, Transcript, escaped, lines};
 use crate::backup::chunk::hex;
 use crate::site::site_clock::SiteClock;
+use channels::email::reply_address::{self, day_of};
+use channels::email::{SentText, address, one_line};
 use chat::EmailKey;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
@@ -16,41 +16,13 @@ use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Whose;
 use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
 
-/// Longest name or subject, in characters.
-const LINE_CHARS_MAX: usize = 120;
 /// Characters of a sender name that the site chose. The site's own name follows it.
 const SENDER_CHARS_MAX: usize = 60;
-/// Longest address. Source: RFC 5321, section 4.5.3.1.3, less the brackets.
-const ADDRESS_BYTES_MAX: usize = 254;
 /// Messages in one email, and characters of them all. A transcript with more keeps the newest.
 pub const MESSAGES_MAX: usize = 2_000;
 const CHARS_MAX: usize = 200_000;
 /// Days for which a confirmation link is valid after the day on which it was sent.
 const CONFIRM_DAYS: u16 = 7;
-
-/// Parses an email address. Only ASCII is accepted, because other addresses need a server that supports them.
-pub fn address(text: &str) -> Option<Address> {
-    let text = text.trim();
-    let is_plain = text.len() <= ADDRESS_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_graphic());
-    // Quotes are legal, but only people who want to confuse use them.
-    let is_usual = is_plain && !text.contains(['"', '\\', '<', '>', ',', ';', '(', ')', ':']);
-    let address: Address = text.parse().ok().filter(|_| is_usual)?;
-    address.domain().contains('.').then_some(address)
-}
-
-/// Makes a name or subject safe: one line, not too long, and without characters that change the direction of reading.
-pub fn one_line(text: &str) -> String {
-    let spaced: String =
-        text.chars().map(|c| if c.is_control() { ' ' } else { c }).filter(|c| !turns_text(*c)).collect();
-    let words: Vec<&str> = spaced.split_whitespace().collect();
-    // "=?" begins an encoded word (RFC 2047). Mail programs would decode it, and anything could appear.
-    words.join(" ").replace("=?", "= ?").chars().take(LINE_CHARS_MAX).collect()
-}
-
-/// Whether a character changes the direction in which others are read.
-fn turns_text(c: char) -> bool {
-    matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-}
 
 /// What the shard knows about the conversation of an email.
 pub struct Facts {

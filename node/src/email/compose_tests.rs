@@ -113,7 +113,7 @@ fn whatever_people_are_called_or_write_an_e_mail_has_the_same_headers() {
             let from: Vec<&str> = parsed.from().unwrap().iter().filter_map(|from| from.address()).collect();
             assert_eq!(from, ["chat@everdesk.example"], "{hostile:?}");
             let subject = parsed.subject().unwrap();
-            assert!(!subject.chars().any(|c| c.is_control() || turns_text(c)), "{subject:?}");
+            assert!(!subject.chars().any(|c| c.is_control() || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')), "{subject:?}");
             assert!(!bytes.split(|byte| *byte == b'\n').any(|line| line.len() > 998), "a line is too long");
             let html = parsed.body_html(0).unwrap();
             assert!(!html.contains("<script"), "{html}");
@@ -129,7 +129,7 @@ fn a_very_long_name_or_text_makes_a_mail_that_servers_take() {
         let bytes = written(kind, &"n".repeat(5_000), &rules(), &known);
         assert!(!bytes.split(|byte| *byte == b'\n').any(|line| line.len() > 998), "a line is too long");
         assert!(bytes.len() < 2 << 20, "{}", bytes.len());
-        assert!(MessageParser::default().parse(&bytes).unwrap().subject().unwrap().chars().count() <= LINE_CHARS_MAX);
+        assert!(MessageParser::default().parse(&bytes).unwrap().subject().unwrap().chars().count() <= 120);
     }
 }
 

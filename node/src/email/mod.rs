@@ -1,5 +1,5 @@
-//! Sends emails about missed messages, messages left outside business hours, and transcripts, and reads what visitors answer. Waiting emails are
-//! stored in the shards.
+//! Sends emails about missed messages, messages left outside business hours, and transcripts. Waiting emails are stored in the shards.
+//! `channels::email` reads the replies.
 //! Invariant: for each shard one delivery task runs, at the shard's leader, and all its progress is in the log.
 
 /// From the feed to waiting emails, and from there to the server.
@@ -11,14 +11,7 @@ mod compose;
 mod texts;
 
 /// Answers of visitors.
-mod charset;
-mod html_text;
-mod mime;
 mod places;
-mod reply;
-mod reply_address;
-mod reply_body;
-mod reply_text;
 
 /// The connection to the SMTP server.
 mod refusals;
@@ -31,13 +24,10 @@ mod present;
 /// Requests of visitors and their browsers.
 mod visitors;
 
-pub use compose::{Site, address, one_line, sent_text, test};
+pub use channels::email::address;
+pub use compose::{Site, sent_text, test};
 pub use places::Places;
 pub use present::on_this_node;
-pub use reply::{Received, Reply, Wrapping, fuzz, read};
-pub use reply_address::{day_of, is_same_mailbox};
-pub use reply_body::{Content, File};
-pub use reply_text::SentText;
 pub use sender::{Mailer, SmtpSettings};
 pub use visitors::{Downloads, Wanted, address_of, configure, open_routes, order, site_of};
 

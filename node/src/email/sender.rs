@@ -2,12 +2,12 @@
 //! Invariant: the password appears nowhere. If the server does not answer or refuses the account, all senders pause.
 
 use super::refusals::{Fault, Refusals, Refused};
-use super::reply_address::{self, RepliesTo};
 use super::smtp::{Failure, Server};
 use crate::telemetry::warnings::{self, Warning};
 use crate::util::circuit_breaker::{Breaker, State};
 use crate::util::saved_text::{hint_about, secret_of_file};
 use crate::util::secrets::Secret;
+use channels::email::reply_address::{self, RepliesTo};
 use cluster::shard::now_ms;
 use lettre::{Address, Message};
 use parking_lot::Mutex;
@@ -89,7 +89,7 @@ impl Mailer {
     /// A setting is not valid. The text names the flag.
     pub fn new(settings: &SmtpSettings, runtime: &Handle) -> Result<Option<Arc<Mailer>>, String> {
         let (Some(url), Some(from)) = (&settings.smtp_url, &settings.mail_from) else { return Ok(None) };
-        let from = super::compose::address(from).ok_or("--mail-from must be a valid email address")?;
+        let from = super::address(from).ok_or("--mail-from must be a valid email address")?;
         let password = match &settings.smtp_password_file {
             Some(file) => Some(secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))?),
             None => std::env::var(PASSWORD_VARIABLE).ok().map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),

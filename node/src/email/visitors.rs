@@ -1,8 +1,8 @@
 //! Answers requests of visitors about emails: reading or emailing their transcript, unsubscribing, and confirming an address.
 //! Invariant: the caller has the visitor's token, or the secret from an email to this visitor.
 
-use super::compose::{self, Site, address, page};
-use super::{day_of, texts};
+use super::compose::{self, Site, page};
+use super::{address, texts};
 use crate::api::conversations::{call_session, done};
 use crate::api::transcript::{Format, answer, clock_of, conversation, escaped, newest};
 use crate::app::App;
@@ -17,6 +17,7 @@ use crate::http::route::{Open, Route};
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{self, Data, Json, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
+use channels::email::reply_address::day_of;
 use chat::EMAIL_SIGNATURE_BYTES;
 use chat::limits::EMAIL_SECRET_BYTES;
 use cluster::shard::now_ms;

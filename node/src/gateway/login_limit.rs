@@ -121,13 +121,13 @@ pub struct Turn {
 }
 
 impl Turn {
-    /// Runs `work` on a blocking thread. The turn lasts until it ends, also if the client disconnects. Returns `None` if it panics.
+    /// Runs `work` on a background thread. The turn lasts until it ends, also if the client disconnects. Returns `None` if it panics.
     pub async fn run<T: Send + 'static>(self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         let work = move || {
             let _turn = self;
             work()
         };
-        tokio::task::spawn_blocking(work).await.ok()
+        crate::util::background::run(work).await
     }
 }
 

@@ -31,6 +31,9 @@ const WORKER: &str = "/console/notices.js";
 /// The pages about the cluster, which only the operators' listener serves.
 const OPERATORS_PAGES: &str = "/cluster";
 
+/// The reference of the admin API, on the same listener.
+const API_VIEWER: &str = "/docs";
+
 const PAGES: [&str; 8] = [
     "/widget",
     "/widget/{file:.*}",
@@ -50,6 +53,12 @@ struct OfSite {
 
 /// Registers the pages on the clients' listener.
 pub fn configure(config: &mut ServiceConfig) {
+    for (path, console) in [("/demo/agent", "../console/"), ("/demo/agent/", "../../console/")] {
+        register_public(
+            config,
+            web::resource(path).get(move |request: HttpRequest| async move { redirect(&request, console) }),
+        );
+    }
     for path in ["/widget.js", "/assets/{file:.*}"].into_iter().chain(PAGES) {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
@@ -58,7 +67,7 @@ pub fn configure(config: &mut ServiceConfig) {
 
 /// Registers the pages about the cluster on the operators' listener.
 pub fn configure_for_operators(config: &mut ServiceConfig) {
-    for path in [OPERATORS_PAGES, "/cluster/{file:.*}", "/assets/{file:.*}"] {
+    for path in [OPERATORS_PAGES, "/cluster/{file:.*}", API_VIEWER, "/docs/{file:.*}", "/assets/{file:.*}"] {
         register_public(config, web::resource(path).route(web::get().to(page)).default_service(super::only("GET")));
     }
 }
@@ -82,8 +91,7 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<OfSite>, ac
     let last = request.path().rsplit('/').next().unwrap_or_default();
     if is_page && !last.is_empty() && !last.contains('.') {
         // A page refers to files beside it. So its own address must end in a slash, whatever path a proxy puts before it.
-        let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
-        return HttpResponse::Found().insert_header((header::LOCATION, format!("{last}/{query}"))).finish();
+        return redirect(&request, &format!("{last}/"));
     }
     let cache = asset.cache_control;
     let accepted = request.headers().get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok());
@@ -109,7 +117,7 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<OfSite>, ac
     if is_page {
         let site = of.ok().and_then(|query| query.into_inner().site);
         let ancestors = ancestors(&app, &request, site).await;
-        let policy = if request.path().starts_with(OPERATORS_PAGES) {
+        let policy = if [OPERATORS_PAGES, API_VIEWER].iter().any(|page| request.path().starts_with(page)) {
             format!("{OPERATORS_POLICY}; connect-src 'self' {}", operators_origins(&app).join(" "))
         } else {
             POLICY.to_owned()
@@ -127,6 +135,12 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<OfSite>, ac
         response.insert_header((header::CONTENT_ENCODING, encoding));
     }
     response.content_type(asset.content_type).body(bytes)
+}
+
+/// Redirects to a relative path, and keeps the query.
+fn redirect(request: &HttpRequest, path: &str) -> HttpResponse {
+    let query = request.uri().query().map(|query| format!("?{query}")).unwrap_or_default();
+    HttpResponse::Found().insert_header((header::LOCATION, format!("{path}{query}"))).finish()
 }
 
 fn is_demo(request: &HttpRequest) -> bool {

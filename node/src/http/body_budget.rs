@@ -158,6 +158,10 @@ impl Drop for Charge {
 fn metered(payload: Payload, charge: Rc<Charge>) -> impl Stream<Item = Result<Bytes, PayloadError>> {
     let started = Instant::now();
     let parts = futures_util::stream::unfold((payload, charge), move |(mut payload, charge)| async move {
+        if charge.bytes.get() > SMALL_BYTES_MAX {
+            // A fast sender always has more bytes ready. The other connections of this thread must not wait for all of them.
+            tokio::task::yield_now().await;
+        }
         let sender = charge.sender.get();
         let left = sender.time_max().saturating_sub(started.elapsed());
         let part = match tokio::time::timeout(left.min(PAUSE_MAX), payload.next()).await {

@@ -41,9 +41,6 @@ impl Capacity {
 
 /// The Content-Security-Policy of answers without their own: a browser may show them, and nothing else.
 const POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
-/// The same for the page that shows the admin API. It comes from others, and sets styles while it runs.
-const DOCS_POLICY: &str =
-    "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
 
 /// Pages below this path stand in frames on customers' sites. Their own policy says which sites may frame them.
 const FRAMED: &str = "/widget";
@@ -57,21 +54,20 @@ pub async fn protect<B: MessageBody>(
 ) -> Result<ServiceResponse<B>, actix_web::Error> {
     let is_below =
         |path: &str| request.path().strip_prefix(path).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    let policy = if is_below("/docs") { DOCS_POLICY } else { POLICY };
     let may_be_framed = is_below(FRAMED);
     let mut response = next.call(request).await?;
-    complete(response.headers_mut(), policy, may_be_framed);
+    complete(response.headers_mut(), may_be_framed);
     Ok(response)
 }
 
-fn complete(headers: &mut HeaderMap, policy: &'static str, may_be_framed: bool) {
+fn complete(headers: &mut HeaderMap, may_be_framed: bool) {
     let usual: [(HeaderName, &'static str); 4] = [
         // Browsers must not guess the type of what somebody uploaded or wrote.
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         // Tokens and conversations must not stay in caches.
         (header::CACHE_CONTROL, "no-store"),
         (header::REFERRER_POLICY, "no-referrer"),
-        (header::CONTENT_SECURITY_POLICY, policy),
+        (header::CONTENT_SECURITY_POLICY, POLICY),
     ];
     for (name, value) in usual {
         if !headers.contains_key(&name) {
@@ -95,7 +91,7 @@ mod tests {
     fn an_answer_keeps_what_it_says_of_itself_and_gets_the_rest() {
         let told = |headers: &HeaderMap, name: HeaderName| headers.get(name).unwrap().to_str().unwrap().to_owned();
         let mut headers = HeaderMap::new();
-        complete(&mut headers, POLICY, false);
+        complete(&mut headers, false);
         assert_eq!((headers.len(), told(&headers, header::CACHE_CONTROL).as_str()), (4, "no-store"));
         for (own, may_be_framed, whole) in [
             ("sandbox", false, "sandbox; frame-ancestors 'none'"),
@@ -105,7 +101,7 @@ mod tests {
             let mut headers = HeaderMap::new();
             headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=3600"));
             headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(own));
-            complete(&mut headers, POLICY, may_be_framed);
+            complete(&mut headers, may_be_framed);
             assert_eq!(told(&headers, header::CONTENT_SECURITY_POLICY), whole);
             assert_eq!(told(&headers, header::CACHE_CONTROL), "private, max-age=3600");
         }

@@ -82,8 +82,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         .thread_keep_alive(IDLE_THREAD_ENDS_AFTER)
         .enable_all()
         .build()?;
-    let handle = runtime.handle().clone();
-    let hub = Hub::new(handle.clone());
+    let (handle, hub) = (runtime.handle().clone(), Hub::new(runtime.handle().clone()));
     hub.limit_sockets(SocketLimits { all: capacity.sockets, of_address: config.sockets_per_address });
     let token = match (kept_credential(&config), &config.admin_token_file) {
         (Some(kept), _) => kept,
@@ -112,7 +111,8 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         figures: Default::default(),
         local_token: Mutex::new(token.hash()),
         backups: Default::default(),
-        admin: crate::admin::Shared::new(config.allow_drills, allowed),
+        admin: crate::admin::Shared::new(config.allow_drills),
+        outbound: crate::extensions::Outbound::new(allowed),
         audit: Default::default(),
         bodies: BodyBudget::default(),
         uploads: Default::default(),

@@ -38,7 +38,7 @@ fn emitted_below(dir: &Path, names: &mut BTreeMap<String, BTreeSet<&'static str>
 
 fn emitted() -> BTreeMap<String, BTreeSet<&'static str>> {
     let mut names = BTreeMap::new();
-    for part in std::fs::read_dir("..").unwrap() {
+    for part in ["..", "../extensions"].into_iter().flat_map(|dir| std::fs::read_dir(dir).unwrap()) {
         let sources = part.unwrap().path().join("src");
         if sources.is_dir() {
             emitted_below(&sources, &mut names);

@@ -2,7 +2,7 @@
 //! Invariant: the bytes go through the same functions that a node or command calls.
 
 pub use crate::admin::fuzzing::{json as admin_json, text as admin_text};
-pub use crate::email::fuzz as email;
+pub use channels::email::fuzz as email;
 
 use crate::backup::chunk::Chunk;
 use crate::backup::{Manifest, Place};

@@ -2,6 +2,7 @@
 //! Invariant: it connects only to an address that was checked, whatever a name resolves to later and wherever a receiver redirects to.
 
 use actix_web::http::header::HttpDate;
+use host::FetchError;
 use ipnet::IpNet;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::header::{HeaderMap, RETRY_AFTER};
@@ -16,7 +17,7 @@ use url::Host;
 /// Longest wait for a connection.
 const CONNECT_WITHIN: Duration = Duration::from_secs(3);
 /// Longest wait for a complete answer: the shortest time that Standard Webhooks allows.
-const ANSWER_WITHIN: Duration = Duration::from_secs(15);
+pub const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 /// Most bytes of an answer that are read, so that the connection can be reused. The content is ignored.
 const ANSWER_BYTES_MAX: usize = 64 << 10;
 /// Most redirects that are followed.
@@ -247,6 +248,24 @@ impl Egress {
     /// Those of `Allowed::check_secure`.
     pub fn check_secure(&self, url: &Url) -> Result<(), &'static str> {
         self.allowed.check_secure(url)
+    }
+
+    /// Sends any request, and reads a response of up to `bytes_max` bytes.
+    /// # Errors
+    /// See `FetchError`.
+    pub async fn fetch(&self, request: reqwest::Request, bytes_max: usize) -> Result<host::Response, FetchError> {
+        self.allowed.check(request.url()).map_err(|why| FetchError::Refused(why.to_owned()))?;
+        let failed = |error: reqwest::Error| FetchError::Failed(reason(&error));
+        let mut received = self.client.execute(request).await.map_err(failed)?;
+        let mut response = host::Response::default();
+        (*response.status_mut(), *response.headers_mut()) = (received.status(), received.headers().clone());
+        while let Some(part) = received.chunk().await.map_err(failed)? {
+            if response.body().len() + part.len() > bytes_max {
+                return Err(FetchError::Refused(format!("the response exceeds {bytes_max} bytes")));
+            }
+            response.body_mut().extend_from_slice(&part);
+        }
+        Ok(response)
     }
 
     /// Posts a body. Only a success status counts as delivered.

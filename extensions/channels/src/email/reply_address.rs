@@ -2,7 +2,7 @@
 //! legacy address, which has no expiry date.
 //! Invariant: a signature belongs to one session, one address of a visitor and one expiry date. Only the session's shard has the key that checks it.
 
-use super::compose::address;
+use super::headers::address;
 use chat::{EMAIL_SIGNATURE_BYTES, EmailKey};
 use lettre::Address;
 use proto::ids::SessionId;
@@ -35,10 +35,12 @@ impl FromStr for RepliesTo {
             Some((site, given)) => (Some(site.to_owned()), given),
             None => (None, text),
         };
-        let address = address(given).ok_or("this is no e-mail address")?;
+        let address = address(given).ok_or("this is not a valid email address")?;
         let longest = LOCAL_BYTES_MAX - "+.".len() - 2 * DIGITS;
         if address.user().len() > longest {
-            return Err(format!("the part before the @ has at most {longest} characters, as a signature follows it"));
+            return Err(format!(
+                "the part before the @ must have at most {longest} characters, because a signature follows it"
+            ));
         }
         Ok(RepliesTo { site, address })
     }
@@ -202,7 +204,7 @@ mod tests {
         assert_eq!(of_site(&all, "demo"), Some(&to("reply@example.com")));
         assert_eq!(of_site(&all[..1], "demo"), None);
         for (wrong, why) in
-            [("shop", "no e-mail address"), ("shop=", "no e-mail"), ("customers-care@a.example", "at most 10")]
+            [("shop", "not a valid"), ("shop=", "not a valid"), ("customers-care@a.example", "at most 10")]
         {
             let error = wrong.parse::<RepliesTo>().unwrap_err();
             assert!(error.contains(why), "{wrong}: {error}");

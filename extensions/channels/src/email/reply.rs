@@ -4,10 +4,9 @@
 use super::mime::{self, LimitExceeded, Part};
 use super::reply_address::Signed;
 use super::reply_body::FILES_MAX;
-use crate::backup::chunk::hex;
-use crate::http::problem::Problem;
 use bytes::Bytes;
 use chat::percent;
+use host::Error;
 use mail_parser::MimeHeaders;
 use sha2::{Digest, Sha256};
 
@@ -68,31 +67,31 @@ pub struct Reply {
     pub(super) raw: Bytes,
 }
 
-impl From<LimitExceeded> for Problem {
-    fn from(limit: LimitExceeded) -> Problem {
-        Problem::refused(limit.to_string())
+impl From<LimitExceeded> for Error {
+    fn from(limit: LimitExceeded) -> Error {
+        Error::new(422, limit.to_string())
     }
 }
 
 /// Finds the e-mail in a request body and reads its header.
 /// # Errors
 /// 400: the body is not a reply to one of our e-mails. 422: it exceeds a limit.
-pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Problem> {
+pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
     let raw = unwrapped(body, wrapping)?;
     let email = Part::of_email(&raw)?;
     if let Some(header) = automatic(&email) {
         return Ok(Received::Automatic(header));
     }
-    let no_sender = || Problem::bad_request("the body is not an e-mail with a sender: send the raw message");
+    let no_sender = || Error::new(400, "the body is not an email with a sender: send the raw message");
     let from = email.headers.from().and_then(|from| from.first()?.address()).ok_or_else(no_sender)?.to_owned();
-    let no_recipient = || Problem::bad_request("no recipient of the e-mail is a reply address: reply+...@...");
+    let no_recipient = || Error::new(400, "no recipient of the email is a reply address (reply+...@...)");
     let to = reply_address(&email).ok_or_else(no_recipient)?;
     // Each server adds headers, but the Message-ID stays.
-    let id = email.headers.message_id().map_or_else(|| hex(&Sha256::digest(&raw)), str::to_owned);
+    let id = email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned);
     Ok(Received::Reply(Reply { from, to, id, raw: raw.clone() }))
 }
 
-fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Problem> {
+fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Error> {
     match wrapping {
         Wrapping::None => Ok(body),
         Wrapping::UrlEncoded => Ok(encoded_field(&body).map_or(body, Bytes::from)),
@@ -104,8 +103,7 @@ fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Problem> {
             };
             let is_file = |field: &&Part<'_>| field.headers.attachment_name().is_some();
             let field = fields.iter().find(is_named).or_else(|| fields.iter().find(is_file));
-            let missing =
-                || Problem::bad_request("the form must have the raw e-mail in `email`, `body-mime` or a file");
+            let missing = || Error::new(400, "the form must have the raw e-mail in `email`, `body-mime` or a file");
             Ok(body.slice_ref(field.ok_or_else(missing)?.body))
         }
     }

@@ -1,7 +1,8 @@
 //! Tests with e-mails as common clients and providers send them.
 
 use super::*;
-use crate::email::{Content, SentText};
+use crate::email::SentText;
+use crate::email::reply_body::Content;
 use proto::client::limits::TEXT_BYTES_MAX;
 use proto::ids::SessionId;
 

@@ -1,13 +1,13 @@
 //! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
 //! Invariant: if any text other than our own e-mail is left out, the original is kept.
 
-use super::compose::one_line;
+use super::headers::one_line;
 use super::html_text::text_of_html;
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
 use super::reply_text::{LINES_MAX, OwnText, SentText, own_text, unflowed};
 use super::{charset, reply_address};
-use crate::backup::chunk::hex;
+use host::File;
 use mail_parser::MimeHeaders;
 use proto::client::limits::{ATTACHMENT_BYTES_MAX, TEXT_BYTES_MAX};
 use sha2::{Digest, Sha256};
@@ -36,12 +36,6 @@ pub struct Content {
     pub original: Option<Vec<u8>>,
     /// What was left out, as sentences for the agent.
     pub omissions: Vec<String>,
-}
-
-#[derive(Debug)]
-pub struct File {
-    pub name: String,
-    pub bytes: Vec<u8>,
 }
 
 /// A text part without its transfer encoding and without credentials.
@@ -171,7 +165,7 @@ fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
 
 /// Writes the e-mail again with all its texts, in their own charsets. Files are stored separately, where photos lose their GPS data.
 fn original(header: &str, id: &str, texts: &[Text<'_>], omissions: &mut Vec<String>) -> Vec<u8> {
-    let boundary = hex(&Sha256::digest(id)[..16]);
+    let boundary = hex::encode(&Sha256::digest(id)[..16]);
     let end = format!("\r\n--{boundary}--\r\n");
     let mut out =
         format!("{header}MIME-Version: 1.0\r\nContent-Type: multipart/mixed; boundary={boundary}\r\n").into_bytes();

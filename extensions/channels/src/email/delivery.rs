@@ -1,0 +1,187 @@
+//! Stores a reply as a message of the visitor, and adds a note for the agent if something was left out or refused.
+//! Invariant: the body of an email is parsed only after its reply address is verified. An email that is delivered again is stored once.
+
+use super::headers::{address, one_line};
+use super::reply::Reply;
+use super::reply_address::{day_of, is_same_mailbox};
+use super::reply_body::Content;
+use super::reply_text::SentText;
+use host::{Error, File, Host};
+use lettre::Address;
+use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
+use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::log::command::{Command, Party, Target};
+use proto::model::action::Act;
+use proto::peer::{ShardCall, ShardReply};
+use sha2::{Digest, Sha256};
+
+/// The device name of replies by email.
+const DEVICE: &str = "email";
+/// The name of the attachment with the original email.
+const ORIGINAL_NAME: &str = "original-email.eml";
+
+/// The session that a reply address names.
+#[derive(Debug, Clone)]
+pub struct Conversation {
+    pub site: SiteId,
+    pub session: SessionId,
+    /// The session that replaced this one when the visitor signed in.
+    pub merged_into: Option<SessionId>,
+    /// The visitor's current email address.
+    pub address: Option<Address>,
+}
+
+/// The message that a reply became.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stored {
+    pub seq: u64,
+    /// True if an earlier delivery stored it.
+    pub dup: bool,
+}
+
+/// Stores a reply. `sent` is the text that the reply may quote; it is awaited only for a valid reply address.
+/// # Errors
+/// The reply address is not valid, or the site refuses the message. After a temporary error, deliver the email again.
+pub async fn deliver(
+    host: &impl Host,
+    to: &Conversation,
+    reply: Reply,
+    sent: impl Future<Output = Result<SentText, Error>>,
+) -> Result<Stored, Error> {
+    let recipient = verified_recipient(host, to, &reply).await?;
+    let from = one_line(&reply.from);
+    let stored = async {
+        check_still_valid(to, &reply, &recipient, host.now_ms())?;
+        let (id, sent) = (reply.id.clone(), sent.await?);
+        let content = host.parse(move || reply.content(&sent)).await??;
+        Box::pin(store(host, to, &id, content)).await
+    };
+    let stored = stored.await;
+    if let Err(error) = &stored
+        && !error.is_temporary()
+    {
+        // Some providers drop a refused email without a bounce. One note a day for each reason is enough to make the agent ask.
+        let key = format!("refused {} {}", day_of(host.now_ms()), error.detail);
+        let text = format!("An email reply from {from} was refused: {}.", error.detail);
+        add_note(host, to.site, to.merged_into.unwrap_or(to.session), &key, text).await?;
+    }
+    stored
+}
+
+/// The address that the reply address was signed for: the visitor's current one, or else the sender's.
+async fn verified_recipient(host: &impl Host, to: &Conversation, reply: &Reply) -> Result<String, Error> {
+    let current = to.address.as_ref().map(Address::to_string);
+    let sender = address(&reply.from).map(|address| address.to_string());
+    let sender = sender.filter(|sender| current.as_ref().is_none_or(|current| !current.eq_ignore_ascii_case(sender)));
+    for recipient in current.into_iter().chain(sender) {
+        let check = Command::Email { change: reply.to.check(&recipient) };
+        match host.call(Target::Session(to.session), ShardCall::Propose(check)).await {
+            Ok(_) => return Ok(recipient),
+            Err(error) if error.is_temporary() => return Err(error),
+            Err(_) => {}
+        }
+    }
+    Err(Error::new(403, "the reply address was not given to this sender, or is no longer valid"))
+}
+
+/// Refuses a genuine reply address that this sender may not use, or not any longer.
+fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: u64) -> Result<(), Error> {
+    let is_current = to.address.as_ref().is_none_or(|current| is_same_mailbox(current.as_ref(), recipient));
+    let reason = match () {
+        () if !is_same_mailbox(&reply.from, recipient) => "the reply address was not given to this sender",
+        () if to.merged_into.is_some() => "the reply address ended when the visitor signed in",
+        () if !is_current => "the visitor has a different email address now",
+        () if reply.to.is_expired(now_ms) => "the reply address has expired",
+        () => return Ok(()),
+    };
+    Err(Error::new(403, reason))
+}
+
+/// Stores what fits as the visitor's message, and lists what was left out in a note.
+async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Content) -> Result<Stored, Error> {
+    let names: String = content.files.iter().map(|file| format!("\n{}", file.name)).collect();
+    host.moderate(to.session, &format!("{}{names}", content.text)).await?;
+    // The original is stored first, so that it still fits when the files exhaust a quota.
+    let original =
+        content.original.take().map(|bytes| ("original".to_owned(), File { name: ORIGINAL_NAME.into(), bytes }));
+    let files = std::mem::take(&mut content.files).into_iter().enumerate().map(|(at, file)| (at.to_string(), file));
+    let (mut attachments, mut has_original) = (Vec::new(), false);
+    for (key, file) in original.into_iter().chain(files) {
+        let name = file.name.clone();
+        match host.store_file(to.site, to.session, &format!("{id}\n{key}"), file).await {
+            Ok(attachment) => {
+                attachments.push(attachment);
+                has_original |= key == "original";
+            }
+            Err(error) if error.is_temporary() => return Err(error),
+            Err(error) => content.omit_file(&name, &error.detail),
+        }
+    }
+    if content.text.is_empty() && attachments.is_empty() {
+        return Err(Error::new(422, "the email has no text, and its files exceed a storage limit"));
+    }
+    attachments.rotate_left(usize::from(has_original));
+    let stored = send(host, to.session, id, content.text, &attachments).await?;
+    if !content.omissions.is_empty() {
+        let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
+        let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
+        add_note(host, to.site, to.session, &format!("{id}\nnote"), text).await?;
+    }
+    Ok(stored)
+}
+
+/// Sends the visitor's message. Files that do not fit into one message are sent in further ones.
+async fn send(
+    host: &impl Host,
+    session: SessionId,
+    id: &str,
+    text: String,
+    attachments: &[AttachmentId],
+) -> Result<Stored, Error> {
+    let message = |number: usize, text: String, files: &[AttachmentId]| Command::Send {
+        session,
+        from: Party::Visitor,
+        device: DEVICE.into(),
+        n: 0,
+        cid: cid_of(&format!("{id}\n{number}")).into(),
+        text: text.into(),
+        reply_to: None,
+        attachments: files.to_vec(),
+    };
+    let mut groups = attachments.chunks(ATTACHMENTS_PER_MESSAGE_MAX);
+    let mut stored = append(host, session, message(0, text, groups.next().unwrap_or_default())).await?;
+    for (number, files) in (1..).zip(groups) {
+        stored.dup = append(host, session, message(number, String::new(), files)).await?.dup;
+    }
+    Ok(stored)
+}
+
+/// Adds a note for agents, once for each `key`. Only a temporary failure is an error.
+async fn add_note(
+    host: &impl Host,
+    site: SiteId,
+    session: SessionId,
+    key: &str,
+    mut text: String,
+) -> Result<(), Error> {
+    text.truncate(text.floor_char_boundary(TEXT_BYTES_MAX));
+    let (act, cid) = (Act::Note { text, mentions: Vec::new() }, cid_of(key).into());
+    let note = Command::Act { session, site: Some(site), from: Party::System, device: DEVICE.into(), n: 0, cid, act };
+    append(host, session, note).await.err().filter(Error::is_temporary).map_or(Ok(()), Err)
+}
+
+async fn append(host: &impl Host, session: SessionId, command: Command) -> Result<Stored, Error> {
+    match host.call(Target::Session(session), ShardCall::Propose(command)).await? {
+        ShardReply::Sent { seq, dup, .. } => Ok(Stored { seq, dup }),
+        _ => Err(Error::new(500, "the shard returned an unexpected reply")),
+    }
+}
+
+/// The id by which a session recognizes a repeated event. It is stored, so it must never change.
+fn cid_of(key: &str) -> String {
+    hex::encode(Sha256::digest(key))
+}
+
+#[cfg(test)]
+#[path = "delivery_tests.rs"]
+mod tests;

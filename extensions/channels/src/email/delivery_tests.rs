@@ -1,0 +1,85 @@
+//! Tests the delivery of replies against the fake host.
+
+use super::*;
+use crate::email::{Received, Wrapping, read};
+use futures_util::FutureExt;
+use host::FakeHost;
+
+const WITH_FILE: &str = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nBlue, please.\r\n\
+    --b\r\nContent-Disposition: attachment; filename=order.txt\r\n\r\n42\r\n--b--\r\n";
+
+fn deliver_from(host: &FakeHost, sender: &str) -> Result<Stored, Error> {
+    let zero = "a".repeat(26);
+    let raw =
+        format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{WITH_FILE}");
+    let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
+    let (site, session) = (SiteId(1), reply.to.session);
+    let to = Conversation { site, session, merged_into: None, address: address("ada@example.org") };
+    let (address, name) = ("desk@shop.example".into(), "Shop".into());
+    let sent = SentText { address, name, session: session.to_string(), paragraphs: Vec::new() };
+    deliver(host, &to, reply, async { Ok(sent) }).now_or_never().unwrap()
+}
+
+/// The texts of the stored events, each with its kind.
+fn events(host: &FakeHost) -> Vec<String> {
+    let text = |event: &Command| match event {
+        Command::Send { text, attachments, .. } => format!("message: {} ({} files)", &**text, attachments.len()),
+        Command::Act { act: Act::Note { text, .. }, .. } => format!("note: {text}"),
+        other => panic!("{other:?}"),
+    };
+    host.state().events.iter().map(text).collect()
+}
+
+#[test]
+fn an_email_that_is_delivered_twice_is_stored_once() {
+    let host = FakeHost::default();
+    assert_eq!(deliver_from(&host, "ada@example.org"), Ok(Stored { seq: 1, dup: false }));
+    assert_eq!(deliver_from(&host, "ada@example.org"), Ok(Stored { seq: 1, dup: true }));
+    assert_eq!(events(&host), ["message: Blue, please. (1 files)"]);
+    assert_eq!(host.state().files.len(), 1);
+}
+
+#[test]
+fn a_forged_reply_address_is_refused_before_the_body_is_parsed() {
+    let host = FakeHost::default();
+    host.state().responder = Some(Box::new(|_| Some(Err(Error::new(403, "wrong proof")))));
+    assert_eq!(deliver_from(&host, "ada@example.org").unwrap_err().status, 403);
+    assert_eq!(host.state().parses, 0);
+}
+
+#[test]
+fn a_reply_from_another_sender_leaves_one_note_a_day() {
+    let host = FakeHost::default();
+    for now_ms in [0, 1, 86_400_000] {
+        host.state().now_ms = now_ms;
+        assert_eq!(deliver_from(&host, "eve@example.org").unwrap_err().status, 403);
+    }
+    let note = "note: An email reply from eve@example.org was refused: the reply address was not given to this sender.";
+    assert_eq!(events(&host), [note, note]);
+}
+
+#[test]
+fn a_file_over_the_quota_is_named_in_a_note() {
+    let host = FakeHost::default();
+    host.state().storage_error = Some(Error::new(507, "the quota is full"));
+    deliver_from(&host, "ada@example.org").unwrap();
+    let [message, note] = &events(&host)[..] else { panic!("{:?}", events(&host)) };
+    assert_eq!(message, "message: Blue, please. (0 files)");
+    assert!(note.contains("order.txt") && note.contains("the quota is full"), "{note}");
+}
+
+#[test]
+fn a_temporary_failure_stores_no_partial_message() {
+    let host = FakeHost::default();
+    host.state().storage_error = Some(Error::new(503, "no leader"));
+    assert!(deliver_from(&host, "ada@example.org").unwrap_err().is_temporary());
+    assert_eq!(events(&host), [""; 0]);
+}
+
+#[test]
+fn a_blocked_visitor_s_files_are_not_stored() {
+    let host = FakeHost::default();
+    host.state().moderation_error = Some(Error::new(403, "blocked"));
+    assert_eq!(deliver_from(&host, "ada@example.org").unwrap_err().detail, "blocked");
+    assert!(host.state().files.is_empty());
+}

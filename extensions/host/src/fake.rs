@@ -1,0 +1,94 @@
+//! An in-memory host for the tests of extensions. All its futures are ready at once.
+
+use crate::{Error, FetchError, File, Host, Request, Response};
+use parking_lot::{Mutex, MutexGuard};
+use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::log::command::{Command, Target};
+use proto::peer::{ShardCall, ShardReply};
+use std::collections::VecDeque;
+
+/// Records what an extension does, and answers as a test has arranged.
+#[derive(Default)]
+pub struct FakeHost(Mutex<FakeState>);
+
+/// Answers a call instead of the default. `None` selects the default.
+pub type Responder = Box<dyn Fn(&ShardCall) -> Option<Result<ShardReply, Error>> + Send>;
+
+/// The settings of a [`FakeHost`], and what it has recorded.
+#[derive(Default)]
+pub struct FakeState {
+    pub now_ms: u64,
+    /// By default, messages and actions are appended once for each `cid`, and every other call returns `Done`.
+    pub responder: Option<Responder>,
+    pub moderation_error: Option<Error>,
+    pub storage_error: Option<Error>,
+    /// The results of the next outbound requests.
+    pub responses: VecDeque<Result<Response, FetchError>>,
+    /// The appended `Send` and `Act` commands, in order.
+    pub events: Vec<Command>,
+    /// The stored files, with their keys.
+    pub files: Vec<(String, File)>,
+    pub requests: Vec<Request>,
+    /// How often a parser ran.
+    pub parses: usize,
+}
+
+impl FakeHost {
+    pub fn state(&self) -> MutexGuard<'_, FakeState> {
+        self.0.lock()
+    }
+}
+
+impl Host for FakeHost {
+    async fn call(&self, _: Target, call: ShardCall) -> Result<ShardReply, Error> {
+        let mut state = self.state();
+        if let Some(reply) = state.responder.as_ref().and_then(|responder| responder(&call)) {
+            return reply;
+        }
+        let ShardCall::Propose(command) = call else { return Ok(ShardReply::Done) };
+        let Some(key) = dedup_key(&command) else { return Ok(ShardReply::Done) };
+        let known = state.events.iter().position(|event| dedup_key(event) == Some(key));
+        let seq = known.unwrap_or(state.events.len()) as u64 + 1;
+        if known.is_none() {
+            state.events.push(command);
+        }
+        Ok(ShardReply::Sent { seq, ts_ms: state.now_ms, dup: known.is_some() })
+    }
+
+    async fn fetch(&self, _: SiteId, request: Request) -> Result<Response, FetchError> {
+        let mut state = self.state();
+        state.requests.push(request);
+        state.responses.pop_front().unwrap_or_else(|| Err(FetchError::Failed("the test has no response".into())))
+    }
+
+    async fn moderate(&self, _: SessionId, _: &str) -> Result<(), Error> {
+        self.state().moderation_error.clone().map_or(Ok(()), Err)
+    }
+
+    async fn store_file(&self, _: SiteId, _: SessionId, key: &str, file: File) -> Result<AttachmentId, Error> {
+        let mut state = self.state();
+        state.storage_error.clone().map_or(Ok(()), Err)?;
+        let known = state.files.iter().position(|(known, _)| known == key);
+        let id = AttachmentId(known.unwrap_or(state.files.len()) as u128);
+        if known.is_none() {
+            state.files.push((key.to_owned(), file));
+        }
+        Ok(id)
+    }
+
+    async fn parse<T: Send + 'static>(&self, parser: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
+        self.state().parses += 1;
+        Ok(parser())
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.state().now_ms
+    }
+}
+
+fn dedup_key(command: &Command) -> Option<(SessionId, &str)> {
+    match command {
+        Command::Send { session, cid, .. } | Command::Act { session, cid, .. } => Some((*session, cid)),
+        _ => None,
+    }
+}

@@ -1,0 +1,64 @@
+//! The interface between a node and its extensions, such as channels and bots.
+//! Invariant: an extension reaches the cluster and the network only through [`Host`], so its tests need no node.
+
+mod error;
+mod fake;
+
+pub use error::{Error, FetchError};
+pub use fake::{FakeHost, FakeState};
+
+use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::log::command::Target;
+use proto::peer::{ShardCall, ShardReply};
+
+/// An outbound HTTP request.
+pub type Request = http::Request<Vec<u8>>;
+/// The response to a [`Request`], with its whole body.
+pub type Response = http::Response<Vec<u8>>;
+
+/// A file that a visitor sent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct File {
+    pub name: String,
+    pub bytes: Vec<u8>,
+}
+
+/// What a node does for an extension.
+pub trait Host: Send + Sync {
+    /// Calls the leader of the target's shard: commands, history, typing, or a site's resources.
+    /// # Errors
+    /// The shard refuses the call, or has no leader. After a temporary error, a command may or may not have been applied.
+    fn call(&self, target: Target, call: ShardCall) -> impl Future<Output = Result<ShardReply, Error>> + Send;
+
+    /// Sends a request out of the cluster. Checks the address, and applies limits and a circuit breaker. Every HTTP status is a response.
+    /// # Errors
+    /// See [`FetchError`].
+    fn fetch(&self, site: SiteId, request: Request) -> impl Future<Output = Result<Response, FetchError>> + Send;
+
+    /// Applies the site's moderation to a visitor's text, as for a message from the widget.
+    /// # Errors
+    /// The site is closed, the visitor is blocked, or the text contains a blocked word.
+    fn moderate(&self, session: SessionId, text: &str) -> impl Future<Output = Result<(), Error>> + Send;
+
+    /// Stores a visitor's file. The same session and `key` always give the same attachment.
+    /// # Errors
+    /// The file exceeds a limit or a quota, or cannot be stored now.
+    fn store_file(
+        &self,
+        site: SiteId,
+        session: SessionId,
+        key: &str,
+        file: File,
+    ) -> impl Future<Output = Result<AttachmentId, Error>> + Send;
+
+    /// Runs a parser for outside input on a background thread. A node runs one at a time, which bounds their memory.
+    /// # Errors
+    /// The parser panicked.
+    fn parse<T: Send + 'static>(
+        &self,
+        parser: impl FnOnce() -> T + Send + 'static,
+    ) -> impl Future<Output = Result<T, Error>> + Send;
+
+    /// The node's time, in milliseconds since 1970.
+    fn now_ms(&self) -> u64;
+}
