@@ -192,7 +192,7 @@ fn check_says_when(answer: &Answer, wait_ms: std::ops::RangeInclusive<u64>) -> a
 const SITES: &str = "POST /admin/v1/sites";
 const AGENTS: &str = "POST /admin/v1/agents";
 const NODE_1: &str = "PUT /admin/v1/nodes/n1/state";
-const DENIED: &str = "401 a valid bearer token is needed";
+const DENIED: &str = "401 a valid bearer token is required";
 
 const FOR_STRANGERS: &[Case] = &[
     ("no bearer", "GET /admin/v1/cluster", "", "", DENIED),
