@@ -1,1 +1,0 @@
-function e(e,t,n){let r=URL.createObjectURL(t instanceof Blob?t:new Blob([t],{type:n}));Object.assign(document.createElement(`a`),{href:r,download:e}).click(),URL.revokeObjectURL(r)}export{e as t};

@@ -1,1 +1,0 @@
-import{M as e}from"./admin-DdxS3Hy4.js";var t=()=>e();export{t};
