@@ -29,6 +29,7 @@ use crate::rocks_view::RocksView;
 const MIB: usize = 1 << 20;
 
 /// So many flushed files start a compaction, in place of RocksDB's 4. Each compaction rewrites the level below them, so it should have much to add.
+/// Together with uncompressed flushes, this gave a fifth more throughput over 30 s at 4,096 messages in flight (one run each).
 const L0_COMPACTION_TRIGGER: i32 = 8;
 /// With so many flushed files RocksDB slows down all writes, the Raft log's too, in place of its 20. Up to there a burst leaves compactions for later.
 const L0_SLOWDOWN_TRIGGER: i32 = 32;

@@ -38,8 +38,7 @@ async fn not_refused<A>(addr: &str, token: &str, routes: &[Route<A>], refusal: u
     for route in routes {
         for (path, must_match) in spellings(route.path) {
             let answer = connection.request(route.method.name(), &path, &[("Authorization", &bearer)], b"").await?;
-            let is_unknown = answer.status == 405
-                || answer.status == 404 && (path.starts_with("/docs/") || answer.text().contains("no such path"));
+            let is_unknown = answer.status == 405 || answer.status == 404 && answer.text().contains("no such path");
             if answer.status != refusal && (must_match || !is_unknown) {
                 wrong.push(format!("{} {path}: {}", route.method.name(), answer.status));
             }

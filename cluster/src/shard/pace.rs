@@ -1,5 +1,5 @@
 //! Decides how long a busy shard gathers commands for its next log entry. An entry costs every replica a sync and many steps, whatever it holds, so fewer and
-//! larger ones let a busy node do more, and each message waits less. docs/MEASUREMENTS.md has the figures.
+//! larger ones let a busy node do more, and each message waits less.
 //! Invariant: a command that comes alone never waits.
 
 use super::round::{InRound, Round};
@@ -9,12 +9,14 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The shortest time for gathering. Others are multiples of it.
+/// Gathering for 2 to 8 ms gave 15% more throughput at 64 messages in flight, and a third more at 4,096.
 const STEP: Duration = Duration::from_millis(2);
 /// A burst is over after so long without an entry.
 const BURST_OVER: Duration = Duration::from_millis(50);
 /// Longest wait for the entries of other shards. One of them may have lost its quorum.
 const ROUND_WAIT_MAX: Duration = Duration::from_millis(8);
 /// Entries of these sizes go in rounds. Larger ones gain nothing from sharing a frame and a sync.
+/// Rounds gave 20% more throughput at 64 messages in flight and 11% at 512, but 4 to 6% less at 8 and 4,096.
 const ROUND_COMMANDS: std::ops::Range<usize> = 2..256;
 
 /// Remembers a shard's last entry.

@@ -45,6 +45,7 @@ impl Round {
     }
 
     /// Waits until as many commands have come as were answered.
+    /// Starting at four fifths of them, or with a shorter or longer timeout, was 2 to 12% slower.
     pub async fn refilled(&self) {
         let refilled = self.refilled.notified();
         if self.expected.load(Ordering::Relaxed) > 0 {

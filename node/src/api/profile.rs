@@ -6,7 +6,7 @@ use crate::app::App;
 use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, file_in, portrait};
 use crate::calls::meta::{catch_up, propose, read_meta};
 use crate::calls::shards::call_shard;
-use crate::http::extractors::Answer;
+use crate::http::extractors::{Answer, read_body};
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use actix_web::HttpRequest;
@@ -153,11 +153,10 @@ async fn repaint(
         let detail = format!("the picture must be at most {PORTRAIT_UPLOAD_BYTES_MAX} bytes: upload a smaller one");
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
     };
-    let reading = tokio::time::timeout(UPLOAD_WITHIN, body.to_bytes_limited(PORTRAIT_UPLOAD_BYTES_MAX));
+    let reading = tokio::time::timeout(UPLOAD_WITHIN, read_body(request, body, PORTRAIT_UPLOAD_BYTES_MAX, |_| Ok(())));
     let late = |_| Problem::bad_request(format!("the picture upload timed out after {} s", UPLOAD_WITHIN.as_secs()));
-    let bytes = reading.await.map_err(late)?.map_err(|_| too_large())?;
-    let bytes = bytes.map_err(|_| Problem::bad_request("the request body is incomplete"))?;
-    let (_, bytes) = file_in(request, bytes.into()).await?;
+    let bytes = reading.await.map_err(late)??.ok_or_else(too_large)?;
+    let (_, bytes) = file_in(request, bytes).await?;
     let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes.into()).await?) };
     let number = picture.as_deref().map(number_of);
     let text = picture.map(|bytes| Base64::encode_string(&bytes));

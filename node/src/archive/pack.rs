@@ -18,7 +18,7 @@ const OBJECT_BYTES: usize = 1 << 20;
 /// Largest object, in bytes.
 pub const PACKED_BYTES_MAX: u64 = PLAIN_BYTES_MAX as u64;
 
-/// Number and bytes of each dictionary. New objects use the last one. docs/ARCHIVE.md says how it was made.
+/// Number and bytes of each dictionary. New objects use the last one. scripts/archive-corpus.py describes how it was made.
 const DICTIONARIES: [(u32, &[u8]); 1] = [(27, include_bytes!("chats.zdict"))];
 
 /// An object, ready to be written.

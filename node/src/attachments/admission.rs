@@ -48,7 +48,7 @@ enum Whose {
     Address(IpAddr),
     Credential(TokenHash),
     /// The visitors of a site, or its agents and keys.
-    Site(Option<SiteId>, bool),
+    Site(SiteId, bool),
 }
 
 /// The uploads under way of one sender, address or site.
@@ -140,7 +140,7 @@ impl<'a> Room<'a> {
     /// 503: too many images wait, or the node is stopping.
     pub async fn encode<T: Send + 'static>(
         &mut self,
-        site: Option<SiteId>,
+        site: SiteId,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
         let of_sender = self.uploads.under_way.lock()[&self.counted[0]].queue.clone();
@@ -238,7 +238,7 @@ mod tests {
                 wait.iter().for_each(|wait| wait.recv().unwrap());
                 order.lock().push(name);
             };
-            uploads.begin(sender).ok().unwrap().encode(Some(SiteId(1)), work).await.unwrap();
+            uploads.begin(sender).ok().unwrap().encode(SiteId(1), work).await.unwrap();
         };
         let flood = visitor(1, "192.0.2.1");
         let agent = async {

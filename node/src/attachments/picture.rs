@@ -91,7 +91,7 @@ fn sniffed(bytes: &[u8]) -> &'static str {
 
 /// Re-encodes an image from its pixels. One that cannot be decoded within the limits is stored as a file of unknown type.
 /// This takes long: never call it on an async thread.
-pub fn anew(name: String, bytes: Vec<u8>) -> Prepared {
+pub fn reencode(name: String, bytes: Vec<u8>) -> Prepared {
     // If a decoder panics, the image is treated as one that cannot be decoded.
     let made = std::panic::catch_unwind(|| remade(&name, &bytes)).ok().flatten();
     match made {

@@ -44,7 +44,7 @@ fn has(bytes: &[u8], what: &[u8]) -> bool {
 fn an_image_is_turned_upright_and_loses_where_it_was_taken() {
     let sent = with_exif(&encoded(&halves(64, 32), ImageFormat::Jpeg));
     assert!(has(&sent, b"GPS-52") && has(&sent, b"Exif"));
-    let kept = anew("photo.JPG".into(), sent);
+    let kept = reencode("photo.JPG".into(), sent);
     assert_eq!((kept.media.as_str(), kept.name.as_str()), ("image/jpeg", "photo.JPG"));
     assert_eq!((kept.width, kept.height), (32, 64), "turned by a quarter");
     assert!(!has(&kept.bytes, b"GPS-52") && !has(&kept.bytes, b"Exif"));
@@ -58,7 +58,7 @@ fn nothing_stays_of_what_stands_behind_or_beside_the_pixels() {
     for form in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::Gif, ImageFormat::WebP] {
         let mut sent = encoded(&halves(40, 40), form);
         sent.extend(b"<script>alert(1)</script>PK\x03\x04 another file");
-        let kept = anew("x.bin".into(), sent);
+        let kept = reencode("x.bin".into(), sent);
         assert!(kept.width == 40 && kept.media.starts_with("image/"), "{form:?} {}", kept.media);
         assert!(!has(&kept.bytes, b"<script>"), "{form:?}");
         assert!(decoded(&kept.bytes).width() == 40, "{form:?}");
@@ -76,14 +76,14 @@ fn forms_become_what_every_browser_shows_and_keep_what_one_can_see_through() {
         (clear.clone(), ImageFormat::Png, "image/png", "a.png"),
         (halves(50, 20), ImageFormat::Gif, "image/png", "a.png"),
     ] {
-        let kept = anew("a.whatever".into(), encoded(&image, form));
+        let kept = reencode("a.whatever".into(), encoded(&image, form));
         assert_eq!((kept.media.as_str(), kept.name.as_str()), (media, name), "{form:?}");
         assert_eq!(
             decoded(&kept.bytes).color().has_alpha(),
             media == "image/png" && form != ImageFormat::Png || image == clear
         );
     }
-    let kept = anew("a".into(), encoded(&clear, ImageFormat::Png));
+    let kept = reencode("a".into(), encoded(&clear, ImageFormat::Png));
     assert_eq!(decoded(&kept.bytes).to_rgba8().get_pixel(7, 7), &Rgba([1, 2, 3, 90]));
     let small = decoded(&kept.thumbnail);
     assert_eq!((small.width(), small.height()), (320, 13));
@@ -93,19 +93,19 @@ fn forms_become_what_every_browser_shows_and_keep_what_one_can_see_through() {
 #[test]
 fn thumbnails_are_small_and_only_of_what_is_large() {
     for form in [ImageFormat::Png, ImageFormat::Jpeg, ImageFormat::WebP, ImageFormat::Gif] {
-        let kept = anew("a.png".into(), encoded(&halves(1_600, 800), form));
+        let kept = reencode("a.png".into(), encoded(&halves(1_600, 800), form));
         let told = ImageFormat::from_mime_type(thumbnail_media(&kept.media)).unwrap();
         assert_eq!(image::guess_format(&kept.thumbnail).unwrap(), told, "{form:?}");
         let small = decoded(&kept.thumbnail).to_rgb8();
         assert_eq!(small.dimensions(), (320, 160));
         assert!(small.get_pixel(10, 80)[0] > 200 && small.get_pixel(310, 80)[2] > 200);
     }
-    assert!(anew("a.png".into(), encoded(&halves(320, 320), ImageFormat::Png)).thumbnail.is_empty());
+    assert!(reencode("a.png".into(), encoded(&halves(320, 320), ImageFormat::Png)).thumbnail.is_empty());
 }
 
 #[test]
 fn a_photo_of_48_megapixels_is_made_smaller_and_loses_where_it_was_taken() {
-    let kept = anew("photo.jpg".into(), with_exif(&encoded(&halves(8_064, 6_048), ImageFormat::Jpeg)));
+    let kept = reencode("photo.jpg".into(), with_exif(&encoded(&halves(8_064, 6_048), ImageFormat::Jpeg)));
     assert_eq!((kept.media.as_str(), has(&kept.bytes, b"GPS-52")), ("image/jpeg", false));
     assert!((6_000..8_064).contains(&kept.height) && (4_500..6_048).contains(&kept.width), "turned, and smaller");
     assert_eq!(decoded(&kept.thumbnail).height(), THUMBNAIL_PIXELS_MAX);
@@ -113,7 +113,7 @@ fn a_photo_of_48_megapixels_is_made_smaller_and_loses_where_it_was_taken() {
 
 #[test]
 fn a_screenshot_of_a_long_page_is_shown() {
-    let kept = anew("page.png".into(), encoded(&halves(1_170, 17_000), ImageFormat::Png));
+    let kept = reencode("page.png".into(), encoded(&halves(1_170, 17_000), ImageFormat::Png));
     assert_eq!((kept.media.as_str(), kept.width, kept.height), ("image/png", 1_128, SIDE_PIXELS_MAX));
     let image = decoded(&kept.bytes).to_rgb8();
     assert_eq!((image.get_pixel(10, 9_000).0, image.get_pixel(1_100, 9_000).0), ([255, 0, 0], [0, 0, 255]));
@@ -132,12 +132,12 @@ fn animated(width: u32, height: u32, frames: usize) -> Vec<u8> {
 
 #[test]
 fn what_moves_goes_on_moving_within_limits() {
-    let kept = anew("a.gif".into(), animated(400, 300, 5));
+    let kept = reencode("a.gif".into(), animated(400, 300, 5));
     assert_eq!((kept.media.as_str(), kept.width, kept.height), ("image/gif", 400, 300));
     let frames = GifDecoder::new(Cursor::new(&kept.bytes)).unwrap().into_frames().count();
     assert_eq!((frames, decoded(&kept.thumbnail).width()), (5, 320));
     // Of an animation with too many frames, the first is kept.
-    let kept = anew("a.gif".into(), animated(8, 8, FRAMES_MAX + 1));
+    let kept = reencode("a.gif".into(), animated(8, 8, FRAMES_MAX + 1));
     assert_eq!((kept.media.as_str(), kept.name.as_str()), ("image/png", "a.png"));
 }
 
@@ -161,7 +161,7 @@ fn crc32(bytes: &[u8]) -> u32 {
 fn a_bomb_is_kept_as_a_file_that_nobody_looks_into() {
     for (width, height) in [(60_000, 60_000), (DECODED_SIDE_PIXELS_MAX + 1, 1), (8_000, 8_000), (u32::MAX, u32::MAX)] {
         let sent = bomb(width, height);
-        let kept = anew("bomb.png".into(), sent.clone());
+        let kept = reencode("bomb.png".into(), sent.clone());
         assert_eq!((kept.media.as_str(), kept.width, kept.thumbnail.len()), (OCTETS, 0, 0), "{width} x {height}");
         assert_eq!((kept.bytes, kept.name.as_str()), (sent, "bomb.png"));
     }
@@ -180,7 +180,7 @@ fn what_only_looks_like_an_image_is_a_file_of_no_known_type() {
         b"RIFF\x04\0\0\0WEBPVP8 ".to_vec(),
     ] {
         assert!(is_picture(&sent));
-        let kept = anew("x.png".into(), sent.clone());
+        let kept = reencode("x.png".into(), sent.clone());
         assert_eq!((kept.media.as_str(), kept.width, kept.bytes), (OCTETS, 0, sent));
     }
 }
@@ -218,7 +218,7 @@ fn colours_of_a_phone_look_the_same_without_its_profile() {
         let mut encoder = image::codecs::png::PngEncoder::new(&mut sent);
         encoder.set_icc_profile(profile.encode().unwrap()).unwrap();
         encoder.write_image(&pixels, 8, 8, ExtendedColorType::Rgb8).unwrap();
-        let kept = anew("photo.png".into(), sent);
+        let kept = reencode("photo.png".into(), sent);
         assert!(!has(&kept.bytes, b"iCCP"), "nothing stays but pixels");
         decoded(&kept.bytes).to_rgb8().get_pixel(4, 4).0
     };

@@ -24,7 +24,7 @@ const BYTES_MAX: usize = RESOURCE_PICTURE_BYTES_MAX / 4 * 3;
 pub async fn portrait(room: &mut Room<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
     room.take_bytes(bytes.len() as u32)?;
     // If a decoder panics, the image is treated as one that cannot be decoded.
-    let made = room.encode(Some(site), move || std::panic::catch_unwind(|| made(&bytes)).ok().flatten()).await?;
+    let made = room.encode(site, move || std::panic::catch_unwind(|| made(&bytes)).ok().flatten()).await?;
     made.ok_or_else(|| Problem::refused("the picture must be a PNG, JPEG, WebP or GIF image of at most 52 megapixels"))
 }
 

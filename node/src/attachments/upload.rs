@@ -30,6 +30,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
+use tokio::sync::SemaphorePermit;
 use utoipa::{IntoParams, ToSchema};
 
 /// Time limit for receiving the bytes of an upload.
@@ -211,6 +212,7 @@ pub async fn of_channel(
 ) -> Result<AttachmentId, Problem> {
     storage_quota::check_room(app, site)?;
     check_size(&bytes)?;
+    // The prefix is part of stored ids, so it stays the same for every channel.
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
     if look(app, session, id, None).await?.is_some() {
         return Ok(id);
@@ -218,7 +220,7 @@ pub async fn of_channel(
     let sender = Sender::Visitor { session, address: None };
     let mut room = app.uploads.begin(sender)?;
     room.take_bytes(bytes.len() as u32)?;
-    let (source, bytes) = with_hash(&room, bytes).await?;
+    let (source, bytes) = source_hash(&room, bytes).await?;
     let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
     upload.keep(&mut room, bytes, source).await?;
     Ok(id)
@@ -272,7 +274,7 @@ impl Upload<'_> {
             }
             self.name = Some(name);
         }
-        let (source, bytes) = with_hash(&room, bytes).await?;
+        let (source, bytes) = source_hash(&room, bytes).await?;
         let state = match known {
             Some(state) => state,
             None => self.keep(&mut room, bytes, source).await?,
@@ -286,9 +288,9 @@ impl Upload<'_> {
     /// Processes the file and stores it in the shard. Returns its state there.
     async fn keep(&self, room: &mut Room<'_>, bytes: Vec<u8>, source: TokenHash) -> Result<AttachmentState, Problem> {
         let started = Instant::now();
-        let Prepared { name, media, bytes, width, height, thumbnail } = self.prepared(room, bytes).await?;
-        let (sha256, bytes) = with_hash(room, bytes).await?;
-        let _turn = room.turn().await?;
+        let (prepared, _turn) = self.prepare(room, bytes).await?;
+        let Prepared { name, media, bytes, width, height, thumbnail } = prepared;
+        let (sha256, bytes) = with_hash(bytes).await?;
         self.put(Variant::Whole, &bytes).await?;
         self.put(Variant::Thumbnail, &thumbnail).await?;
         let attachment = Attachment {
@@ -311,13 +313,19 @@ impl Upload<'_> {
             .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
     }
 
-    async fn prepared(&self, room: &mut Room<'_>, bytes: Vec<u8>) -> Result<Prepared, Problem> {
+    /// Returns the file in its stored form, and the permit to store it. An image holds no permit while it waits for the encoder.
+    async fn prepare<'r>(
+        &self,
+        room: &mut Room<'r>,
+        bytes: Vec<u8>,
+    ) -> Result<(Prepared, SemaphorePermit<'r>), Problem> {
         let name = self.name.clone().unwrap_or_else(|| name::clean(""));
-        if !picture::is_picture(&bytes) {
-            let _turn = room.turn().await?;
-            return in_background(move || picture::as_file(name, bytes)).await;
+        if picture::is_picture(&bytes) {
+            let image = room.encode(self.site, move || picture::reencode(name, bytes)).await?;
+            return Ok((image, room.turn().await?));
         }
-        room.encode(Some(self.site), move || picture::anew(name, bytes)).await
+        let turn = room.turn().await?;
+        Ok((in_background(move || picture::as_file(name, bytes)).await?, turn))
     }
 
     /// Stores the file piece by piece, so that none delays the shard's messages for long.
@@ -369,9 +377,14 @@ async fn read(request: &HttpRequest, body: web::Payload, room: &mut Room<'_>) ->
     tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??.ok_or_else(too_large)
 }
 
-/// Returns the file with its SHA-256 hash.
-async fn with_hash(room: &Room<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+/// Hashes a file as it was uploaded. The permit limits the number of threads.
+async fn source_hash(room: &Room<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
     let _turn = room.turn().await?;
+    with_hash(bytes).await
+}
+
+/// Returns the file with its SHA-256 hash.
+async fn with_hash(bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
     in_background(move || (Sha256::digest(&bytes).into(), bytes)).await
 }
 
