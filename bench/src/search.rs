@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use hdrhistogram::Histogram;
-use node::search::{Index, Progress, Said, Search, Wanted};
+use node::search::{AttachmentRequest, Index, IndexedMessage, Progress, Search};
 use proto::ids::{SessionId, SiteId};
-use proto::peer::search::{SaidBy, SearchPlace};
+use proto::peer::search::{SaidBy, SearchPosition};
 
 use crate::figures::round;
 use crate::talk::Talk;
@@ -91,9 +91,9 @@ fn fill(index: &Index, talk: &mut Talk, messages: u64) -> anyhow::Result<()> {
         let session =
             SessionId(u128::from(number / SESSION_MESSAGES).wrapping_mul(0x9e37_79b9_7f4a_7c15_f39c_c060_5ced_c834));
         let seq = number % SESSION_MESSAGES + 1;
-        let place = SearchPlace { ts_ms: 1_790_000_000_000 + number * 37, session, seq };
+        let place = SearchPosition { ts_ms: 1_790_000_000_000 + number * 37, session, seq };
         let by = if number.is_multiple_of(2) { SaidBy::Visitor } else { SaidBy::Agent };
-        writer.put(&Said { site: SITE, place, text_seq: seq, by, text: text.into() }, false)?;
+        writer.put(&IndexedMessage { site: SITE, place, text_seq: seq, by, text: text.into() }, false)?;
         if number.is_multiple_of(COMMIT_EVERY) || number == messages {
             writer.commit(Progress::Feed { after: number, again: 0 })?;
         }
@@ -116,7 +116,7 @@ fn measure(index: &Index, talk: &mut Talk, kind: &str, queries: usize) -> anyhow
     for nth in 0..queries {
         let text = talk.query(kind, nth);
         let started = Instant::now();
-        let wanted = Wanted::read(&text).with_context(|| text.clone())?;
+        let wanted = AttachmentRequest::read(&text).with_context(|| text.clone())?;
         let search = Search {
             site: SITE,
             wanted: wanted.as_ref(),

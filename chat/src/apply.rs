@@ -23,7 +23,7 @@ use crate::state::rows::{
     self, AgentTimeRow, ChainRow, DueRow, HeaderRow, ItemRow, ResourceUsageRow, Rows, VersionRow, WebhookRow,
 };
 use crate::state::state_hash::{Journal, Note};
-use crate::state::timers::Dues;
+use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{Command, Event, Mail, Target};
 use proto::model::resources::ItemKind;
@@ -44,7 +44,7 @@ pub struct Shard {
     /// Waiting conversations by lane and ticket.
     pub(crate) queue: Queue,
     /// The timers of the shard.
-    pub(crate) dues: Dues,
+    pub(crate) dues: TimerQueue,
     /// The index behind the lists of conversations.
     pub(crate) inbox_index: Index,
     /// How far each webhook got; `None`: the webhook was removed.
@@ -145,7 +145,7 @@ impl Shard {
             desks: Table::new(),
             wants: Table::new(),
             queue: Table::new(),
-            dues: Dues::new(),
+            dues: TimerQueue::new(),
             inbox_index: Index::load(version),
             webhooks: Table::new(),
             items: Table::new(),
@@ -229,7 +229,7 @@ impl Shard {
                 self.desk_take(rows, site, agent, session, conversation)?
             }
             Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
-            Command::Tick => self.do_what_is_due(rows)?,
+            Command::Tick => self.run_due_timers(rows)?,
             Command::About { session, about } => self.about(rows, session, about)?,
             Command::Release { session, by, seen, team } => self.release_seen(rows, session, by, seen, team)?,
             Command::Hand { site, agent, session, conversation, part, to } => {
@@ -306,7 +306,7 @@ impl Shard {
     }
 
     /// Runs the timers that are due by the time of the log, up to a limit.
-    fn do_what_is_due(&mut self, rows: &dyn Rows) -> Result<Reply, ApplyError> {
+    fn run_due_timers(&mut self, rows: &dyn Rows) -> Result<Reply, ApplyError> {
         let mut unsent = 0;
         for _ in 0..DUE_PER_COMMAND_MAX {
             if unsent >= UNSENT_PER_COMMAND_MAX {

@@ -78,7 +78,7 @@ impl Asks {
     pub fn on_refusal(&mut self, id: u64, error: ErrorInfo<'static>, now: Instant) {
         let Some(mut ask) = self.waiting.remove(&id) else { return };
         if error.code.retryable() {
-            ask.due = Some(now + error.retry_after_ms.map_or(PAUSE, super::asked_wait));
+            ask.due = Some(now + error.retry_after_ms.map_or(PAUSE, super::clamp_retry_after));
             self.waiting.insert(id, ask);
             return;
         }

@@ -35,7 +35,7 @@ pub enum Violation {
 
 /// What to do with a seq.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum SeqCheck {
     Next,
     /// An ack for an event that was delivered before.
     Known,
@@ -116,7 +116,7 @@ impl Cursors {
         own.into_iter().chain(watched).take(RESUME_SESSIONS_MAX).collect()
     }
 
-    pub fn on_event(&mut self, event: &Event<'_>) -> Verdict {
+    pub fn on_event(&mut self, event: &Event<'_>) -> SeqCheck {
         let verdict = self.step(event.session, event.seq, event.ts, false);
         let ends = match (&event.kind, self.me) {
             (EventKind::Closed { .. } | EventKind::Queued { .. }, Party::Agent(_)) => true,
@@ -134,32 +134,32 @@ impl Cursors {
         verdict
     }
 
-    pub fn on_ack(&mut self, session: SessionId, seq: u64, ts: u64) -> Verdict {
+    pub fn on_ack(&mut self, session: SessionId, seq: u64, ts: u64) -> SeqCheck {
         let is_live = self.tracks.get(&session).is_some_and(|track| !track.ended);
         let follows = is_live || self.watched.contains(&session);
         if matches!(self.me, Party::Agent(_)) && !follows {
             // The message was sent between two subscriptions, so the ack is only an answer. The next subscription delivers the message as an event.
-            return Verdict::Known;
+            return SeqCheck::Known;
         }
         self.step(session, seq, ts, true)
     }
 
-    fn step(&mut self, session: SessionId, seq: u64, ts: u64, is_ack: bool) -> Verdict {
+    fn step(&mut self, session: SessionId, seq: u64, ts: u64, is_ack: bool) -> SeqCheck {
         let Some(track) = self.tracks.get_mut(&session) else {
             self.tracks.insert(session, Track { seq, ts, ..Track::default() });
-            return Verdict::Next;
+            return SeqCheck::Next;
         };
         if seq <= track.seq {
             let double = Violation::Double { session, got: seq, cursor: track.seq };
-            return if is_ack { Verdict::Known } else { Verdict::Broken(double) };
+            return if is_ack { SeqCheck::Known } else { SeqCheck::Broken(double) };
         }
         let expected = track.seq + 1;
         let time_went_back = ts < track.ts;
         (track.seq, track.ts) = (seq, ts.max(track.ts));
         if seq > expected && !track.ended {
-            return Verdict::Broken(Violation::Gap { session, expected, got: seq });
+            return SeqCheck::Broken(Violation::Gap { session, expected, got: seq });
         }
-        if time_went_back { Verdict::Broken(Violation::TimeWentBack { session, seq }) } else { Verdict::Next }
+        if time_went_back { SeqCheck::Broken(Violation::TimeWentBack { session, seq }) } else { SeqCheck::Next }
     }
 
     /// Compares a welcome with the sessions that we wanted to resume. Returns how many were not resumed, and a broken rule if there is one.
@@ -212,30 +212,30 @@ mod tests {
     #[test]
     fn gaps_and_doubles_are_reported_and_known_acks_are_not() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
-        assert_eq!(cursors.on_event(&assigned(4)), Verdict::Next);
-        assert_eq!(cursors.on_ack(S, 5, 5), Verdict::Next);
-        assert_eq!(cursors.on_ack(S, 4, 4), Verdict::Known);
-        assert!(matches!(cursors.on_event(&assigned(5)), Verdict::Broken(Violation::Double { .. })));
-        assert!(matches!(cursors.on_event(&assigned(7)), Verdict::Broken(Violation::Gap { expected: 6, got: 7, .. })));
+        assert_eq!(cursors.on_event(&assigned(4)), SeqCheck::Next);
+        assert_eq!(cursors.on_ack(S, 5, 5), SeqCheck::Next);
+        assert_eq!(cursors.on_ack(S, 4, 4), SeqCheck::Known);
+        assert!(matches!(cursors.on_event(&assigned(5)), SeqCheck::Broken(Violation::Double { .. })));
+        assert!(matches!(cursors.on_event(&assigned(7)), SeqCheck::Broken(Violation::Gap { expected: 6, got: 7, .. })));
     }
 
     #[test]
     fn a_new_subscription_of_an_agent_may_start_higher() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
-        assert_eq!(cursors.on_event(&closed(4)), Verdict::Next);
+        assert_eq!(cursors.on_event(&closed(4)), SeqCheck::Next);
         assert!(cursors.resume_list().is_empty());
-        assert_eq!(cursors.on_event(&assigned(9)), Verdict::Next);
+        assert_eq!(cursors.on_event(&assigned(9)), SeqCheck::Next);
         assert_eq!(cursors.resume_list(), [SessionSeq { session: S, seq: 9, watch: false }]);
     }
 
     #[test]
     fn an_ack_between_two_subscriptions_is_only_an_answer() {
         let mut cursors = Cursors::new(Party::Agent(AgentId(1)));
-        assert_eq!(cursors.on_ack(S, 2, 2), Verdict::Known);
-        assert_eq!(cursors.on_event(&closed(4)), Verdict::Next);
-        assert_eq!(cursors.on_ack(S, 7, 7), Verdict::Known);
-        assert_eq!(cursors.on_event(&assigned(5)), Verdict::Next);
-        assert_eq!(cursors.on_ack(S, 6, 6), Verdict::Next);
+        assert_eq!(cursors.on_ack(S, 2, 2), SeqCheck::Known);
+        assert_eq!(cursors.on_event(&closed(4)), SeqCheck::Next);
+        assert_eq!(cursors.on_ack(S, 7, 7), SeqCheck::Known);
+        assert_eq!(cursors.on_event(&assigned(5)), SeqCheck::Next);
+        assert_eq!(cursors.on_ack(S, 6, 6), SeqCheck::Next);
     }
 
     #[test]

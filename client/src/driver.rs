@@ -13,12 +13,12 @@ use proto::client::{
 use proto::ids::SessionId;
 use tokio::sync::{mpsc, oneshot};
 
-use super::asked_wait;
 use super::asks::{AskReply, Asks};
-use super::cursors::{Cursors, Verdict, Violation};
+use super::clamp_retry_after;
+use super::cursors::{Cursors, SeqCheck, Violation};
 use super::handle::{ClientError, Config, Item, Stats};
 use super::link::Link;
-use super::outbox::{AckReply, Acked, Outbox, borrowed, fault_of};
+use super::outbox::{AckReply, Acked, Outbox, borrowed, validation_error};
 
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
@@ -137,7 +137,7 @@ impl Driver {
                 Left::Drained(pause) => ("the node is draining".to_owned(), jittered(pause)),
                 Left::Broken(reason) => (reason, jittered(backoff)),
             };
-            self.tell(Item::Disconnected { reason }).await;
+            self.emit(Item::Disconnected { reason }).await;
             tokio::time::sleep(pause).await;
             backoff = (backoff * 2).min(BACKOFF_MAX);
         }
@@ -158,7 +158,7 @@ impl Driver {
         let answer = tokio::time::timeout(self.config.answer_within, link.read()).await;
         let text =
             answer.map_err(|_| Left::Broken("timed out waiting for welcome".to_owned()))?.map_err(Left::Broken)?;
-        self.tell_raw(&text).await;
+        self.emit_raw(&text).await;
         let frame: ServerFrame<'_> = match serde_json::from_str(&text) {
             Ok(frame) => frame,
             Err(error) => return Err(Left::Broken(error.to_string())),
@@ -166,11 +166,11 @@ impl Driver {
         match frame.body {
             Reply::Welcome(welcome) => self.on_welcome(welcome, &resume, addr).await,
             Reply::Error(error) if error.code == ErrorCode::Unauthorized => {
-                self.tell(Item::Stopped(error.into_owned())).await;
+                self.emit(Item::Stopped(error.into_owned())).await;
                 return Err(Left::Finished);
             }
             Reply::Error(error) => return Err(Left::Broken(format!("hello was refused: {}", error.code))),
-            Reply::Drain(drain) => return Err(Left::Drained(asked_wait(drain.retry_ms))),
+            Reply::Drain(drain) => return Err(Left::Drained(clamp_retry_after(drain.retry_ms))),
             _ => return Err(Left::Broken("the first response was not a welcome".to_owned())),
         }
         Ok(link)
@@ -207,8 +207,8 @@ impl Driver {
         if let Some(visit) = self.visit.clone().filter(|_| self.sockets > 1) {
             self.ask_again(Verb::Visit(visit));
         }
-        self.ping_every = asked_wait(welcome.ping_s.max(1).saturating_mul(1_000));
-        self.tell(Item::Connected { node: welcome.node.into_owned(), addr: addr.to_owned() }).await;
+        self.ping_every = clamp_retry_after(welcome.ping_s.max(1).saturating_mul(1_000));
+        self.emit(Item::Connected { node: welcome.node.into_owned(), addr: addr.to_owned() }).await;
         if let Some(violation) = broken {
             self.violation(violation).await;
         }
@@ -240,7 +240,7 @@ impl Driver {
                 Step::Frame(Err(reason)) => Some(Left::Broken(reason)),
                 Step::Frame(Ok(text)) => {
                     heard_at = Instant::now();
-                    self.tell_raw(&text).await;
+                    self.emit_raw(&text).await;
                     self.on_frame(&text).await
                 }
                 Step::Command(None) => Some(Left::Finished),
@@ -302,7 +302,7 @@ impl Driver {
         match command {
             Command::Send { session, content, reply } => {
                 let cid = format!("{}-{}", self.cid_prefix, self.cid_next);
-                if let Some(fault) = fault_of(session, &cid, &content) {
+                if let Some(fault) = validation_error(session, &cid, &content) {
                     // Refuse it here: a node would not use up its number (`n`), and the numbers of later messages must not shift.
                     // The caller may have stopped waiting, and then nobody needs the answer.
                     let _ = reply.send(Err(ClientError::Refused(fault)));
@@ -350,7 +350,7 @@ impl Driver {
                 let verdict = self.cursors.on_event(&event);
                 let event = event.into_owned();
                 let settled = self.settle(&event);
-                self.pass_on(verdict, event).await;
+                self.deliver_event(verdict, event).await;
                 if let Some((reply, ack)) = settled {
                     // The caller may have stopped waiting. The event was delivered in any case.
                     let _ = reply.send(Ok(ack));
@@ -365,14 +365,14 @@ impl Driver {
                 }
             }
             (Reply::Error(error), None) => left = Some(Left::Broken(format!("refused: {}", error.code))),
-            (Reply::Cursor(state), None) => self.tell(Item::Cursor(state)).await,
-            (Reply::Typing(notice), _) => self.tell(Item::Typing(notice)).await,
-            (Reply::Presence(presence), _) => self.tell(Item::Presence(presence)).await,
-            (Reply::Seat(seat), _) => self.tell(Item::Seat(seat)).await,
-            (Reply::Place(place), _) => self.tell(Item::Place(place)).await,
-            (Reply::Triggers(triggers), _) => self.tell(Item::Triggers(triggers)).await,
-            (Reply::Inbox(inbox), _) => self.tell(Item::Inbox(inbox)).await,
-            (Reply::Drain(drain), _) => left = Some(Left::Drained(asked_wait(drain.retry_ms))),
+            (Reply::Cursor(state), None) => self.emit(Item::Cursor(state)).await,
+            (Reply::Typing(notice), _) => self.emit(Item::Typing(notice)).await,
+            (Reply::Presence(presence), _) => self.emit(Item::Presence(presence)).await,
+            (Reply::Seat(seat), _) => self.emit(Item::Seat(seat)).await,
+            (Reply::Place(place), _) => self.emit(Item::Place(place)).await,
+            (Reply::Triggers(triggers), _) => self.emit(Item::Triggers(triggers)).await,
+            (Reply::Inbox(inbox), _) => self.emit(Item::Inbox(inbox)).await,
+            (Reply::Drain(drain), _) => left = Some(Left::Drained(clamp_retry_after(drain.retry_ms))),
             (Reply::Pong(pong), _) => {
                 self.pinged = false;
                 if self.cursors.on_pong(&pong.heads) {
@@ -413,7 +413,7 @@ impl Driver {
         let verdict = self.cursors.on_ack(ack.session, ack.seq, ack.ts);
         let Some(Acked { cid, content, reply }) = acked else {
             // The ack of a repeated send. Its seq must already be known; otherwise the node gave the message a second seq.
-            if verdict != Verdict::Known {
+            if verdict != SeqCheck::Known {
                 let (session, got) = (ack.session, ack.seq);
                 self.violation(Violation::TwoSeqs { session, first: 0, second: got }).await;
             }
@@ -434,19 +434,19 @@ impl Driver {
         let event = Event { session: ack.session, seq: ack.seq, ts: ack.ts, kind };
         let ack = Ack { session: ack.session, cid: Cow::Owned(cid), seq: ack.seq, ts: ack.ts, dup: ack.dup };
         // Deliver the event before the ack, because the caller may look for it then. A caller that stopped waiting misses only the ack.
-        self.pass_on(verdict, event).await;
+        self.deliver_event(verdict, event).await;
         let _ = reply.send(Ok(ack));
     }
 
-    async fn pass_on(&mut self, verdict: Verdict, event: Event<'static>) {
+    async fn deliver_event(&mut self, verdict: SeqCheck, event: Event<'static>) {
         match verdict {
-            Verdict::Next => self.tell(Item::Event(event)).await,
-            Verdict::Known => {}
-            Verdict::Broken(violation) => {
+            SeqCheck::Next => self.emit(Item::Event(event)).await,
+            SeqCheck::Known => {}
+            SeqCheck::Broken(violation) => {
                 let is_double = matches!(violation, Violation::Double { .. });
                 self.violation(violation).await;
                 if !is_double {
-                    self.tell(Item::Event(event)).await;
+                    self.emit(Item::Event(event)).await;
                 }
             }
         }
@@ -454,16 +454,16 @@ impl Driver {
 
     async fn violation(&mut self, violation: Violation) {
         Stats::add(&self.stats.violations);
-        self.tell(Item::ProtocolViolation(violation)).await;
+        self.emit(Item::ProtocolViolation(violation)).await;
     }
 
-    async fn tell_raw(&mut self, text: &str) {
+    async fn emit_raw(&mut self, text: &str) {
         if self.config.raw {
-            self.tell(Item::Raw(text.to_owned())).await;
+            self.emit(Item::Raw(text.to_owned())).await;
         }
     }
 
-    async fn tell(&mut self, item: Item) {
+    async fn emit(&mut self, item: Item) {
         // If the consumer has dropped its receiver, items are discarded and sending continues.
         let _ = self.items.send(item).await;
     }

@@ -54,7 +54,7 @@ mod tests {
         for id in 1..4 {
             hear(&format!(r#"{{"id":{id},"error":{{"code":"overloaded","message":"full","retry_after_ms":{max}}}}}"#));
         }
-        assert_eq!(asked_wait(max), crate::WAIT_MAX);
-        assert_eq!(asked_wait(50), Duration::from_millis(50));
+        assert_eq!(clamp_retry_after(max), crate::WAIT_MAX);
+        assert_eq!(clamp_retry_after(50), Duration::from_millis(50));
     }
 }

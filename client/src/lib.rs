@@ -18,7 +18,7 @@ pub use handle::{ChatClient, ClientError, Config, Item, PendingAck, ResumePoint,
 const WAIT_MAX: std::time::Duration = std::time::Duration::from_secs(3600);
 
 /// The wait that a node requests, limited so that a wrong number cannot overflow the clock.
-fn asked_wait(wait_ms: u64) -> std::time::Duration {
+fn clamp_retry_after(wait_ms: u64) -> std::time::Duration {
     std::time::Duration::from_millis(wait_ms).min(WAIT_MAX)
 }
 

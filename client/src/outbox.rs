@@ -256,7 +256,7 @@ impl Lane {
         }
         let pause = PAUSE_MIN.saturating_mul(1 << self.strikes.min(8)).min(PAUSE_MAX);
         self.strikes += 1;
-        self.not_before = Some(now + error.retry_after_ms.map_or(pause, super::asked_wait));
+        self.not_before = Some(now + error.retry_after_ms.map_or(pause, super::clamp_retry_after));
     }
 }
 
@@ -274,7 +274,11 @@ pub(super) fn borrowed<'a>(content: &'a Content<'static>) -> Content<'a> {
 }
 
 /// The fault that any node would find in the message before it looks at the session.
-pub(super) fn fault_of(session: SessionId, cid: &str, content: &Content<'static>) -> Option<ErrorInfo<'static>> {
+pub(super) fn validation_error(
+    session: SessionId,
+    cid: &str,
+    content: &Content<'static>,
+) -> Option<ErrorInfo<'static>> {
     if let Content::Text { text, .. } = content
         && (1..=TEXT_BYTES_MAX).contains(&text.len())
     {

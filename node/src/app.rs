@@ -27,7 +27,7 @@ pub struct App {
     pub metrics: Arc<crate::telemetry::metric_recorder::Recorder>,
     /// Networks that may read the metrics at the clients' listener. Empty: everybody may.
     pub metrics_allow: Vec<ipnet::IpNet>,
-    pub figures: crate::health::gauges::Figures,
+    pub figures: crate::health::gauges::GaugeCache,
     /// Hash of this node's own admin token, which is in its data directory.
     pub local_token: Mutex<TokenHash>,
     /// Backups that this node is making.

@@ -13,7 +13,7 @@ use crate::engine::{Family, View, Visit};
 use crate::error::StorageError;
 use crate::keys::{STATE_PREFIX_LEN, Tag, log_end, log_index, log_key, meta_key, prefix_end, state_prefix};
 use crate::raft_log::{Chain, Inner};
-use crate::raft_log_open::{Verdict, check};
+use crate::raft_log_open::{LoadResult, check};
 use crate::rocks::RocksEngine;
 use crate::row_format::{
     HASH_SEED, LOG_ROW_HEAD_LEN, decode_birth, decode_committed, decode_purge_point, decode_state_pointer, decode_vote,
@@ -29,7 +29,7 @@ pub struct StoppedNode {
 
 /// What is left of one replica.
 #[derive(Debug, Clone)]
-pub struct ReplicaRemains {
+pub struct SalvagedReplica {
     pub replica: ReplicaId,
     /// The last purged entry as `(index, term)`.
     pub purged: Option<(u64, u64)>,
@@ -70,12 +70,12 @@ impl StoppedNode {
 
     /// Reads the whole log of a replica, calls `entry` for each readable entry, and returns what is left of the replica.
     /// # Errors
-    /// `Io`; `Corrupt` when the rows in the meta family cannot be read. A damaged log is not an error: see [`ReplicaRemains::damage`].
+    /// `Io`; `Corrupt` when the rows in the meta family cannot be read. A damaged log is not an error: see [`SalvagedReplica::damage`].
     pub fn survey(
         &self,
         replica: ReplicaId,
         entry: &mut dyn FnMut(u64, u64, &[u8]),
-    ) -> Result<ReplicaRemains, StorageError> {
+    ) -> Result<SalvagedReplica, StorageError> {
         let meta = |tag| self.view.get(Family::Meta, &meta_key(replica, tag));
         let mut inner = Inner::default();
         if let Some(row) = meta(Tag::PurgePoint)? {
@@ -92,7 +92,7 @@ impl StoppedNode {
         let damage = self.walk(replica, &mut inner, birth, entry)?.err();
         let pair = |point: crate::row_format::Point| (point.index, point.term);
         let (purged, last) = (inner.purged.map(pair), inner.last.map(pair));
-        Ok(ReplicaRemains { replica, purged, last, committed, header, damage, generation })
+        Ok(SalvagedReplica { replica, purged, last, committed, header, damage, generation })
     }
 
     fn walk(
@@ -101,7 +101,7 @@ impl StoppedNode {
         inner: &mut Inner,
         birth: Option<u64>,
         entry: &mut dyn FnMut(u64, u64, &[u8]),
-    ) -> Result<Verdict<()>, StorageError> {
+    ) -> Result<LoadResult<()>, StorageError> {
         let record = self.marks.get(&replica).copied();
         let marked = record.and_then(|record| record.last);
         inner.first = inner.purged.map_or(0, |purged| purged.index.saturating_add(1));
@@ -142,7 +142,7 @@ impl StoppedNode {
     /// Visits the state rows of a surveyed replica in ascending order, without the header.
     /// # Errors
     /// `Io`, `Corrupt`.
-    pub fn rows(&self, survey: &ReplicaRemains, visit: Visit<'_>) -> Result<(), StorageError> {
+    pub fn rows(&self, survey: &SalvagedReplica, visit: Visit<'_>) -> Result<(), StorageError> {
         let prefix = state_prefix(survey.replica, survey.generation);
         let start = [&prefix[..], &[0]].concat();
         self.view
@@ -154,7 +154,7 @@ impl StoppedNode {
     /// `Io`; `Corrupt` when a row cannot be read that was readable in the survey.
     pub fn entries(
         &self,
-        survey: &ReplicaRemains,
+        survey: &SalvagedReplica,
         first: u64,
         visit: &mut dyn FnMut(LogEntry) -> ControlFlow<()>,
     ) -> Result<(), StorageError> {

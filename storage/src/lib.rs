@@ -36,7 +36,7 @@ mod writer;
 pub use batch::{Batch, Op};
 pub use engine::{Durability, Engine, Family, NotCached, View, Visit};
 pub use error::StorageError;
-pub use inspect::{ReplicaRemains, StoppedNode};
+pub use inspect::{SalvagedReplica, StoppedNode};
 pub use mem::MemEngine;
 pub use priority::{BACKGROUND_NICE, lower_thread_priority};
 pub use raft_log::{BODY_BYTES_MAX, LogOptions, LogState, Opened, RaftLog};

@@ -183,7 +183,7 @@ impl MemEngine {
         let inner = self.inner.lock();
         let logged = inner.tail.iter().filter(|(_, durability)| *durability == Durability::Logged).count();
         let (logged, flushed) = (choose(logged), choose(inner.tail.len()));
-        self.reborn(&inner, inner.survivors(logged, flushed))
+        self.restarted_from(&inner, inner.survivors(logged, flushed))
     }
 
     /// Like [`MemEngine::restart`], but after kill -9 alone. The operating system keeps running and has all writes, except for what the process had only in
@@ -192,10 +192,10 @@ impl MemEngine {
     pub fn restart_killed(&self, choose: &mut dyn FnMut(usize) -> usize) -> Arc<MemEngine> {
         let inner = self.inner.lock();
         let flushed = choose(inner.tail.len());
-        self.reborn(&inner, inner.survivors(usize::MAX, flushed))
+        self.restarted_from(&inner, inner.survivors(usize::MAX, flushed))
     }
 
-    fn reborn(&self, inner: &Inner, durable: Families) -> Arc<MemEngine> {
+    fn restarted_from(&self, inner: &Inner, durable: Families) -> Arc<MemEngine> {
         let mut disk = self.file.disk.lock();
         disk.syncs_left = Some(0);
         let next =

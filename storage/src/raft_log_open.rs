@@ -23,7 +23,7 @@ use crate::watermark::{Record, Watermarks};
 pub const RETIRED_TEXT: &str = "it was removed from this node";
 
 /// What was found, or the reason why the replica must not continue.
-pub(crate) type Verdict<T> = Result<T, String>;
+pub(crate) type LoadResult<T> = Result<T, String>;
 
 /// Reads and checks a replica, or creates it.
 pub(crate) fn load(
@@ -31,7 +31,7 @@ pub(crate) fn load(
     watermarks: &Watermarks,
     replica: ReplicaId,
     tail_bytes_max: usize,
-) -> Result<Verdict<Inner>, StorageError> {
+) -> Result<LoadResult<Inner>, StorageError> {
     match try_load(engine, watermarks, replica, tail_bytes_max) {
         // A damaged row counts as a lost row.
         Err(StorageError::Corrupt { what }) => Ok(Err(what)),
@@ -44,7 +44,7 @@ fn try_load(
     watermarks: &Watermarks,
     replica: ReplicaId,
     tail_bytes_max: usize,
-) -> Result<Verdict<Inner>, StorageError> {
+) -> Result<LoadResult<Inner>, StorageError> {
     let record = watermarks.record(replica);
     let meta = |tag| engine.get(Family::Meta, &meta_key(replica, tag));
     if meta(Tag::Retired)?.is_some() && !Mutant::ReplicaIdReused.is_on() {
@@ -71,13 +71,13 @@ fn try_load(
         (None, Some(_)) => Err("there is a watermark but no row".to_owned()),
         (_, None) if has_rows => Err("there are rows but no watermark".to_owned()),
         (birth, None) => {
-            give_birth(engine, watermarks, replica, birth)?;
+            initialize_replica(engine, watermarks, replica, birth)?;
             Ok(inner)
         }
     })
 }
 
-fn give_birth(
+fn initialize_replica(
     engine: &dyn Engine,
     watermarks: &Watermarks,
     replica: ReplicaId,
@@ -133,7 +133,7 @@ fn read_rows(
 }
 
 /// Checks that a log contains everything that its watermark recorded.
-pub(crate) fn check(inner: &Inner, incarnation: u64, record: Record, at_mark: Option<Point>) -> Verdict<()> {
+pub(crate) fn check(inner: &Inner, incarnation: u64, record: Record, at_mark: Option<Point>) -> LoadResult<()> {
     if incarnation != record.incarnation {
         return Err("the watermark belongs to another incarnation".to_owned());
     }

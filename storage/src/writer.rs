@@ -254,7 +254,7 @@ impl LogWriter {
 
     /// Handles an error that happened outside of the writer. After an error of the disk nothing more is written, as if the writer itself had met it. Other
     /// errors change nothing.
-    pub fn heed(&self, error: &StorageError) {
+    pub fn handle_error(&self, error: &StorageError) {
         if matches!(error, StorageError::NoSpace { .. } | StorageError::Io { .. }) {
             self.poison.fire(error);
         }

@@ -44,7 +44,7 @@ pub fn raft_entry(bytes: &[u8]) {
 }
 
 static AUTHORITY: LazyLock<Authority> =
-    LazyLock::new(|| Authority::mint(ClusterId(7)).expect("the system gives randomness"));
+    LazyLock::new(|| Authority::generate_authority(ClusterId(7)).expect("the system gives randomness"));
 
 /// The certificate request of a joining machine, a certificate, and an authority as it is stored.
 pub fn certificate(bytes: &[u8]) {

@@ -52,7 +52,7 @@ impl Agent {
     }
 
     /// Deletes the details of logins whose tokens were replaced by newer ones.
-    fn tidy_logins(&mut self) {
+    fn prune_logins(&mut self) {
         let Agent { row, access } = self;
         if let Some(access) = access {
             access.logins.retain(|login| row.tokens.contains(&login.token));
@@ -71,7 +71,7 @@ impl Shard {
         match change {
             AgentChange::LogIn { site, name, token, device } => self.agent_logs_in(rows, id, site, name, token, device),
             AgentChange::LogOut { login } => self.agent_logs_out(rows, id, login),
-            AgentChange::Seen { token } => self.login_seen(rows, id, token),
+            AgentChange::Seen { token } => self.touch_login(rows, id, token),
             AgentChange::Barred { barred } => self.bar_agent(rows, id, barred),
             AgentChange::Unreachable => self.agent_unreachable(rows, id),
         }
@@ -94,7 +94,7 @@ impl Shard {
         let now_ms = self.work.clock_ms;
         let Some(mut held) = self.hold_agent(rows, id)? else { return Ok(reply) };
         let agent = held.change();
-        agent.tidy_logins();
+        agent.prune_logins();
         let logins = &mut agent.access().logins;
         if !logins.iter().any(|login| login.token == token) {
             let end = device.floor_char_boundary(DEVICE_NAME_BYTES_MAX);
@@ -103,7 +103,7 @@ impl Shard {
         }
         let gone = before.into_iter().filter(|known| !agent.tokens.contains(known)).collect();
         drop(held);
-        self.tell_logged_out(id, gone);
+        self.emit_logged_out(id, gone);
         Ok(reply)
     }
 
@@ -116,14 +116,14 @@ impl Shard {
         if !gone.is_empty() {
             let agent = held.change();
             agent.tokens.retain(|known| !gone.contains(known));
-            agent.tidy_logins();
+            agent.prune_logins();
         }
         drop(held);
-        self.tell_logged_out(id, gone);
+        self.emit_logged_out(id, gone);
         Ok(Reply::Done)
     }
 
-    fn tell_logged_out(&mut self, agent: AgentId, gone: Vec<TokenHash>) {
+    fn emit_logged_out(&mut self, agent: AgentId, gone: Vec<TokenHash>) {
         if gone.is_empty() {
             return;
         }
@@ -134,7 +134,7 @@ impl Shard {
     }
 
     /// Updates when a login was last used. A login of version 1 gets its details here.
-    fn login_seen(&mut self, rows: &dyn Rows, id: AgentId, token: TokenHash) -> Result<Reply, ApplyError> {
+    fn touch_login(&mut self, rows: &dyn Rows, id: AgentId, token: TokenHash) -> Result<Reply, ApplyError> {
         let now_ms = self.work.clock_ms;
         let Some(mut agent) = self.hold_agent(rows, id)?.filter(|agent| agent.tokens.contains(&token)) else {
             return Ok(Reply::Rejected(Rejection::UnknownAgent));

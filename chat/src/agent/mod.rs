@@ -120,7 +120,7 @@ impl Shard {
             changed.is_back();
             let (site, state) = (agent.site, seat_state(&agent));
             drop(agent);
-            self.agent_does(rows, id)?;
+            self.record_agent_activity(rows, id)?;
             self.work.journal.note(Note::Presence, &[id.0, u64::from(online)]);
             self.work.effect(Effect::AgentPresence { agent: id, site, online });
             self.work.mail(Mail::AgentState { site, agent: id, state });
@@ -143,7 +143,7 @@ impl Shard {
         agent.change().version += u64::from(is_new);
         let (site, state, version) = (agent.site, seat_state(&agent), agent.version);
         drop(agent);
-        self.agent_does(rows, id)?;
+        self.record_agent_activity(rows, id)?;
         self.work.journal.note(Note::Presence, &[id.0, 2 + state as u64]);
         if is_new {
             self.work.effect(Effect::AgentSessions { agent: id, version });
@@ -189,7 +189,7 @@ impl Shard {
             let (site, state) = (agent.site, seat_state(&agent));
             drop(agent);
             if missed {
-                self.agent_does(rows, id)?;
+                self.record_agent_activity(rows, id)?;
                 // The agent may have chosen another state in the meantime, which the desk already knows. Report the final one.
                 self.work.mail(Mail::AgentState { site, agent: id, state });
             }
@@ -290,7 +290,7 @@ impl Shard {
             }
         }
         drop(held);
-        self.agent_does(rows, id)?;
+        self.record_agent_activity(rows, id)?;
         self.set_changed(rows, id, session, [conversation, u64::from(theirs)])
     }
 }

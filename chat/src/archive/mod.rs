@@ -42,7 +42,7 @@ pub type MovablePage = (Vec<Arc<Event>>, usize);
 
 /// The archived events of one session.
 #[derive(Default)]
-pub(crate) struct Cold {
+pub(crate) struct ArchivedLog {
     row: ArchivedRow,
     mark: Mark,
     /// First seqs of blocks whose events were archived, but whose rows may still exist.
@@ -51,15 +51,15 @@ pub(crate) struct Cold {
     leaving_now: usize,
 }
 
-impl Cold {
-    pub(crate) fn load(rows: &dyn Rows, session: SessionId, head: u64) -> Result<Cold, ApplyError> {
+impl ArchivedLog {
+    pub(crate) fn load(rows: &dyn Rows, session: SessionId, head: u64) -> Result<ArchivedLog, ApplyError> {
         let Some(row) = rows::read::<ArchivedRow>(rows, "archived", &keys::archived(session))? else {
-            return Ok(Cold::default());
+            return Ok(ArchivedLog::default());
         };
-        if !is_sound(&row.ranges, 0) || row.ranges.last().is_some_and(|range| range.last > head) {
+        if !is_well_formed(&row.ranges, 0) || row.ranges.last().is_some_and(|range| range.last > head) {
             return Err(rows::corrupt("archived", "its ranges do not match the session"));
         }
-        Ok(Cold { row, ..Cold::default() })
+        Ok(ArchivedLog { row, ..ArchivedLog::default() })
     }
 
     /// The seq of the last archived event; 0: none is.
@@ -159,7 +159,7 @@ fn places(range: &ArchivedRange) -> Arc<Vec<Arc<Event>>> {
 }
 
 /// True if the ranges follow event `after` without gaps, and have a mark for each event.
-fn is_sound(ranges: &[ArchivedRange], after: u64) -> bool {
+fn is_well_formed(ranges: &[ArchivedRange], after: u64) -> bool {
     let mut next = after + 1;
     ranges.iter().all(|range| {
         let events = range.last.checked_sub(range.first).map(|more| more + 1);
@@ -184,7 +184,7 @@ pub fn archived_range(events: &[Arc<Event>]) -> Option<ArchivedRange> {
 }
 
 /// True if any of the events is worth an object. The others hold no text.
-pub fn is_worth_moving(events: &[Arc<Event>]) -> bool {
+pub fn is_worth_archiving(events: &[Arc<Event>]) -> bool {
     events.iter().any(|event| is_message(&event.body))
 }
 
@@ -271,7 +271,7 @@ impl Shard {
         id: SessionId,
         ranges: Vec<ArchivedRange>,
     ) -> Result<Reply, ApplyError> {
-        if !self.are_written(rows, id, &ranges)? {
+        if !self.are_objects_announced(rows, id, &ranges)? {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
         let work = &mut self.work;
@@ -279,7 +279,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         let cold = &session.log.cold;
-        let fits = is_sound(&ranges, cold.last()) && cold.ranges().len() + ranges.len() <= ARCHIVE_RANGES_MAX;
+        let fits = is_well_formed(&ranges, cold.last()) && cold.ranges().len() + ranges.len() <= ARCHIVE_RANGES_MAX;
         // Every change of an event appends another one, so the same head means the same content.
         let is_same = ranges.last().is_some_and(|range| range.last == session.log.head());
         if session.open.is_some() || !fits || !is_same {
@@ -298,7 +298,12 @@ impl Shard {
     }
 
     /// True if each range has an object that was announced with `Begin` and is not marked for deletion.
-    fn are_written(&self, rows: &dyn Rows, id: SessionId, ranges: &[ArchivedRange]) -> Result<bool, ApplyError> {
+    fn are_objects_announced(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        ranges: &[ArchivedRange],
+    ) -> Result<bool, ApplyError> {
         for range in ranges {
             let Some(object) = &range.object else { return Ok(false) };
             if self.object(rows, id, &object.name)?.is_none_or(|known| known.is_dropped) {
@@ -309,7 +314,7 @@ impl Shard {
     }
 
     fn archive_cut(&mut self, rows: &dyn Rows, id: SessionId, range: ArchivedRange) -> Result<Reply, ApplyError> {
-        if !self.are_written(rows, id, std::slice::from_ref(&range))? {
+        if !self.are_objects_announced(rows, id, std::slice::from_ref(&range))? {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
         let work = &mut self.work;
@@ -319,7 +324,7 @@ impl Shard {
         let old = held.log.cold.ranges().iter().position(|old| old.last == range.last && old.object.is_some());
         let Some(at) = old.filter(|_| held.open.is_none()) else { return Ok(Reply::Rejected(Rejection::Changed)) };
         let before = &held.log.cold.ranges()[at];
-        let is_part = before.first < range.first && is_sound(std::slice::from_ref(&range), range.first - 1);
+        let is_part = before.first < range.first && is_well_formed(std::slice::from_ref(&range), range.first - 1);
         let is_full = held.log.cold.ranges().len() >= ARCHIVE_RANGES_MAX;
         if !is_part || is_full {
             return Ok(Reply::Rejected(Rejection::Changed));

@@ -19,7 +19,7 @@ pub(crate) type Objects = Table<ObjectKey, Option<ObjectRow>>;
 
 /// An archive object that may exist, but that nothing refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LooseObject {
+pub struct OrphanObject {
     pub session: SessionId,
     pub name: String,
     /// Since when, in milliseconds since 1970 by the clock of the log.
@@ -80,7 +80,7 @@ impl Shard {
     /// Up to `limit` objects that may exist, but that nothing refers to.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn loose_objects(&self, rows: &dyn Rows, limit: usize) -> Result<Vec<LooseObject>, ApplyError> {
+    pub fn orphan_objects(&self, rows: &dyn Rows, limit: usize) -> Result<Vec<OrphanObject>, ApplyError> {
         let mut found: BTreeMap<ObjectKey, ObjectRow> = BTreeMap::new();
         let mut broken = None;
         rows.scan(keys::OBJECTS, None, false, &mut |key, value| {
@@ -98,7 +98,7 @@ impl Shard {
         }
         let in_memory = self.objects.range((SessionId(0), 0)).filter_map(|(key, row)| Some((*key, row.clone()?)));
         found.extend(in_memory.take(limit));
-        let loose = |((session, _), row): (ObjectKey, ObjectRow)| LooseObject {
+        let loose = |((session, _), row): (ObjectKey, ObjectRow)| OrphanObject {
             session,
             name: row.name,
             since_ms: row.since_ms,
@@ -116,7 +116,7 @@ impl Shard {
             found = true;
             false
         })?;
-        Ok(found || self.attachments.has_moved(rows)? || !self.loose_objects(rows, 1)?.is_empty())
+        Ok(found || self.attachments.has_moved(rows)? || !self.orphan_objects(rows, 1)?.is_empty())
     }
 }
 

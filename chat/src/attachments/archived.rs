@@ -15,11 +15,11 @@ use proto::model::archive::{FILE_PART_BYTES, FileObject};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The site, the time of the message, the session and the file.
-pub(crate) type HereKey = (SiteId, u64, SessionId, AttachmentId);
+pub(crate) type LocalFileKey = (SiteId, u64, SessionId, AttachmentId);
 
 /// A file that could be moved to the archive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FileHere {
+pub struct LocalFile {
     pub session: SessionId,
     pub file: AttachmentId,
     /// The size of the file and its thumbnail.
@@ -34,7 +34,7 @@ impl Weight for StoredFileRow {
 
 impl AttachmentRow {
     /// Its key among the files whose bytes are in the shard.
-    pub(crate) fn here(&self, (session, id): AttachmentKey) -> HereKey {
+    pub(crate) fn here(&self, (session, id): AttachmentKey) -> LocalFileKey {
         (self.site, self.sent_ms, session, id)
     }
 
@@ -137,15 +137,15 @@ impl Shard {
     /// Up to `limit` files of a site that were sent by `upto_ms` and whose bytes are in the shard, the oldest first.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn files_here(
+    pub fn local_files(
         &self,
         rows: &dyn Rows,
         site: SiteId,
         upto_ms: u64,
         limit: usize,
-    ) -> Result<Vec<FileHere>, ApplyError> {
+    ) -> Result<Vec<LocalFile>, ApplyError> {
         let here = &self.attachments.here;
-        let mut found: BTreeMap<HereKey, StoredFileRow> = BTreeMap::new();
+        let mut found: BTreeMap<LocalFileKey, StoredFileRow> = BTreeMap::new();
         let mut broken = None;
         rows.scan(&keys::all_here(site), None, false, &mut |key, value| {
             match (keys::read_here(key), rows::decode::<StoredFileRow>("here", value)) {
@@ -168,7 +168,8 @@ impl Shard {
         let first = (site, 0, SessionId(0), AttachmentId(0));
         let of_site = here.range(first).take_while(|(key, _)| key.0 == site && key.1 <= upto_ms);
         found.extend(of_site.filter_map(|(key, row)| Some((*key, (*row)?))).take(limit));
-        let file = |((.., session, file), row): (HereKey, StoredFileRow)| FileHere { session, file, bytes: row.bytes };
+        let file =
+            |((.., session, file), row): (LocalFileKey, StoredFileRow)| LocalFile { session, file, bytes: row.bytes };
         Ok(found.into_iter().take(limit).map(file).collect())
     }
 }

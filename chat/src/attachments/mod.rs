@@ -7,7 +7,7 @@ mod row;
 
 use crate::apply::{Shard, Work};
 use crate::archive::orphans::{Objects, drop_object};
-use crate::attachments::archived::HereKey;
+use crate::attachments::archived::LocalFileKey;
 use crate::limits::{
     ATTACHMENT_DAY_BYTES_MAX, ATTACHMENT_DAY_FILES_MAX, ATTACHMENT_SITE_BYTES_MAX, ATTACHMENT_SITE_FILES_MAX,
     ATTACHMENT_UNSENT_MS, ATTACHMENTS_PER_MESSAGE_MAX,
@@ -20,11 +20,11 @@ use crate::state::rows::{
     self, AttachmentRow, Changes, ChunkRow, DayRow, DoneRow, DueRow, PieceRow, Rows, StoredFileRow, UsageRow,
 };
 use crate::state::state_hash::Note;
-use crate::state::timers::{Due, Dues};
+use crate::state::timers::{Due, TimerQueue};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Party, TokenHash};
 use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
-use row::{bytes_max, is_sound};
+use row::{bytes_max, is_well_formed};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -45,7 +45,7 @@ impl Weight for Chunk {
     fn bytes(&self) -> usize {
         self.0.as_ref().map_or(0, |row| row.bytes.len())
     }
-    fn is_void(&self) -> bool {
+    fn is_droppable(&self) -> bool {
         true
     }
 }
@@ -71,11 +71,11 @@ impl Weight for UsageRow {
 
 /// The approximate size of an attachment's JSON, including its two URLs, in bytes. It counts towards the size of a page of events. In memory an
 /// attachment is smaller.
-const TOLD_BYTES: usize = 512;
+const ATTACHMENT_JSON_BYTES: usize = 512;
 
 /// The size of an attachment's description, without its file.
 pub(crate) fn attachment_bytes(attachment: &Attachment) -> usize {
-    TOLD_BYTES + 2 * attachment.name.len() + attachment.media.len()
+    ATTACHMENT_JSON_BYTES + 2 * attachment.name.len() + attachment.media.len()
 }
 
 /// The attachments of a shard's sessions.
@@ -87,7 +87,7 @@ pub(crate) struct Attachments {
     /// The number and size of each site's files in this shard.
     pub(crate) usage: Table<SiteId, UsageRow>,
     /// Sent files whose bytes are in the shard; `None`: the file was deleted or archived.
-    pub(crate) here: Table<HereKey, Option<StoredFileRow>>,
+    pub(crate) here: Table<LocalFileKey, Option<StoredFileRow>>,
 }
 
 /// A piece that somebody uploads.
@@ -141,7 +141,7 @@ impl Attachments {
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
-        dues: &mut Dues,
+        dues: &mut TimerQueue,
         key: AttachmentKey,
         piece: Piece,
     ) -> Result<Reply, ApplyError> {
@@ -210,7 +210,7 @@ impl Attachments {
         }
         let Attachment { bytes, thumbnail, .. } = done.attachment;
         let is_whole = row.is_whole(Variant::Whole, bytes) && row.is_whole(Variant::Thumbnail, u64::from(thumbnail));
-        if !is_whole || !is_sound(&done.attachment) {
+        if !is_whole || !is_well_formed(&done.attachment) {
             return invalid;
         }
         note(work, key, &[2]);
@@ -246,7 +246,7 @@ impl Attachments {
         &mut self,
         rows: &dyn Rows,
         work: &Work,
-        dues: &mut Dues,
+        dues: &mut TimerQueue,
         (session, seq): (SessionId, u64),
         attachments: &[Attachment],
     ) -> Result<(), ApplyError> {
@@ -267,7 +267,7 @@ impl Attachments {
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
-        dues: &mut Dues,
+        dues: &mut TimerQueue,
         objects: &mut Objects,
         key: AttachmentKey,
     ) -> Result<(), ApplyError> {
@@ -298,7 +298,7 @@ impl Attachments {
         &mut self,
         rows: &dyn Rows,
         work: &mut Work,
-        (dues, objects): (&mut Dues, &mut Objects),
+        (dues, objects): (&mut TimerQueue, &mut Objects),
         due: Due,
         of: SessionId,
     ) -> Result<(), ApplyError> {

@@ -49,7 +49,7 @@ pub(super) fn bytes_max(variant: Variant) -> u64 {
     }
 }
 
-pub(super) fn is_sound(attachment: &Attachment) -> bool {
+pub(super) fn is_well_formed(attachment: &Attachment) -> bool {
     let is_text = |text: &str, max: usize| (1..=max).contains(&text.len()) && !text.chars().any(char::is_control);
     let Attachment { name, media, bytes, width, height, thumbnail, .. } = attachment;
     is_text(name, ATTACHMENT_NAME_BYTES_MAX)

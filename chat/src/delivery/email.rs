@@ -15,7 +15,8 @@ use crate::state::state_hash::Note;
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::SecretBytes;
 use proto::model::email::{
-    ASKED_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailStage, EmailStep,
+    AWAITING_CONFIRMATION_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailStage,
+    EmailStep,
 };
 use std::collections::BTreeMap;
 
@@ -137,7 +138,7 @@ impl Emails {
         if let Some(known) = self.course.peek(&()) {
             return Ok(Some(*known));
         }
-        let row: Option<EmailProgressRow> = rows::read(rows, "email course", keys::EMAIL_COURSE)?;
+        let row: Option<EmailProgressRow> = rows::read(rows, "email course", keys::EMAIL_PROGRESS)?;
         let counted = row.map_or([0; 4], |row| [row.version, row.after, row.numbers, row.missed]);
         rows::counted("email course", &counted)?;
         Ok(row)
@@ -147,7 +148,8 @@ impl Emails {
         if let Some(known) = self.stands.peek(&session) {
             return Ok(known.clone().unwrap_or_default());
         }
-        rows.get(&keys::email_stand(session))?.map_or(Ok(EmailKeyRow::default()), |bytes| EmailKeyRow::decode(&bytes))
+        rows.get(&keys::email_preferences(session))?
+            .map_or(Ok(EmailKeyRow::default()), |bytes| EmailKeyRow::decode(&bytes))
     }
 
     /// Deletes the visitor's e-mails and settings.
@@ -167,10 +169,10 @@ impl Emails {
     pub(crate) fn save(&mut self, out: &mut Changes) {
         self.waiting.begin_checkpoint(|key, row| out.push((keys::email(key), row.as_ref().map(proto::codec::encode))));
         self.stands.begin_checkpoint(|session, row| {
-            out.push((keys::email_stand(session), row.as_ref().map(EmailKeyRow::encode)));
+            out.push((keys::email_preferences(session), row.as_ref().map(EmailKeyRow::encode)));
         });
         self.legacy.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_LEGACY.to_vec(), row));
-        self.course.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_COURSE.to_vec(), row));
+        self.course.begin_checkpoint(|(), row| rows::save(out, keys::EMAIL_PROGRESS.to_vec(), row));
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
@@ -210,7 +212,7 @@ impl Shard {
             EmailChange::Step(step) => self.email_step(rows, *step),
             EmailChange::Told(told) => {
                 for one in told {
-                    self.email_told(rows, one)?;
+                    self.record_email_result(rows, one)?;
                 }
                 Ok(Reply::Done)
             }
@@ -224,7 +226,7 @@ impl Shard {
                     return Ok(Reply::Rejected(Rejection::TargetInvalid));
                 }
                 stand.preferences.unsubscribed = true;
-                self.put_stand(session, stand);
+                self.put_preferences(session, stand);
                 Ok(Reply::Done)
             }
             EmailChange::Confirm { session, address, proof } => self.email_confirmed(rows, session, &address, &proof),
@@ -243,7 +245,7 @@ impl Shard {
         self.emails.remove(self.work.tick, key);
     }
 
-    fn put_course(&mut self, course: EmailProgressRow) {
+    fn put_progress(&mut self, course: EmailProgressRow) {
         let EmailProgressRow { version, after, numbers, missed } = course;
         self.work.journal.note(Note::Email, &[version, after, numbers, missed]);
         self.emails.course.put((), self.work.tick, course);
@@ -255,11 +257,11 @@ impl Shard {
         if step.version != course.version {
             return Ok(Reply::Rejected(Rejection::Changed));
         }
-        let is_sound = (course.after..=head).contains(&step.after)
+        let is_well_formed = (course.after..=head).contains(&step.after)
             && step.missed <= head
             && step.found.len() <= EMAIL_FOUND_MAX
             && step.found.iter().all(|found| found.kind != EmailKind::Transcript && found.seq > 0);
-        if !is_sound {
+        if !is_well_formed {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("a step of e-mails")));
         }
         course.version += 1;
@@ -280,11 +282,11 @@ impl Shard {
             let stage = EmailStage::Gathers;
             self.put_email(Email { stage, due_ms, ..new(site, session, kind, course.numbers, (seq, seq)) });
         }
-        self.put_course(course);
+        self.put_progress(course);
         Ok(Reply::Done)
     }
 
-    fn email_told(&mut self, rows: &dyn Rows, told: EmailResult) -> Result<(), ApplyError> {
+    fn record_email_result(&mut self, rows: &dyn Rows, told: EmailResult) -> Result<(), ApplyError> {
         let key = (told.session, told.kind, told.number);
         let known = self.emails.waiting.peek(&key).cloned().flatten().map(|row| row.email);
         // Another leader or an operator was faster.
@@ -302,7 +304,7 @@ impl Shard {
                 self.put_email(Email { due_ms, since_ms, tries, why: why_of(why), stage, ..email });
             }
             EmailOutcome::Asked { due_ms } => {
-                let (stage, why) = (EmailStage::Gathers, ASKED_TEXT.to_owned());
+                let (stage, why) = (EmailStage::Gathers, AWAITING_CONFIRMATION_TEXT.to_owned());
                 self.put_email(Email { stage, due_ms, why, ..email });
             }
             EmailOutcome::Sealed { secret } => {
@@ -344,13 +346,13 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
         asked.push((now_ms, id));
-        self.put_stand(session, stand);
+        self.put_preferences(session, stand);
         let mut course = self.emails.course(rows)?.unwrap_or_default();
         course.numbers += 1;
         let kind = EmailKind::Transcript;
         self.put_email(Email { to, due_ms: now_ms, ..new(site, session, kind, course.numbers, (first, upto)) });
         // The version stays the same, because the feed was not read further.
-        self.put_course(course);
+        self.put_progress(course);
         Ok(Reply::Done)
     }
 
@@ -364,7 +366,7 @@ impl Shard {
         if !self.is_email_signature(rows, session, address, proof)? {
             return Ok(Reply::Rejected(Rejection::TargetInvalid));
         }
-        let asked = self.emails.of_session(session).filter(|email| email.why == ASKED_TEXT);
+        let asked = self.emails.of_session(session).filter(|email| email.why == AWAITING_CONFIRMATION_TEXT);
         let due_ms = self.work.clock_ms;
         for email in asked.cloned().collect::<Vec<_>>() {
             self.put_email(Email { due_ms, why: String::new(), ..email });
@@ -417,7 +419,7 @@ impl Shard {
     /// How far the shard has searched its feed for events to e-mail.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn email_course(&self, rows: &dyn Rows) -> Result<EmailProgress, ApplyError> {
+    pub fn email_progress(&self, rows: &dyn Rows) -> Result<EmailProgress, ApplyError> {
         let row = self.emails.course(rows)?;
         let stands = row.filter(|row| row.version > 0).map(|row| (row.version, row.after));
         Ok(EmailProgress { stands, head: self.work.feed.head(), missed: row.map_or(0, |row| row.missed) })

@@ -112,13 +112,13 @@ impl Shard {
     /// A visitor's settings for e-mails.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn email_stand(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
+    pub fn email_preferences(&self, rows: &dyn Rows, session: SessionId) -> Result<EmailPreferences, ApplyError> {
         let row = self.emails.stand(rows, session)?;
         let key = if self.work.version >= KEYS_SINCE { row.signing_key() } else { row.legacy_key() };
         Ok(EmailPreferences { unsubscribed: row.preferences.unsubscribed, key })
     }
 
-    pub(crate) fn put_stand(&mut self, session: SessionId, row: EmailKeyRow) {
+    pub(crate) fn put_preferences(&mut self, session: SessionId, row: EmailKeyRow) {
         self.work.journal.note_session(Note::Email, session, &[0]);
         self.work.journal.note_bytes(Note::Email, 0, &codec::encode_bare(&row.preferences));
         if let Some(key) = &row.key {
@@ -141,7 +141,7 @@ impl Shard {
             false if row.preferences.secret.0.is_empty() => row.preferences.secret = key,
             _ => return Ok(()),
         }
-        self.put_stand(id, row);
+        self.put_preferences(id, row);
         Ok(())
     }
 
@@ -149,7 +149,7 @@ impl Shard {
     pub(crate) fn revoke_email_keys(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
         let row = self.emails.stand(rows, id)?;
         if self.work.version >= KEYS_SINCE && row != row.revoked() {
-            self.put_stand(id, row.revoked());
+            self.put_preferences(id, row.revoked());
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 use crate::limits::{WEBHOOK_LAGS_MAX, WEBHOOK_WHY_BYTES_MAX};
 use proto::ids::{SessionId, VisitorId};
 use proto::log::command::Event;
-use proto::model::webhook::{GivenUp, Lag, WebhookState, WebhookStep};
+use proto::model::webhook::{AbandonedDelivery, Lag, WebhookState, WebhookStep};
 use proto::peer::feed::FeedPage;
 use std::collections::BTreeMap;
 
@@ -138,7 +138,7 @@ impl DeliveryQueue {
                 // There was no time for it: it will be tried again.
                 BatchSource::Dead(_) if one.why.is_none() && one.next <= one.upto => {}
                 BatchSource::Dead(number) => again.push((number, one.why.map(short))),
-                BatchSource::New | BatchSource::Late => given_up.extend(self.went(one, now_ms)),
+                BatchSource::New | BatchSource::Late => given_up.extend(self.record_result(one, now_ms)),
             }
         }
         is_quiet &= self.lags == self.state.lags;
@@ -153,7 +153,7 @@ impl DeliveryQueue {
         (!is_quiet).then_some(step)
     }
 
-    fn went(&mut self, told: DeliveryResult, now_ms: u64) -> Option<GivenUp> {
+    fn record_result(&mut self, told: DeliveryResult, now_ms: u64) -> Option<AbandonedDelivery> {
         let DeliveryResult { session, next, upto, why, wait_ms, .. } = told;
         let at = match find(&self.lags, session) {
             Ok(at) => at,
@@ -173,7 +173,7 @@ impl DeliveryQueue {
             lag.tries = lag.tries.saturating_add(1);
             lag.since_ms = if lag.since_ms == 0 { now_ms } else { lag.since_ms };
             if now_ms.saturating_sub(lag.since_ms) >= self.give_up_ms {
-                given_up = Some(GivenUp { session, seq: lag.next, why });
+                given_up = Some(AbandonedDelivery { session, seq: lag.next, why });
                 *lag = untried(session, lag.next + 1, lag.upto);
             } else {
                 lag.why = why;

@@ -39,7 +39,7 @@ impl Shard {
                 if let Some(refusal) = refusal_of(&step, &state, self.work.feed.head()) {
                     return Ok(Reply::Rejected(refusal));
                 }
-                carry_out(&mut state, *step, self.work.clock_ms);
+                apply_step(&mut state, *step, self.work.clock_ms);
                 Some(state)
             }
             (WebhookChange::Replay { letter }, Some(mut state)) => {
@@ -118,20 +118,20 @@ fn refusal_of(step: &WebhookStep, state: &WebhookState, head: u64) -> Option<Rej
         return Some(Rejection::Changed);
     }
     let is_text = |why: &str| why.len() <= WEBHOOK_WHY_BYTES_MAX && !why.chars().any(char::is_control);
-    let ascends = step.lags.windows(2).all(|pair| pair[0].session < pair[1].session);
+    let is_strictly_ascending = step.lags.windows(2).all(|pair| pair[0].session < pair[1].session);
     let is_lag = |lag: &Lag| (1..=lag.upto).contains(&lag.next) && is_text(&lag.why);
-    let is_sound = (state.after..=head).contains(&step.after)
-        && ascends
+    let is_well_formed = (state.after..=head).contains(&step.after)
+        && is_strictly_ascending
         && step.lags.len() <= WEBHOOK_LAGS_MAX
         && step.lags.iter().all(is_lag)
         && step.given_up.len() <= WEBHOOK_LAGS_MAX
         && step.given_up.iter().all(|one| is_text(&one.why))
         && step.missed <= head
         && step.again.iter().flat_map(|(_, why)| why).all(|why| is_text(why));
-    (!is_sound).then_some(Rejection::RulesInvalid("a step of a webhook"))
+    (!is_well_formed).then_some(Rejection::RulesInvalid("a step of a webhook"))
 }
 
-fn carry_out(state: &mut WebhookState, step: WebhookStep, now_ms: u64) {
+fn apply_step(state: &mut WebhookState, step: WebhookStep, now_ms: u64) {
     let WebhookStep { after, lags, given_up, again, missed, .. } = step;
     (state.after, state.lags) = (after, lags);
     state.version += 1;

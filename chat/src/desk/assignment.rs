@@ -12,7 +12,7 @@ use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
 use crate::state::rows::{self, NeedRow, PlaceRow, QueuedRow, Rows, WantRow, corrupt};
 use crate::state::state_hash::Note;
-use crate::state::timers::{Due, Dues};
+use crate::state::timers::{Due, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::Mail;
 use proto::model::desk::{Ask, SeatState};
@@ -39,7 +39,7 @@ pub(super) struct At<'a> {
     pub desk: Hold<'a, SiteId, Desk>,
     pub queue: &'a mut Queue,
     pub wants: &'a mut Wants,
-    pub dues: &'a mut Dues,
+    pub dues: &'a mut TimerQueue,
     pub work: &'a mut Work,
     pub rows: &'a dyn Rows,
 }
@@ -68,7 +68,7 @@ impl Shard {
             Some(want) => at.forget(session, want)?,
             None => {}
         }
-        let ticket = at.desk.change().draw_ticket();
+        let ticket = at.desk.change().allocate_ticket();
         let need = at.desk.need(ask, session, at.work.version);
         at.work.tally(Scope::of_team(site, need.team), Tally::Opened);
         at.begin(session, WantRow::new(conversation, 0, need, ticket), ask);
@@ -95,7 +95,7 @@ impl Shard {
                 let is_named = ask.team.is_some_and(|team| at.desk.teams.contains_key(&team));
                 (want.ticket, if is_named { asked } else { want.need.clone() })
             }
-            None => (at.desk.change().draw_ticket(), asked),
+            None => (at.desk.change().allocate_ticket(), asked),
         };
         at.begin(session, WantRow::new(conversation, part, need, ticket), ask);
         before.map_or(Ok(()), |want| at.serve_freed(&want))
@@ -121,7 +121,7 @@ impl Shard {
             PlaceRow::Assigned { agent, .. } if agent == from && want.part == part => {}
             _ => return Ok(Reply::Rejected(Rejection::OfferGone)),
         }
-        if let Some(refusal) = at.desk.no_place(to, want.need.channel) {
+        if let Some(refusal) = at.desk.take_refusal(to, want.need.channel) {
             return Ok(Reply::Rejected(refusal));
         }
         at.leave(session, &want, false)?;
@@ -186,7 +186,7 @@ impl Shard {
             WantRow { part, place: PlaceRow::Assigned { agent, offer: 0, turn: 0 }, ..want.clone() },
             agent,
         );
-        at.missed_if_gone(agent);
+        at.schedule_offline_timeout(agent);
         at.serve_freed(&want)
     }
 
@@ -236,7 +236,7 @@ impl Shard {
         let mut at = self.at_desk(rows, site)?;
         at.desk.change().nudged = false;
         at.serve_from((Reverse(urgency), lane))?;
-        at.once_more();
+        at.restart_scan();
         Ok(())
     }
 }
@@ -324,7 +324,7 @@ impl At<'_> {
         }
         match self.desk.choose(&want.need, sticky, ask.but) {
             Some(agent) => self.give(session, want, agent),
-            None if ask.but.is_some() => self.enqueue_or_aside(session, want),
+            None if ask.but.is_some() => self.enqueue_or_defer(session, want),
             None => self.enqueue(session, want),
         }
     }
@@ -362,19 +362,19 @@ impl Desk {
     }
 
     /// Counts a conversation for an agent's seat, even if the seat has no room.
-    pub(crate) fn seat_again(&mut self, agent: AgentId, need: &NeedRow) {
+    pub(crate) fn restore_assignment(&mut self, agent: AgentId, need: &NeedRow) {
         self.change_seat(agent, |seat| seat.count(need.channel, 1));
     }
 
-    pub(crate) fn draw_ticket(&mut self) -> u64 {
+    pub(crate) fn allocate_ticket(&mut self) -> u64 {
         let ticket = self.next_ticket;
         self.next_ticket += 1;
         ticket
     }
 
     /// Queues a conversation at the end. Returns its lane, its need in that lane, and its ticket.
-    pub(crate) fn line_up(&mut self, need: NeedRow) -> (u32, NeedRow, u64) {
-        let ticket = self.draw_ticket();
+    pub(crate) fn append_to_queue(&mut self, need: NeedRow) -> (u32, NeedRow, u64) {
+        let ticket = self.allocate_ticket();
         let (lane, need) = self.put_into_lane(need, ticket);
         (lane, need, ticket)
     }

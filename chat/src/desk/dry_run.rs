@@ -2,7 +2,7 @@
 //! Invariant: it asks the functions by which conversations are assigned, so that both always agree.
 
 use super::ranking::need_in;
-use super::{Desk, EVERYBODY, Seat};
+use super::{ALL_AGENTS, Desk, Seat};
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::state::rows::{NeedRow, Rows};
@@ -49,21 +49,21 @@ impl Desk {
             None => self.sharing().collect(),
         };
         if teams.is_empty() {
-            teams.push(EVERYBODY);
+            teams.push(ALL_AGENTS);
         }
         let in_team = |team: TeamId| {
             let need = need_in(team, ask, route);
             TeamDryRun {
-                team: (team != EVERYBODY).then_some(team),
+                team: (team != ALL_AGENTS).then_some(team),
                 agent: self.choose(&need, None, None),
-                is_possible: self.could_ever(&need),
+                is_possible: self.has_eligible_agent(&need),
             }
         };
         DryRun { route: found.map(|(at, _)| at), teams: teams.into_iter().map(in_team).collect(), closed: self.closed }
     }
 
     /// True if some agent could take a conversation with this need once they are free. An agent who has not logged in yet has no team and no skills.
-    fn could_ever(&self, need: &NeedRow) -> bool {
+    fn has_eligible_agent(&self, need: &NeedRow) -> bool {
         let could = |seat: &Seat| {
             let mut free = seat.clone();
             free.clear();

@@ -31,7 +31,7 @@ impl At<'_> {
                 self.nudge((Reverse(u8::MAX), 0));
                 return Ok(());
             }
-            self.give_queued(next, agent)?;
+            self.assign_queued(next, agent)?;
         }
         Ok(())
     }
@@ -58,13 +58,13 @@ impl At<'_> {
                 budget -= 1;
                 let Some(agent) = self.desk.choose(&lane.need, None, None) else { break };
                 let (ticket, queued) = self.head(place.1)?;
-                self.give_queued((place.1, ticket, queued), agent)?;
+                self.assign_queued((place.1, ticket, queued), agent)?;
             }
         }
         Ok(())
     }
 
-    fn give_queued(&mut self, next: (u32, u64, QueuedRow), agent: AgentId) -> Result<(), ApplyError> {
+    fn assign_queued(&mut self, next: (u32, u64, QueuedRow), agent: AgentId) -> Result<(), ApplyError> {
         let (lane, ticket, QueuedRow { session, conversation, since_ms, part }) = next;
         // The conversation's own row has the same need, but may not be in memory.
         let need = self.desk.lanes[&lane].need.clone();
@@ -76,7 +76,7 @@ impl At<'_> {
     }
 
     /// Starts again with the first lane, if something changed while the desk went through them.
-    pub(super) fn once_more(&mut self) {
+    pub(super) fn restart_scan(&mut self) {
         if !self.desk.nudged && self.desk.again {
             self.desk.change().again = false;
             self.nudge((Reverse(u8::MAX), 0));

@@ -25,7 +25,7 @@ mod rules;
 pub(crate) use assignment::Wants;
 pub use dry_run::{DryRun, TeamDryRun};
 pub(crate) use rules::SEAT_DEFAULT;
-pub use rules::{fault_of_seat, fault_of_site, fault_of_team, rules_hash};
+pub use rules::{invalid_seat_field, invalid_site_field, invalid_team_field, rules_hash};
 
 use crate::limits::{AGENTS_PER_SITE_MAX, OFFERS_PER_SEAT_MAX};
 use crate::state::cache::{Mark, Weight};
@@ -37,10 +37,10 @@ use queue_position::{Pace, TicketCounts};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The team of all agents of a site, whatever the rules say.
-pub(crate) const EVERYBODY: TeamId = TeamId(0);
+pub(crate) const ALL_AGENTS: TeamId = TeamId(0);
 
 /// A team of all agents whose teams help out. No real team has this number.
-const HELPERS: TeamId = TeamId(u32::MAX);
+const OVERFLOW_AGENTS: TeamId = TeamId(u32::MAX);
 
 /// A site's desk. Its seats, teams, lanes and conversations have rows of their own.
 pub(crate) struct Desk {
@@ -190,8 +190,8 @@ impl Desk {
         if !seat.takes() {
             return;
         }
-        let helpers = self.helps(seat).then_some(HELPERS);
-        for team in seat.rules.teams.iter().copied().chain([EVERYBODY]).chain(helpers) {
+        let helpers = self.helps(seat).then_some(OVERFLOW_AGENTS);
+        for team in seat.rules.teams.iter().copied().chain([ALL_AGENTS]).chain(helpers) {
             let idle = self.idle.entry(team).or_default();
             if on {
                 idle.insert(seat.turn(agent));

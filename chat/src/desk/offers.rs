@@ -46,7 +46,7 @@ impl Shard {
         let mut at = self.at_desk(rows, site)?;
         let want = at.find(session)?.filter(|want| want.is_offered_to(agent, offer));
         if let Some(want) = want {
-            at.pass_on(session, want, agent, false)?;
+            at.offer_to_next(session, want, agent, false)?;
             at.serve(agent)?;
         }
         Ok(Reply::Done)
@@ -67,7 +67,7 @@ impl Shard {
             PlaceRow::Assigned { agent: holder, .. } if holder == agent => return Ok(Reply::Done),
             PlaceRow::Offered { agent: asked, offer, .. } if asked == agent => offer,
             PlaceRow::Assigned { .. } | PlaceRow::Offered { .. } => return Ok(Reply::Rejected(Rejection::OfferGone)),
-            PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => match at.desk.no_place(agent, want.need.channel) {
+            PlaceRow::Queued { .. } | PlaceRow::Aside { .. } => match at.desk.take_refusal(agent, want.need.channel) {
                 Some(refusal) => return Ok(Reply::Rejected(refusal)),
                 None => 0,
             },
@@ -95,7 +95,7 @@ impl Shard {
             (DueRow::Missed { offer: missed }, PlaceRow::Offered { agent, offer, .. }) if missed == offer => {
                 // The agent is set to away first. Otherwise they would miss the next offers too.
                 at.desk.change().change_seat(agent, |seat| seat.state = SeatState::Away);
-                at.pass_on(session, want, agent, true)?;
+                at.offer_to_next(session, want, agent, true)?;
                 at.withdraw_all(agent)
             }
             (DueRow::Again, PlaceRow::Aside { until_ms }) if until_ms == due_ms => {
@@ -114,7 +114,7 @@ impl Shard {
 impl Desk {
     /// After a restore, marks every agent with open conversations as offline since now. Returns the timers that check their absence: time, agent and
     /// row.
-    pub(crate) fn nobody_is_here(&mut self, now_ms: u64) -> Vec<(u64, AgentId, DueRow)> {
+    pub(crate) fn mark_all_offline(&mut self, now_ms: u64) -> Vec<(u64, AgentId, DueRow)> {
         let busy: Vec<AgentId> = self.seats.iter().filter(|(_, seat)| seat.open > 0).map(|(agent, _)| *agent).collect();
         let since_ms = now_ms.max(1);
         for agent in &busy {
@@ -148,19 +148,25 @@ impl At<'_> {
 
     /// Offers a conversation to another agent. If nobody else has room, sets it aside for a while, so that those behind it are served. If not even
     /// the agent who declined could take it, it is queued as usual.
-    fn pass_on(&mut self, session: SessionId, want: WantRow, by: AgentId, missed: bool) -> Result<(), ApplyError> {
+    fn offer_to_next(
+        &mut self,
+        session: SessionId,
+        want: WantRow,
+        by: AgentId,
+        missed: bool,
+    ) -> Result<(), ApplyError> {
         self.leave(session, &want, missed)?;
         if let Some(agent) = self.desk.choose(&want.need, None, Some(by)) {
             self.give(session, want, agent);
             return Ok(());
         }
-        self.enqueue_or_aside(session, want);
+        self.enqueue_or_defer(session, want);
         Ok(())
     }
 
     /// Queues a conversation that nobody else has room for. If only the agent who just declined it could take it, it is set aside for a while
     /// instead.
-    pub(super) fn enqueue_or_aside(&mut self, session: SessionId, want: WantRow) {
+    pub(super) fn enqueue_or_defer(&mut self, session: SessionId, want: WantRow) {
         if self.desk.choose(&want.need, None, None).is_none() {
             return self.enqueue(session, want);
         }
@@ -190,7 +196,7 @@ impl At<'_> {
     }
 
     /// An agent who got a conversation while offline also loses it, unless they come online in time.
-    pub(super) fn missed_if_gone(&mut self, agent: AgentId) {
+    pub(super) fn schedule_offline_timeout(&mut self, agent: AgentId) {
         let is_gone = self.desk.seats.get(&agent).is_some_and(|seat| seat.state == SeatState::Offline);
         if is_gone {
             let now_ms = self.work.clock_ms;
@@ -226,7 +232,7 @@ impl At<'_> {
             if let Some(want) =
                 want.filter(|want| matches!(want.place, PlaceRow::Offered { agent: asked, .. } if asked == agent))
             {
-                self.pass_on(session, want, agent, false)?;
+                self.offer_to_next(session, want, agent, false)?;
             }
         }
         Ok(())

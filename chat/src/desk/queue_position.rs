@@ -8,12 +8,12 @@ use crate::state::keys;
 use crate::state::rows::{self, PaceRow, PlaceRow, QueuedRow, Rows, WantRow};
 use proto::ids::{SessionId, SiteId, TeamId};
 use proto::model::desk::Hours;
-use proto::peer::{PlaceInQueue, Waiting};
+use proto::peer::{QueuedPosition, Waiting};
 use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 /// Tickets in one bucket of a `TicketCounts`.
-const STRETCH: u64 = 256;
+const BUCKET_TICKETS: u64 = 256;
 /// How many of the first tickets are counted exactly when a lane is not in memory.
 const EXACT: usize = 32;
 /// A new interval has a weight of one in this many.
@@ -39,23 +39,23 @@ impl TicketCounts {
     }
 
     pub(super) fn add(&mut self, ticket: u64) {
-        *self.0.entry(ticket / STRETCH).or_insert(0) += 1;
+        *self.0.entry(ticket / BUCKET_TICKETS).or_insert(0) += 1;
     }
 
     pub(super) fn remove(&mut self, ticket: u64) {
-        let Some(count) = self.0.get_mut(&(ticket / STRETCH)) else { return };
+        let Some(count) = self.0.get_mut(&(ticket / BUCKET_TICKETS)) else { return };
         *count = count.saturating_sub(1);
         if *count == 0 {
-            self.0.remove(&(ticket / STRETCH));
+            self.0.remove(&(ticket / BUCKET_TICKETS));
         }
     }
 
     /// How many conversations wait with a lower ticket. `within`: the exact number in the ticket's own bucket; `None`: it is estimated.
     fn before(&self, ticket: u64, within: Option<u64>) -> u64 {
-        let stretch = ticket / STRETCH;
+        let stretch = ticket / BUCKET_TICKETS;
         let own = self.0.get(&stretch).map_or(0, |count| u64::from(*count));
         let earlier: u64 = self.0.range(..stretch).map(|(_, count)| u64::from(*count)).sum();
-        earlier + within.unwrap_or(own * (ticket % STRETCH) / STRETCH).min(own)
+        earlier + within.unwrap_or(own * (ticket % BUCKET_TICKETS) / BUCKET_TICKETS).min(own)
     }
 }
 
@@ -132,7 +132,7 @@ impl Shard {
         rows: &dyn Rows,
         site: SiteId,
         sessions: &[SessionId],
-    ) -> Result<Vec<PlaceInQueue>, ApplyError> {
+    ) -> Result<Vec<QueuedPosition>, ApplyError> {
         self.read_desk(rows, site, |desk| {
             let mut places = Vec::new();
             for session in sessions {
@@ -145,7 +145,7 @@ impl Shard {
                 };
                 let every_ms = desk.paces.get(&want.need.team).map_or(0, |pace| pace.every_ms);
                 let wait_ms = (every_ms > 0).then(|| position.saturating_mul(every_ms));
-                places.push(PlaceInQueue { session: *session, position, wait_ms, opens_ms: desk.closed });
+                places.push(QueuedPosition { session: *session, position, wait_ms, opens_ms: desk.closed });
             }
             Ok(places)
         })
@@ -192,7 +192,7 @@ impl Shard {
         lane: &Lane,
         ticket: u64,
     ) -> Result<Option<u64>, ApplyError> {
-        let from = ticket / STRETCH * STRETCH;
+        let from = ticket / BUCKET_TICKETS * BUCKET_TICKETS;
         if lane.waiting.gap.is_closed() || lane.waiting.gap.from >= ticket {
             let known = self.queue.range((site, number, from)).take_while(|(key, _)| **key < (site, number, ticket));
             return Ok(Some(known.filter(|(_, queued)| queued.is_some()).count() as u64));

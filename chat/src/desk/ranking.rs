@@ -2,7 +2,7 @@
 //! them the least loaded, then the one idle for longest.
 //! Invariant: nobody is chosen who has no room or is not online.
 
-use super::{Desk, EVERYBODY, HELPERS, Seat, address};
+use super::{ALL_AGENTS, Desk, OVERFLOW_AGENTS, Seat, address};
 use crate::limits::{CHANNEL_MAX, FACTS_MAX, NAME_BYTES_MAX, SKILLS_MAX};
 use crate::outcome::Rejection;
 use crate::state::rows::NeedRow;
@@ -47,12 +47,12 @@ impl Desk {
             xxhash_rust::xxh3::xxh3_64(&bytes)
         };
         // Rendezvous hashing: when a team is added or removed, only the visitors of that team move.
-        self.sharing().max_by_key(|team| (weight(team), *team)).unwrap_or(EVERYBODY)
+        self.sharing().max_by_key(|team| (weight(team), *team)).unwrap_or(ALL_AGENTS)
     }
 
     /// The team that serves a need; everybody if the team was removed.
     fn serving(&self, need: &NeedRow) -> TeamId {
-        if self.teams.contains_key(&need.team) { need.team } else { EVERYBODY }
+        if self.teams.contains_key(&need.team) { need.team } else { ALL_AGENTS }
     }
 
     /// How long an agent may take to accept a conversation, in milliseconds; 0: it is assigned without an offer.
@@ -72,11 +72,11 @@ impl Desk {
         if self.closed.is_some() {
             return sticky;
         }
-        sticky.or_else(|| first(self.serving(need))).or_else(|| first(HELPERS))
+        sticky.or_else(|| first(self.serving(need))).or_else(|| first(OVERFLOW_AGENTS))
     }
 
     /// Why an agent cannot take one more conversation of this channel on their own request. Busy and away agents can.
-    pub(super) fn no_place(&self, agent: AgentId, channel: Channel) -> Option<Rejection> {
+    pub(super) fn take_refusal(&self, agent: AgentId, channel: Channel) -> Option<Rejection> {
         match self.seats.get(&agent).filter(|seat| seat.state != SeatState::Offline) {
             None => Some(Rejection::NotThere),
             Some(seat) => (!seat.has_room(channel)).then_some(Rejection::SeatFull),
@@ -95,7 +95,7 @@ impl Desk {
     /// The rank of conversations with this need for this seat; `None`: the seat cannot take them. The caller checks whether the agent is online.
     pub(super) fn rank(&self, seat: &Seat, need: &NeedRow) -> Option<Rank> {
         let team = self.serving(need);
-        let own = team == EVERYBODY || seat.rules.teams.binary_search(&team).is_ok();
+        let own = team == ALL_AGENTS || seat.rules.teams.binary_search(&team).is_ok();
         let takes = (own || self.helps(seat)) && seat.fits(need, self.accept_ms(need) > 0);
         takes.then_some((!own, Reverse(need.priority)))
     }

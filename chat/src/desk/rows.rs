@@ -1,7 +1,7 @@
 //! Loads and saves a desk's rows: one for the desk, and one for each seat, team and lane.
 //! Invariant: a checkpoint writes what has changed since the last one, and nothing else.
 
-use super::{Desk, EVERYBODY, HELPERS, Lane, Part, Seat};
+use super::{ALL_AGENTS, Desk, Lane, OVERFLOW_AGENTS, Part, Seat};
 use crate::desk::queue::{Gap, Waiting};
 use crate::desk::queue_position::{Pace, TicketCounts};
 use crate::limits::{LANES_PER_SITE_MAX, REQUEUE_MS, TEAMS_PER_SITE_MAX};
@@ -34,7 +34,7 @@ impl Desk {
         };
         rows::each(rows, "team", &keys::teams(site), TEAMS_PER_SITE_MAX, |key, row: TeamRow| {
             let team = TeamId(keys::last_small(key).unwrap_or(0));
-            if team == EVERYBODY || team == HELPERS {
+            if team == ALL_AGENTS || team == OVERFLOW_AGENTS {
                 return Err(corrupt("team", "the team number is unknown"));
             }
             desk.teams.insert(team, row.rules);

@@ -1,7 +1,7 @@
 //! Checks and sets the rules of teams, seats and sites, and applies them to waiting conversations.
 //! Invariant: new rules count from the next command on.
 
-use super::{EVERYBODY, Part};
+use super::{ALL_AGENTS, Part};
 use crate::apply::Shard;
 use crate::desk::assignment::At;
 use crate::limits::{
@@ -32,7 +32,7 @@ impl Shard {
         rules: Option<TeamRules>,
     ) -> Result<Reply, ApplyError> {
         let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = fault_of_team(team, rules.as_ref()) {
+        if let Some(what) = invalid_team_field(team, rules.as_ref()) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
         }
         if rules.is_some() && !at.desk.teams.contains_key(&team) && at.desk.teams.len() >= TEAMS_PER_SITE_MAX {
@@ -61,7 +61,7 @@ impl Shard {
         rules: SeatRules,
     ) -> Result<Reply, ApplyError> {
         let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = fault_of_seat(&rules) {
+        if let Some(what) = invalid_seat_field(&rules) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
         }
         if !at.desk.seats.contains_key(&agent) && !at.desk.change().make_room() {
@@ -97,7 +97,7 @@ impl Shard {
         rules: SiteRules,
     ) -> Result<Reply, ApplyError> {
         let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = fault_of_site(&rules) {
+        if let Some(what) = invalid_site_field(&rules) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
         }
         at.note_rules(&(2_u8, &rules));
@@ -146,8 +146,8 @@ impl At<'_> {
 }
 
 /// What is wrong with a team's rules; `None`: nothing.
-pub fn fault_of_team(team: TeamId, rules: Option<&TeamRules>) -> Option<&'static str> {
-    if !(EVERYBODY.0 + 1..u32::MAX).contains(&team.0) {
+pub fn invalid_team_field(team: TeamId, rules: Option<&TeamRules>) -> Option<&'static str> {
+    if !(ALL_AGENTS.0 + 1..u32::MAX).contains(&team.0) {
         return Some("the team id");
     }
     let rules = rules?;
@@ -158,15 +158,17 @@ pub fn fault_of_team(team: TeamId, rules: Option<&TeamRules>) -> Option<&'static
 }
 
 /// What is wrong with a seat's rules; `None`: nothing.
-pub fn fault_of_seat(rules: &SeatRules) -> Option<&'static str> {
+pub fn invalid_seat_field(rules: &SeatRules) -> Option<&'static str> {
     if rules.capacity > OPEN_MAX_PER_AGENT {
         return Some("the agent's capacity");
     }
-    if !ascends(&rules.channels, |(channel, _)| *channel) || rules.channels.iter().any(|(of, _)| of.0 > CHANNEL_MAX) {
+    if !is_strictly_ascending(&rules.channels, |(channel, _)| *channel)
+        || rules.channels.iter().any(|(of, _)| of.0 > CHANNEL_MAX)
+    {
         return Some("the agent's channel list");
     }
-    let is_team = |team: &TeamId| (EVERYBODY.0 + 1..u32::MAX).contains(&team.0);
-    if !ascends(&rules.teams, |team| *team)
+    let is_team = |team: &TeamId| (ALL_AGENTS.0 + 1..u32::MAX).contains(&team.0);
+    if !is_strictly_ascending(&rules.teams, |team| *team)
         || rules.teams.len() > TEAMS_PER_SEAT_MAX
         || !rules.teams.iter().all(is_team)
     {
@@ -176,14 +178,16 @@ pub fn fault_of_seat(rules: &SeatRules) -> Option<&'static str> {
 }
 
 /// What is wrong with a site's rules; `None`: nothing.
-pub fn fault_of_site(rules: &SiteRules) -> Option<&'static str> {
+pub fn invalid_site_field(rules: &SiteRules) -> Option<&'static str> {
     if rules.routes.len() > ROUTES_PER_SITE_MAX {
         return Some("the list of routing rules");
     }
     for when in rules.routes.iter().flat_map(|route| &route.when) {
         let good = match &when.test {
             Test::Is(any) => {
-                ascends(any, String::as_str) && any.len() <= FACTS_MAX && any.iter().all(|value| is_name(value))
+                is_strictly_ascending(any, String::as_str)
+                    && any.len() <= FACTS_MAX
+                    && any.iter().all(|value| is_name(value))
             }
             Test::StartsWith(part) | Test::Contains(part) => is_name(part),
         };
@@ -191,7 +195,7 @@ pub fn fault_of_site(rules: &SiteRules) -> Option<&'static str> {
             return Some("a routing rule's condition");
         }
     }
-    if let Some(fault) = rules.hours.as_ref().and_then(fault_of_hours) {
+    if let Some(fault) = rules.hours.as_ref().and_then(invalid_hours_field) {
         return Some(fault);
     }
     if rules.routes.iter().any(|route| route.when.len() > FACTS_MAX) {
@@ -201,7 +205,7 @@ pub fn fault_of_site(rules: &SiteRules) -> Option<&'static str> {
 }
 
 /// What is wrong with a site's opening hours; `None`: nothing. The name of the time zone is checked elsewhere.
-fn fault_of_hours(hours: &Hours) -> Option<&'static str> {
+fn invalid_hours_field(hours: &Hours) -> Option<&'static str> {
     let follow = |stretches: &[Stretch]| {
         stretches.iter().all(|one| one.from < one.to && one.to <= DAY_MINUTES)
             && stretches.windows(2).all(|pair| pair[0].to < pair[1].from)
@@ -215,11 +219,11 @@ fn fault_of_hours(hours: &Hours) -> Option<&'static str> {
         () if hours.week.len() + hours.days.iter().map(|day| 1 + day.open.len()).sum::<usize>() > HOURS_MAX => {
             Some("the list of business hours")
         }
-        () if !ascends(&hours.week, |entry| *entry) || hours.week.iter().any(|(day, _)| day.0 > 6) => {
+        () if !is_strictly_ascending(&hours.week, |entry| *entry) || hours.week.iter().any(|(day, _)| day.0 > 6) => {
             Some("the weekly schedule of the business hours")
         }
         () if !(0..7).all(|day| follow(&of_day(day))) => Some("the weekly schedule of the business hours"),
-        () if !ascends(&hours.days, |day| day.date) => Some("the date list of the business hours"),
+        () if !is_strictly_ascending(&hours.days, |day| day.date) => Some("the date list of the business hours"),
         () => {
             let good = |day: &Day| is_date(day.date) && day.date <= DATE_MAX && follow(&day.open);
             (!hours.days.iter().all(good)).then_some("the date list of the business hours")
@@ -228,7 +232,9 @@ fn fault_of_hours(hours: &Hours) -> Option<&'static str> {
 }
 
 fn are_skills(skills: &[String]) -> bool {
-    ascends(skills, String::as_str) && skills.len() <= SKILLS_MAX && skills.iter().all(|skill| is_name(skill))
+    is_strictly_ascending(skills, String::as_str)
+        && skills.len() <= SKILLS_MAX
+        && skills.iter().all(|skill| is_name(skill))
 }
 
 fn is_name(name: &str) -> bool {
@@ -236,6 +242,6 @@ fn is_name(name: &str) -> bool {
 }
 
 /// True if the list ascends without duplicates.
-fn ascends<'a, T, K: Ord + 'a>(list: &'a [T], key: impl Fn(&'a T) -> K) -> bool {
+fn is_strictly_ascending<'a, T, K: Ord + 'a>(list: &'a [T], key: impl Fn(&'a T) -> K) -> bool {
     list.windows(2).all(|pair| key(&pair[0]) < key(&pair[1]))
 }

@@ -55,16 +55,16 @@ impl Index {
 
 /// The part of the index that has a session's row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum IndexPlace {
+enum IndexSection {
     Open,
     Closed { last_ms: u64 },
 }
 
-impl IndexPlace {
+impl IndexSection {
     fn key(self, site: SiteId, session: SessionId) -> Vec<u8> {
         match self {
-            IndexPlace::Open => keys::inbox_open(site, session),
-            IndexPlace::Closed { last_ms } => keys::inbox_closed(site, last_ms, session),
+            IndexSection::Open => keys::inbox_open(site, session),
+            IndexSection::Closed { last_ms } => keys::inbox_closed(site, last_ms, session),
         }
     }
 }
@@ -72,38 +72,38 @@ impl IndexPlace {
 /// Where the rows have a session.
 #[derive(Debug, Default)]
 pub(crate) struct Indexed {
-    written: Option<IndexPlace>,
+    written: Option<IndexSection>,
     /// Where the current checkpoint puts it.
-    writing: Option<IndexPlace>,
+    writing: Option<IndexSection>,
 }
 
 impl Session {
     /// Where the index has the session. `None`: it has no conversation, everything is erased, or it was merged into another session.
-    fn spot(&self) -> Option<IndexPlace> {
+    fn index_position(&self) -> Option<IndexSection> {
         if self.open.is_some() {
-            return Some(IndexPlace::Open);
+            return Some(IndexSection::Open);
         }
         let is_listed = self.conversations > 0 && self.merged_into.is_none() && self.erased < self.log.head();
-        is_listed.then_some(IndexPlace::Closed { last_ms: self.log.last_ms() })
+        is_listed.then_some(IndexSection::Closed { last_ms: self.log.last_ms() })
     }
 
     /// Call this after the session was loaded from rows.
     pub(crate) fn index_loaded(&mut self) {
-        self.indexed.written = self.spot();
+        self.indexed.written = self.index_position();
     }
 
     /// What the index has of the session; `None`: it is in no list.
     pub(crate) fn inbox_row(&self) -> Option<InboxRow> {
-        self.spot().map(|_| self.row_as_it_is())
+        self.index_position().map(|_| self.current_row())
     }
 
-    pub(crate) fn row_as_it_is(&self) -> InboxRow {
+    pub(crate) fn current_row(&self) -> InboxRow {
         let standing = standing(self.open);
         InboxRow {
             last_ms: self.log.last_ms(),
             waits_ms: self.waits_since_ms(standing),
             standing,
-            agent: self.open.map_or(self.last_agent, |open| open.had_by()),
+            agent: self.open.map_or(self.last_agent, |open| open.current_or_snoozing_agent()),
             team: self.team(),
             labels: self.labels.clone(),
             channel: self.about.channel,
@@ -123,14 +123,14 @@ impl Session {
     }
 
     pub(crate) fn save_index(&mut self, id: SessionId, out: &mut Changes) {
-        let spot = self.spot();
-        if let Some(before) = self.indexed.written.filter(|before| Some(*before) != spot) {
+        let index_position = self.index_position();
+        if let Some(before) = self.indexed.written.filter(|before| Some(*before) != index_position) {
             out.push((before.key(self.site, id), None));
         }
-        if let (Some(spot), Some(row)) = (spot, self.inbox_row()) {
-            rows::save(out, spot.key(self.site, id), &row);
+        if let (Some(index_position), Some(row)) = (index_position, self.inbox_row()) {
+            rows::save(out, index_position.key(self.site, id), &row);
         }
-        self.indexed.writing = spot;
+        self.indexed.writing = index_position;
     }
 
     pub(crate) fn index_saved(&mut self, written: bool) {

@@ -34,7 +34,7 @@ impl Shard {
     pub fn line_of(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
         let line = |session: &Session| {
             let is_there = session.site == site && session.merged_into.is_none();
-            is_there.then(|| line(rows, id, session, session.row_as_it_is())).transpose()
+            is_there.then(|| line(rows, id, session, session.current_row())).transpose()
         };
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }

@@ -47,7 +47,7 @@ pub enum InboxOrder {
 
 /// The position of a conversation in a list, ascending from the top. It is the same on every replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct InboxPlace {
+pub struct InboxPosition {
     /// Group 0 comes before group 1.
     pub group: u8,
     /// Milliseconds since 1970. Where the newest comes first, the bits are inverted.
@@ -58,9 +58,9 @@ pub struct InboxPlace {
 /// A page of a list, from the top down.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InboxPage {
-    pub places: Vec<InboxPlace>,
+    pub places: Vec<InboxPosition>,
     /// Continue after this position; `None`: this is the last page. A page may be short or even empty although more follow.
-    pub next: Option<InboxPlace>,
+    pub next: Option<InboxPosition>,
     /// The number of conversations in the whole list that are not closed.
     pub open: u64,
 }
@@ -113,11 +113,11 @@ impl InboxOrder {
         }
     }
 
-    fn place(self, session: SessionId, row: &InboxRow) -> InboxPlace {
+    fn place(self, session: SessionId, row: &InboxRow) -> InboxPosition {
         if self == InboxOrder::Wait && row.waits_ms > 0 {
-            return InboxPlace { group: 0, ms: row.waits_ms, session };
+            return InboxPosition { group: 0, ms: row.waits_ms, session };
         }
-        InboxPlace { group: self.last_group(), ms: !row.last_ms, session }
+        InboxPosition { group: self.last_group(), ms: !row.last_ms, session }
     }
 }
 
@@ -167,11 +167,11 @@ impl Shard {
         rows: &dyn Rows,
         filter: &InboxFilter,
         order: InboxOrder,
-        after: Option<InboxPlace>,
+        after: Option<InboxPosition>,
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
         let newer = self.newer(filter.site);
-        let mut places: Vec<InboxPlace> = Vec::new();
+        let mut places: Vec<InboxPosition> = Vec::new();
         let mut open = 0;
         if filter.wants_open() {
             self.each_open(rows, filter.site, &newer, &mut |session, row| {
@@ -223,10 +223,10 @@ fn closed_in_rows(
     rows: &dyn Rows,
     filter: &InboxFilter,
     order: InboxOrder,
-    after: Option<InboxPlace>,
+    after: Option<InboxPosition>,
     (limit, newer): (usize, &Newer),
-    places: &mut Vec<InboxPlace>,
-) -> Result<Option<InboxPlace>, ApplyError> {
+    places: &mut Vec<InboxPosition>,
+) -> Result<Option<InboxPosition>, ApplyError> {
     let after = after.filter(|after| after.group == order.last_group());
     let newest_ms = filter.to_ms.map(|to_ms| to_ms.saturating_sub(1)).into_iter();
     let newest_ms = newest_ms.chain(after.map(|after| !after.ms)).min();

@@ -77,13 +77,13 @@ pub(crate) fn load(rows: &dyn Rows, agent: AgentId) -> Result<Option<AgentTimeRo
 
 pub(crate) fn check(row: &AgentTimeRow) -> Result<(), ApplyError> {
     // This number is multiplied by time, so it must not be too large.
-    let is_sound = row.held <= u64::from(u32::MAX);
-    rows::counted("agent_time", &[row.since_ms, row.due_ms, if is_sound { 0 } else { u64::MAX }])
+    let is_well_formed = row.held <= u64::from(u32::MAX);
+    rows::counted("agent_time", &[row.since_ms, row.due_ms, if is_well_formed { 0 } else { u64::MAX }])
 }
 
 impl Shard {
     /// Call this after the agent's state or conversations have changed: counts the time until now.
-    pub(crate) fn agent_does(&mut self, rows: &dyn Rows, agent: AgentId) -> Result<(), ApplyError> {
+    pub(crate) fn record_agent_activity(&mut self, rows: &dyn Rows, agent: AgentId) -> Result<(), ApplyError> {
         let Some(known) = self.agents.peek(&agent) else { return Ok(()) };
         let state = if known.online { known.state } else { SeatState::Offline };
         let (site, held) = (known.site, known.open.len() as u64);

@@ -2,7 +2,7 @@
 //! Invariant: each figure is counted as soon as it is known, in the current hour, for the team and agent who have the conversation.
 
 use crate::apply::Work;
-use crate::desk::EVERYBODY;
+use crate::desk::ALL_AGENTS;
 use crate::outcome::ApplyError;
 use crate::reports::rollup::{Scope, Tally};
 use crate::session::Session;
@@ -14,19 +14,19 @@ use proto::log::command::Party;
 
 /// Counters of the last conversation, in a row of their own.
 #[derive(Default)]
-pub(crate) struct Talk {
+pub(crate) struct ConversationStats {
     row: TalkRow,
     mark: Mark,
 }
 
-impl Talk {
-    pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<Talk, ApplyError> {
+impl ConversationStats {
+    pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<ConversationStats, ApplyError> {
         let row: TalkRow = rows::read(rows, "talk", &keys::talk(session))?.unwrap_or_default();
         let TalkRow { waits, responses, from_visitors, from_agents, .. } = row;
         let some = [waits.count, waits.sum_ms, waits.max_ms, responses.count, responses.sum_ms, responses.max_ms];
         rows::counted("talk", &some)?;
         rows::counted("talk", &[from_visitors, from_agents])?;
-        Ok(Talk { row, mark: Mark::Clean })
+        Ok(ConversationStats { row, mark: Mark::Clean })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
@@ -76,7 +76,7 @@ impl Session {
 
     /// The team for which the conversation waited, as far as the session knows.
     pub(crate) fn team_for(&self, open: &OpenRow) -> TeamId {
-        self.team_of(Some(open)).unwrap_or(EVERYBODY)
+        self.team_of(Some(open)).unwrap_or(ALL_AGENTS)
     }
 
     /// The team of the open conversation, or of the last one. Only reads use it.

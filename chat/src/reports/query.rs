@@ -9,7 +9,7 @@ use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, label_id};
 use crate::state::keys;
 use crate::state::rows::{self, AgentTimeRow, QuartersRow, Rows};
 use proto::ids::AgentId;
-use proto::peer::report::{Figures, QUARTERS, ReportAsk, ReportKind, ReportPage, ReportSum};
+use proto::peer::report::{Figures, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum};
 use std::collections::BTreeMap;
 
 /// Sums by period and id.
@@ -40,7 +40,7 @@ impl Unit {
 }
 
 /// The period that contains a unit of time.
-fn stretch_of(ask: &ReportAsk, at: u32) -> Option<u32> {
+fn period_of(ask: &ReportRequest, at: u32) -> Option<u32> {
     let behind = ask.starts.partition_point(|start| *start <= at);
     u32::try_from(behind).ok()?.checked_sub(1).filter(|_| at < ask.end)
 }
@@ -49,7 +49,7 @@ impl Shard {
     /// Adds up the figures from the hour `ask.from` on. After about `rows_max` roll-ups the page ends at the next full hour.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
-    pub fn report(&self, rows: &dyn Rows, ask: &ReportAsk, rows_max: usize) -> Result<ReportPage, ApplyError> {
+    pub fn report(&self, rows: &dyn Rows, ask: &ReportRequest, rows_max: usize) -> Result<ReportPage, ApplyError> {
         self.report_in(rows, ask, Unit::Hour, rows_max)
     }
 
@@ -60,7 +60,7 @@ impl Shard {
     pub fn report_by_quarters(
         &self,
         rows: &dyn Rows,
-        ask: &ReportAsk,
+        ask: &ReportRequest,
         rows_max: usize,
     ) -> Result<ReportPage, ApplyError> {
         self.report_in(rows, ask, Unit::Quarter, rows_max)
@@ -69,7 +69,7 @@ impl Shard {
     fn report_in(
         &self,
         rows: &dyn Rows,
-        ask: &ReportAsk,
+        ask: &ReportRequest,
         unit: Unit,
         rows_max: usize,
     ) -> Result<ReportPage, ApplyError> {
@@ -79,7 +79,7 @@ impl Shard {
         let is_asked = |id: u128| only.is_none_or(|only| only == id);
         let mut sums = Sums::new();
         let mut sum = |at: u32, id: u128, label: &str, add: &dyn Fn(&mut Figures)| {
-            let Some(stretch) = stretch_of(ask, at).filter(|_| is_asked(id)) else { return };
+            let Some(stretch) = period_of(ask, at).filter(|_| is_asked(id)) else { return };
             let (known, figures) = sums.entry((stretch, id)).or_default();
             if known.is_empty() {
                 label.clone_into(known);
@@ -116,7 +116,7 @@ impl Shard {
     fn rollups_between(
         &self,
         rows: &dyn Rows,
-        ask: &ReportAsk,
+        ask: &ReportRequest,
         unit: Unit,
         rows_max: usize,
     ) -> Result<(BTreeMap<RollupKey, QuartersRow>, Option<u32>), ApplyError> {
@@ -152,7 +152,11 @@ impl Shard {
     }
 
     /// The current states of the site's agents in this shard, if the report needs them.
-    fn agent_times_of(&self, rows: &dyn Rows, ask: &ReportAsk) -> Result<BTreeMap<AgentId, AgentTimeRow>, ApplyError> {
+    fn agent_times_of(
+        &self,
+        rows: &dyn Rows,
+        ask: &ReportRequest,
+    ) -> Result<BTreeMap<AgentId, AgentTimeRow>, ApplyError> {
         let mut found = BTreeMap::new();
         if !matches!(ask.kind, ReportKind::Site | ReportKind::Agent) {
             return Ok(found);

@@ -335,13 +335,13 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<QuartersRow, ApplyError> {
         false => QuartersRow { row: rows::decode("roll-up", bytes)?, later: Vec::new() },
     };
     rows::counted("roll-up", &[rollup.row.labels])?;
-    let is_sound = rollup.row.figures.is_sound()
+    let is_well_formed = rollup.row.figures.is_well_formed()
         && rollup
             .later
             .iter()
-            .all(|(quarter, figures)| (1..QUARTERS).contains(&u32::from(*quarter)) && figures.is_sound())
+            .all(|(quarter, figures)| (1..QUARTERS).contains(&u32::from(*quarter)) && figures.is_well_formed())
         && rollup.later.is_sorted_by(|one, other| one.0 < other.0);
-    if is_sound { Ok(rollup) } else { Err(corrupt("roll-up", "a count is out of range")) }
+    if is_well_formed { Ok(rollup) } else { Err(corrupt("roll-up", "a count is out of range")) }
 }
 
 /// The bytes of a roll-up's row. Those without later quarters are as they always were.

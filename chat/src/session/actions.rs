@@ -13,7 +13,7 @@ use crate::session::Session;
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::check_text;
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
-use crate::state::timers::Dues;
+use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
@@ -46,15 +46,15 @@ impl Session {
                 .or_else(|| check_text(text))
                 .or_else(|| (mentions.len() > MENTIONS_MAX).then_some(Rejection::ActInvalid)),
             Act::Label { label, on } => self.check_site(doer).or_else(|| self.check_label(label, *on)),
-            Act::React { seq, emoji, .. } => match self.check_says(doer).or_else(|| check_emoji(emoji)) {
+            Act::React { seq, emoji, .. } => match self.check_sender_allowed(doer).or_else(|| check_emoji(emoji)) {
                 None => (!self.is_target(rows, id, *seq)?).then_some(Rejection::TargetInvalid),
                 refusal => refusal,
             },
-            Act::Edit { seq, text } => match self.check_says(doer).or_else(|| check_text(text)) {
+            Act::Edit { seq, text } => match self.check_sender_allowed(doer).or_else(|| check_text(text)) {
                 None => self.check_own(rows, id, doer, *seq, EDIT_WITHIN_MS)?,
                 refusal => refusal,
             },
-            Act::Recall { seq } => match self.check_says(doer) {
+            Act::Recall { seq } => match self.check_sender_allowed(doer) {
                 None => self.check_own(rows, id, doer, *seq, RECALL_WITHIN_MS)?,
                 refusal => refusal,
             },
@@ -81,8 +81,8 @@ impl Session {
     }
 
     /// Refuses parties that may not write in this session, and visitors who are blocked.
-    pub(crate) fn check_says(&self, doer: Author) -> Option<Rejection> {
-        self.check_speaks(doer.party).or_else(|| self.check_visitor(doer.party, doer.now_ms))
+    pub(crate) fn check_sender_allowed(&self, doer: Author) -> Option<Rejection> {
+        self.check_write_access(doer.party).or_else(|| self.check_visitor(doer.party, doer.now_ms))
     }
 
     /// Allows agents and systems of the session's site, whoever has the conversation.
@@ -229,7 +229,7 @@ impl Session {
         rows: &dyn Rows,
         id: SessionId,
         work: &mut Work,
-        dues: &mut Dues,
+        dues: &mut TimerQueue,
         (party, seq): (Party, u64),
         act: Act,
     ) -> Result<Vec<AttachmentId>, ApplyError> {
@@ -319,10 +319,10 @@ fn check_choices(choices: &[String]) -> Option<Rejection> {
 }
 
 fn check_emoji(emoji: &str) -> Option<Rejection> {
-    let is_sound = (1..=EMOJI_BYTES_MAX).contains(&emoji.len())
+    let is_well_formed = (1..=EMOJI_BYTES_MAX).contains(&emoji.len())
         && !emoji.chars().any(|char| char.is_control() || char.is_whitespace() || char.is_ascii());
     // Keycap emojis begin with an ASCII digit.
     let is_keycap =
         emoji.len() <= EMOJI_BYTES_MAX && emoji.ends_with('\u{20e3}') && !emoji.chars().any(char::is_control);
-    (!is_sound && !is_keycap).then_some(Rejection::ActInvalid)
+    (!is_well_formed && !is_keycap).then_some(Rejection::ActInvalid)
 }

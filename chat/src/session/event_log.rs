@@ -1,7 +1,7 @@
 //! The events of one session: the newest in memory, the rest in block rows.
 //! Invariant: seqs are gapless from 1; events that are not yet in rows, and those of the open block, are in memory.
 
-use crate::archive::Cold;
+use crate::archive::ArchivedLog;
 use crate::attachments::attachment_bytes;
 use crate::limits::{
     BLOCK_BYTES_MAX, BLOCK_EVENTS_MAX, BLOCK_SEAL_BYTES, BLOCK_SEAL_EVENTS, WINDOW_BYTES, WINDOW_EVENTS,
@@ -34,7 +34,7 @@ pub(crate) struct Log {
     /// Blocks with events that were changed after they had been written to rows.
     pub amended: ChangedBlocks,
     /// The oldest events, which are in the archive.
-    pub cold: Cold,
+    pub cold: ArchivedLog,
 }
 
 /// The size of an event in memory, which is nearly that of its row.
@@ -69,7 +69,7 @@ impl Log {
             writing: 0,
             bytes: 0,
             amended: ChangedBlocks::default(),
-            cold: Cold::default(),
+            cold: ArchivedLog::default(),
         }
     }
 
@@ -93,7 +93,7 @@ impl Log {
             return Err(corrupt("session", "the open block starts beyond the head"));
         }
         let bytes = events.iter().map(|event| event_bytes(event)).sum();
-        let cold = Cold::load(rows, session, head)?;
+        let cold = ArchivedLog::load(rows, session, head)?;
         let last_ts_ms = match events.back() {
             Some(event) => event.ts_ms,
             None if cold.last() == head => cold.last_ms(),

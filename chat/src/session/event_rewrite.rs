@@ -38,10 +38,10 @@ impl ChangedBlocks {
         let block = self.blocks.entry(first_seq).or_insert_with(|| Block { events: Vec::new(), mark: Mark::Clean });
         block.events = events;
         block.mark.touch();
-        self.weigh();
+        self.update_size();
     }
 
-    fn weigh(&mut self) {
+    fn update_size(&mut self) {
         self.bytes = self.blocks.values().flat_map(|block| &block.events).map(|event| event_bytes(event)).sum();
     }
 
@@ -59,7 +59,7 @@ impl ChangedBlocks {
             block.mark.end(written);
             !block.mark.is_clean()
         });
-        self.weigh();
+        self.update_size();
     }
 
     pub(crate) fn bytes(&self) -> usize {

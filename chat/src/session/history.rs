@@ -77,7 +77,7 @@ impl Page {
     }
 
     /// Adds events from the archive, which has the oldest ones.
-    fn take_cold(&mut self, rows: &dyn Rows, log: &Log) -> Result<(), ApplyError> {
+    fn take_archived(&mut self, rows: &dyn Rows, log: &Log) -> Result<(), ApplyError> {
         while !self.is_full() && self.next <= log.cold.last() {
             let (next, events) = (self.next, log.cold.events(rows, self.next)?);
             self.take_block(&events);
@@ -91,11 +91,11 @@ impl Page {
     /// Adds events from block rows, as far as they are not in memory.
     fn take_rows(&mut self, rows: &dyn Rows, session: SessionId, log: &Log) -> Result<(), ApplyError> {
         if !self.reverse {
-            self.take_cold(rows, log)?;
+            self.take_archived(rows, log)?;
         }
         let cold = log.cold.last();
         if self.is_full() || self.next >= log.memory_first() || self.next <= cold {
-            return if self.reverse { self.take_cold(rows, log) } else { Ok(()) };
+            return if self.reverse { self.take_archived(rows, log) } else { Ok(()) };
         }
         let prefix = keys::blocks(session);
         let mut from = keys::block(session, self.next);
@@ -118,7 +118,7 @@ impl Page {
             broken.is_none() && !self.is_full() && self.next < log.memory_first() && self.next > cold
         })?;
         if broken.is_none() && self.reverse {
-            self.take_cold(rows, log)?;
+            self.take_archived(rows, log)?;
         }
         match broken {
             Some(error) => Err(error),

@@ -30,7 +30,7 @@ impl Shard {
         into: SessionId,
     ) -> Result<Reply, ApplyError> {
         let version = self.work.version;
-        let judge = |session: &Session| match session.merged_into {
+        let validate_send = |session: &Session| match session.merged_into {
             // The merge was done, but its answer was lost. The merge also revoked the token.
             Some(known) if version >= 2 && known == into && session.tokens.is_empty() => Ok((None, 0)),
             _ if !session.tokens.contains(&token) => Err(Rejection::NotYours),
@@ -41,7 +41,7 @@ impl Shard {
             Some(_) => Err(Rejection::Changed),
             None => Ok((session.open, session.log.head())),
         };
-        let open = match self.with_session(rows, id, judge)? {
+        let open = match self.with_session(rows, id, validate_send)? {
             None => return Ok(Reply::Rejected(Rejection::UnknownSession)),
             Some(Err(refusal)) => return Ok(Reply::Rejected(refusal)),
             Some(Ok((_, 0))) => return Ok(Reply::Done),
@@ -105,7 +105,7 @@ impl Shard {
         let mut stand = self.emails.stand(rows, id)?;
         if unsubscribed && !stand.preferences.unsubscribed {
             stand.preferences.unsubscribed = true;
-            self.put_stand(id, stand);
+            self.put_preferences(id, stand);
         }
         Ok(())
     }

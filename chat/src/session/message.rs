@@ -70,7 +70,7 @@ impl Shard {
             Repeat::New => {}
         }
         let doer = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
-        let (refusal, attachments) = match judge(&session, &self.attachments, rows, id, doer, &said)? {
+        let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, doer, &said)? {
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),
         };
@@ -87,7 +87,7 @@ impl Shard {
         if refusal.is_none() && from == Party::Visitor && matches!(said, SendContent::Message { .. }) {
             session.wake(id, work, &mut self.dues);
         }
-        let sent = answer_to(refusal.as_ref(), session.log.head(), work.clock_ms);
+        let sent = reply_to_duplicate(refusal.as_ref(), session.log.head(), work.clock_ms);
         session.devices.record(at, work.tick, (n, &cid), sent);
         if let Some(refusal) = refusal {
             return Ok(Reply::Rejected(refusal));
@@ -152,7 +152,7 @@ impl Session {
     }
 
     /// Visitors and the system may always write. An agent may only write in an open conversation that is theirs.
-    pub(crate) fn check_speaks(&self, from: Party) -> Option<Rejection> {
+    pub(crate) fn check_write_access(&self, from: Party) -> Option<Rejection> {
         let Party::Agent(agent) = from else { return None };
         match self.open {
             None => Some(Rejection::ConversationClosed),
@@ -163,7 +163,7 @@ impl Session {
 }
 
 /// Checks a send. Returns the attachments that it names.
-fn judge(
+fn validate_send(
     session: &Session,
     attachments: &Attachments,
     rows: &dyn Rows,
@@ -178,7 +178,7 @@ fn judge(
     };
     // A message with files needs no text.
     let of_text = if text.is_empty() && !ids.is_empty() { None } else { check_text(text) };
-    let refusal = match of_text.or_else(|| session.check_says(doer)) {
+    let refusal = match of_text.or_else(|| session.check_sender_allowed(doer)) {
         None => session.check_reply_to(rows, id, reply_to)?,
         refusal => refusal,
     };
@@ -190,7 +190,7 @@ fn judge(
 
 /// The answer to every repetition of this send. Refusals are remembered too. Otherwise a late copy could be accepted as a message, or the next
 /// message could be mistaken for this one.
-fn answer_to(refusal: Option<&Rejection>, head: u64, now_ms: u64) -> SentRow {
+fn reply_to_duplicate(refusal: Option<&Rejection>, head: u64, now_ms: u64) -> SentRow {
     match refusal {
         Some(refusal) => SentRow { seq: REFUSED_SEQ, ts_ms: u64::from(refusal.code().0) },
         None => SentRow { seq: head + 1, ts_ms: now_ms },

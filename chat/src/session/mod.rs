@@ -19,7 +19,7 @@ use crate::apply::{Shard, Work};
 use crate::inbox::index::Indexed;
 use crate::limits::{REASON_BYTES_MAX, TOKENS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
-use crate::reports::conversation_stats::Talk;
+use crate::reports::conversation_stats::ConversationStats;
 use crate::session::dedup::Devices;
 use crate::session::event_log::Log;
 use crate::session::proactive::Outreach;
@@ -40,7 +40,7 @@ pub(crate) struct Session {
     pub log: Log,
     pub devices: Devices,
     /// Counters of the last conversation, for reports.
-    pub talk: Talk,
+    pub talk: ConversationStats,
     /// Prompts and invitations to the visitor.
     pub reach: Outreach,
     /// The session's entry in the index of the inbox.
@@ -88,7 +88,7 @@ impl Session {
     fn give(&mut self, work: &mut Work, id: SessionId, open: OpenRow, agent: AgentId, part: u64) {
         self.count_given(work, &open, agent);
         let event = self.log.append(work.clock_ms, EventBody::Assigned { agent, conversation: open.number });
-        self.open = Some(OpenRow { part, ..open.given_to(agent, event.seq) });
+        self.open = Some(OpenRow { part, ..open.assigned_to(agent, event.seq) });
         self.last_agent = Some(agent);
         work.event(self.site, id, event);
         if let Some(before) = open.agent {
@@ -100,14 +100,14 @@ impl Session {
 
 impl OpenRow {
     /// The agent who has the conversation, or who snoozed it.
-    pub(crate) fn had_by(&self) -> Option<AgentId> {
+    pub(crate) fn current_or_snoozing_agent(&self) -> Option<AgentId> {
         self.agent.or(self.snoozed.map(|snoozed| snoozed.agent))
     }
 
     /// The conversation in the hands of `agent`. Its first event for a new agent is the assignment. If it waited in between, it is the event after
     /// the one that queued it. An earlier event would end the agent's subscription.
-    fn given_to(self, agent: AgentId, seq: u64) -> OpenRow {
-        let first_seq = match self.had_by() {
+    fn assigned_to(self, agent: AgentId, seq: u64) -> OpenRow {
+        let first_seq = match self.current_or_snoozing_agent() {
             Some(_) => seq,
             None => self.first_seq + u64::from(self.waits_again),
         };
@@ -121,7 +121,7 @@ impl Session {
             row: SessionRow { site, visitor, ..SessionRow::default() },
             log: Log::new(),
             devices: Devices::default(),
-            talk: Talk::default(),
+            talk: ConversationStats::default(),
             reach: Outreach::default(),
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
@@ -157,7 +157,7 @@ impl Session {
         let mut session = Session {
             log: Log::load(rows, id, row.head, row.block_first)?,
             devices: Devices::with_total(row.devices),
-            talk: Talk::load(rows, id)?,
+            talk: ConversationStats::load(rows, id)?,
             reach: Outreach::load(rows, id)?,
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
@@ -300,7 +300,7 @@ impl Shard {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
         let Some(open) = session.open else { return Ok(Reply::Closed { seq: None }) };
-        let had_it = open.had_by();
+        let had_it = open.current_or_snoozing_agent();
         if let Party::Agent(agent) = by
             && had_it != Some(agent)
         {
@@ -344,7 +344,7 @@ impl Shard {
         if session.unsnooze(id, work, &mut self.dues).is_some() {
             // The desk forgot the conversation when it was snoozed. Queue it there again, so that the reassignment finds it. Anything that the desk
             // does in between comes too late.
-            let ask = Box::new(session.ask_again(&open));
+            let ask = Box::new(session.routing_request(&open));
             work.mail(Mail::Requeued { site, session: id, conversation, part: open.part, ask });
         }
         session.give(work, id, open, agent, part);

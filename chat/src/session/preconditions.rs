@@ -106,16 +106,16 @@ impl Shard {
             return Ok(Since { none_was_open: false, changes: Vec::new() });
         }
         // The last events that the caller saw tell whether a conversation was open. Most acts do not, so the search may have to go further back.
-        let near = self.looked_at(rows, id, (cold, from, head), SEEN_BACK)?;
+        let near = self.was_open_after(rows, id, (cold, from, head), SEEN_BACK)?;
         let (was_open, changes) = match near {
-            (None, _) => self.looked_at(rows, id, (cold, from, head), SEEN_LOOK_MAX)?,
+            (None, _) => self.was_open_after(rows, id, (cold, from, head), SEEN_LOOK_MAX)?,
             known => known,
         };
         Ok(Since { none_was_open: was_open == Some(false), changes })
     }
 
     /// Whether a conversation was open after event `from`, as far as the `back` events before it tell, and the changes since.
-    fn looked_at(
+    fn was_open_after(
         &self,
         rows: &dyn Rows,
         id: SessionId,

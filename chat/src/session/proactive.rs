@@ -104,7 +104,7 @@ impl Outreach {
     }
 
     /// True if the trigger may not speak to this visitor again yet.
-    fn has_said(&self, prompt: &Prompt, now_ms: u64) -> bool {
+    fn is_trigger_suppressed(&self, prompt: &Prompt, now_ms: u64) -> bool {
         let Ok(at) = self.find(&prompt.trigger) else { return false };
         let row = &self.row().prompts[at];
         match prompt.again {
@@ -114,7 +114,7 @@ impl Outreach {
         }
     }
 
-    /// Why a trigger may not speak now. Call `has_said` first.
+    /// Why a trigger may not speak now. Call `is_trigger_suppressed` first.
     fn check(&self, prompt: &Prompt, now_ms: u64) -> Option<Rejection> {
         let is_name =
             |name: &str| (1..=PROMPT_NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control);
@@ -214,7 +214,7 @@ impl Shard {
         if session.site != site {
             return Ok(Reply::Rejected(Rejection::SiteMismatch));
         }
-        if session.reach.has_said(&prompt, work.clock_ms) {
+        if session.reach.is_trigger_suppressed(&prompt, work.clock_ms) {
             return Ok(Reply::Done);
         }
         let talking = session.open.is_some().then_some(Rejection::Talking);

@@ -6,7 +6,7 @@ use crate::apply::{Shard, Work};
 use crate::outcome::ApplyError;
 use crate::session::{self, Session};
 use crate::state::rows::{DueRow, OpenRow, Rows, SnoozeRow};
-use crate::state::timers::{Due, Dues};
+use crate::state::timers::{Due, TimerQueue};
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::Act;
@@ -25,7 +25,7 @@ fn wake_at(due_ms: u64, session: SessionId) -> Due {
 
 impl Session {
     /// The agent snoozes the open conversation.
-    pub(crate) fn snooze(&mut self, id: SessionId, work: &mut Work, dues: &mut Dues, until_ms: u64) {
+    pub(crate) fn snooze(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, until_ms: u64) {
         let Some((open, agent)) = self.open.and_then(|open| Some((open, open.agent?))) else { return };
         let (conversation, part) = (open.number, open.part + 1);
         let snoozed = Some(SnoozeRow { agent, until_ms });
@@ -37,14 +37,14 @@ impl Session {
     }
 
     /// Ends the snoozing, and returns the agent who had snoozed the conversation. The caller decides where the conversation goes.
-    pub(crate) fn unsnooze(&mut self, id: SessionId, work: &Work, dues: &mut Dues) -> Option<AgentId> {
+    pub(crate) fn unsnooze(&mut self, id: SessionId, work: &Work, dues: &mut TimerQueue) -> Option<AgentId> {
         let snoozed = self.open.as_mut()?.snoozed.take()?;
         dues.remove(wake_at(snoozed.until_ms, id), work.tick);
         Some(snoozed.agent)
     }
 
     /// Returns a snoozed conversation to the queue. It is offered to the agent who snoozed it first.
-    pub(crate) fn wake(&mut self, id: SessionId, work: &mut Work, dues: &mut Dues) {
+    pub(crate) fn wake(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
         let Some(agent) = self.unsnooze(id, work, dues) else { return };
         let Some(open) = self.open else { return };
         let (conversation, by) = (open.number, Party::System);
@@ -52,14 +52,14 @@ impl Session {
         let first_seq = event.seq;
         self.count_waits(work);
         work.event(self.site, id, event);
-        self.wait_again(id, work, OpenRow { first_seq, part: open.part + 1, ..open }, agent);
+        self.requeue_snoozed(id, work, OpenRow { first_seq, part: open.part + 1, ..open }, agent);
     }
 
     /// Reopens the last conversation with the event at `first_seq`.
     pub(crate) fn reopen(&mut self, id: SessionId, work: &mut Work, (number, first_seq): (u64, u64), agent: AgentId) {
         let part = self.last_part + 1;
         self.count_reopened(work, agent);
-        self.wait_again(
+        self.requeue_snoozed(
             id,
             work,
             OpenRow { number, first_seq, agent: None, waits_again: true, part, snoozed: None, team: None },
@@ -68,14 +68,14 @@ impl Session {
     }
 
     /// What a conversation that comes back needs from the desk.
-    pub(crate) fn ask_again(&self, open: &OpenRow) -> Ask {
+    pub(crate) fn routing_request(&self, open: &OpenRow) -> Ask {
         Ask { team: open.team.or(self.about.team), ..self.ask(None) }
     }
 
-    fn wait_again(&mut self, id: SessionId, work: &mut Work, open: OpenRow, back: AgentId) {
+    fn requeue_snoozed(&mut self, id: SessionId, work: &mut Work, open: OpenRow, back: AgentId) {
         let OpenRow { number: conversation, part, .. } = open;
         self.open = Some(OpenRow { agent: None, waits_again: true, ..open });
-        let ask = Box::new(Ask { back: Some(back), ..self.ask_again(&open) });
+        let ask = Box::new(Ask { back: Some(back), ..self.routing_request(&open) });
         work.mail(Mail::Requeued { site: self.site, session: id, conversation, part, ask });
     }
 }

@@ -11,7 +11,7 @@ use proto::ids::SessionId;
 use proto::log::command::Party;
 use proto::model::desk::About;
 
-fn is_sound(about: &About) -> bool {
+fn is_well_formed(about: &About) -> bool {
     let is_text = |text: &String| !text.chars().any(char::is_control);
     let is_fact = |(name, value): &(String, String)| {
         (1..=FACT_NAME_BYTES_MAX).contains(&name.len())
@@ -19,8 +19,11 @@ fn is_sound(about: &About) -> bool {
             && is_text(name)
             && is_text(value)
     };
-    let ascends = about.facts.windows(2).all(|pair| pair[0].0 < pair[1].0);
-    about.channel.0 <= CHANNEL_MAX && about.facts.len() <= FACTS_MAX && ascends && about.facts.iter().all(is_fact)
+    let is_strictly_ascending = about.facts.windows(2).all(|pair| pair[0].0 < pair[1].0);
+    about.channel.0 <= CHANNEL_MAX
+        && about.facts.len() <= FACTS_MAX
+        && is_strictly_ascending
+        && about.facts.iter().all(is_fact)
 }
 
 impl Shard {
@@ -33,7 +36,7 @@ impl Shard {
         if work.version >= 2 && session.check_visitor(Party::Visitor, work.clock_ms).is_some() {
             return Ok(Reply::Rejected(Rejection::Blocked));
         }
-        if !is_sound(&about) {
+        if !is_well_formed(&about) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("what is known of a visitor")));
         }
         if session.about != about {

@@ -44,7 +44,7 @@ fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
 }
 
 impl ChainRow {
-    fn is_wrong(&self, act: &AuditAct) -> bool {
+    fn is_invalid(&self, act: &AuditAct) -> bool {
         let is_told = |text: &&String| text.len() <= AUDIT_TEXT_BYTES_MAX;
         let begun = act.phase.begun();
         act.target.len() > AUDIT_TARGET_BYTES_MAX
@@ -99,7 +99,7 @@ impl Shard {
         let (tick, clock_ms) = (self.work.tick, self.work.clock_ms);
         let held = self.chains.hold(site, tick, || load(rows, site).map(Some))?;
         let mut chain = held.ok_or_else(|| corrupt("audit chain", "the row is missing"))?;
-        if chain.is_wrong(&act) {
+        if chain.is_invalid(&act) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("an audit entry")));
         }
         if let Some(seq) = chain.seen(&act) {

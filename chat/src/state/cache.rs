@@ -56,7 +56,7 @@ impl Mark {
 pub(crate) trait Weight {
     fn bytes(&self) -> usize;
     /// True if the value can be dropped as soon as it is clean: a deleted row, or one that is too large to keep.
-    fn is_void(&self) -> bool {
+    fn is_droppable(&self) -> bool {
         false
     }
 }
@@ -66,7 +66,7 @@ impl<T: Weight> Weight for Option<T> {
     fn bytes(&self) -> usize {
         self.as_ref().map_or(0, Weight::bytes)
     }
-    fn is_void(&self) -> bool {
+    fn is_droppable(&self) -> bool {
         self.is_none()
     }
 }
@@ -85,10 +85,10 @@ struct Slot<V> {
 /// Cached values by key. Lists of changed keys make the cost of a checkpoint depend on the changes, not on the size of the cache.
 pub(crate) struct Table<K, V> {
     slots: BTreeMap<K, Slot<V>>,
-    book: Book<K>,
+    book: ChangeTracker<K>,
 }
 
-struct Book<K> {
+struct ChangeTracker<K> {
     dirty: Vec<K>,
     writing: Vec<K>,
     bytes: usize,
@@ -100,7 +100,7 @@ struct Book<K> {
 pub(crate) struct Hold<'a, K: Copy + Ord, V: Weight> {
     key: K,
     slot: &'a mut Slot<V>,
-    book: &'a mut Book<K>,
+    book: &'a mut ChangeTracker<K>,
     before: usize,
 }
 
@@ -139,7 +139,7 @@ impl<K: Copy + Ord, V: Weight> Drop for Hold<'_, K, V> {
 
 impl<K: Copy + Ord, V: Weight> Table<K, V> {
     pub(crate) fn new() -> Self {
-        let book = Book { dirty: Vec::new(), writing: Vec::new(), bytes: 0, dirty_bytes: 0, writing_bytes: 0 };
+        let book = ChangeTracker { dirty: Vec::new(), writing: Vec::new(), bytes: 0, dirty_bytes: 0, writing_bytes: 0 };
         Table { slots: BTreeMap::new(), book }
     }
 
@@ -236,7 +236,7 @@ impl<K: Copy + Ord, V: Weight> Table<K, V> {
             slot.mark.end(written);
             saved(&mut slot.value);
             self.book.bytes = (self.book.bytes + slot.value.bytes()).saturating_sub(before);
-            if slot.mark.is_clean() && slot.value.is_void() {
+            if slot.mark.is_clean() && slot.value.is_droppable() {
                 self.book.bytes = self.book.bytes.saturating_sub(SLOT_BYTES + slot.value.bytes());
                 self.slots.remove(&key);
             }

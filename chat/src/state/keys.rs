@@ -1,7 +1,7 @@
 //! The keys of the state rows.
 //! Invariant: ids are big-endian, so that scans get rows in the right order. No key is a prefix of another one in the same scan.
 
-use crate::attachments::archived::HereKey;
+use crate::attachments::archived::LocalFileKey;
 use crate::attachments::{AttachmentKey, ChunkKey};
 use crate::delivery::email::EmailKey;
 use crate::reports::rollup::RollupKey;
@@ -101,7 +101,7 @@ pub(crate) fn attachment_usage(site: SiteId) -> Vec<u8> {
 pub(crate) const ATTACHMENT_USAGES: &[u8] = b"Y";
 
 /// A sent file of a site that is not in the archive yet, by time: `StoredFileRow`.
-pub(crate) fn here((site, sent_ms, session, id): HereKey) -> Vec<u8> {
+pub(crate) fn here((site, sent_ms, session, id): LocalFileKey) -> Vec<u8> {
     key(b'n', &[&site.0.to_be_bytes(), &sent_ms.to_be_bytes(), &session.0.to_be_bytes(), &id.0.to_be_bytes()])
 }
 
@@ -182,18 +182,18 @@ pub(crate) fn email((session, kind, number): EmailKey) -> Vec<u8> {
 pub(crate) const EMAILS: &[u8] = b"k";
 
 /// The prefix of the e-mail settings of all visitors.
-pub(crate) const EMAIL_STANDS: &[u8] = b"l";
+pub(crate) const EMAIL_PREFERENCES: &[u8] = b"l";
 
 /// When signatures without an expiry date end: `LegacyEmailRow`.
 pub(crate) const EMAIL_LEGACY: &[u8] = b"m\x01";
 
 /// A visitor's settings for e-mails: `EmailPreferencesRow` or `EmailKeyRow`.
-pub(crate) fn email_stand(session: SessionId) -> Vec<u8> {
+pub(crate) fn email_preferences(session: SessionId) -> Vec<u8> {
     key(b'l', &[&session.0.to_be_bytes()])
 }
 
 /// How far the feed was searched for events to e-mail: `EmailProgressRow`.
-pub(crate) const EMAIL_COURSE: &[u8] = b"m";
+pub(crate) const EMAIL_PROGRESS: &[u8] = b"m";
 
 /// An open conversation in the lists of a site: `InboxRow`.
 pub(crate) fn inbox_open(site: SiteId, session: SessionId) -> Vec<u8> {

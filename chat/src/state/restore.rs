@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Reconciliation {
     shards: u32,
     /// Open conversations by site.
-    talks: BTreeMap<SiteId, Vec<Talk>>,
+    talks: BTreeMap<SiteId, Vec<OpenConversation>>,
     desks: BTreeSet<SiteId>,
     /// The highest id of an agent at any desk.
     seat_max: u64,
@@ -50,7 +50,7 @@ struct Snoozed {
 }
 
 /// An open conversation, as its session knows it.
-struct Talk {
+struct OpenConversation {
     session: SessionId,
     number: u64,
     agent: Option<AgentId>,
@@ -116,7 +116,7 @@ impl Reconciliation {
                 self.snoozed.push(Snoozed { site, session, agent, until_ms, wake });
                 return Ok(());
             }
-            let talk = Talk {
+            let talk = OpenConversation {
                 session,
                 number: open.number,
                 agent: open.agent,
@@ -132,7 +132,7 @@ impl Reconciliation {
         })?;
         for (site, first_seq, talk) in waiting {
             let since_ms = Log::time_of(rows, talk.session, first_seq)?;
-            self.talks.entry(site).or_default().push(Talk { since_ms, ..talk });
+            self.talks.entry(site).or_default().push(OpenConversation { since_ms, ..talk });
         }
         each(rows, keys::AGENTS, &mut |key, _| {
             self.agents.insert(AgentId(keys::last_number(key).unwrap_or(0)));
@@ -194,7 +194,7 @@ impl Reconciliation {
                 }
                 if kind == keys::OUTBOX {
                     told.mails += 1;
-                    is_told_by_rows(&rows::decode("mail", value)?);
+                    is_recoverable_from_rows(&rows::decode("mail", value)?);
                 }
                 out.insert(key.to_vec(), None);
                 Ok(())
@@ -206,7 +206,7 @@ impl Reconciliation {
         }
         told.logins = self.settle_agents(shard, rows, name, &mut out)?;
         if self.ends_logins {
-            each(rows, keys::EMAIL_STANDS, &mut |key, value| {
+            each(rows, keys::EMAIL_PREFERENCES, &mut |key, value| {
                 out.insert(key.to_vec(), Some(EmailKeyRow::decode(value)?.revoked().encode()));
                 Ok(())
             })?;
@@ -248,16 +248,16 @@ impl Reconciliation {
                 line.push((ticket, since_ms, talk.session, (talk.number, talk.part), need));
                 continue;
             };
-            desk.seat_again(agent, &need);
+            desk.restore_assignment(agent, &need);
             let place = PlaceRow::Assigned { agent, offer: 0, turn: 0 };
-            let (conversation, part, ticket) = (talk.number, talk.part, desk.draw_ticket());
+            let (conversation, part, ticket) = (talk.number, talk.part, desk.allocate_ticket());
             put_want(out, site, talk.session, WantRow { conversation, need, ticket, since_ms, part, place });
             told.assigned += 1;
         }
         line.sort_unstable();
         told.waiting += line.len() as u64;
         for (_, since_ms, session, (conversation, part), need) in line {
-            let (lane, need, ticket) = desk.line_up(need);
+            let (lane, need, ticket) = desk.append_to_queue(need);
             let queued = QueuedRow { session, conversation, since_ms, part };
             out.insert(keys::queued(site, lane, ticket), Some(proto::codec::encode(&queued)));
             put_want(
@@ -268,7 +268,7 @@ impl Reconciliation {
             );
         }
         let now_ms = rows::read::<HeaderRow>(rows, "header", keys::HEADER)?.map_or(0, |header| header.clock_ms);
-        for (due_ms, agent, due) in desk.nobody_is_here(now_ms) {
+        for (due_ms, agent, due) in desk.mark_all_offline(now_ms) {
             out.insert(keys::due(due_ms, site, SessionId(agent.0.into())), Some(proto::codec::encode(&due)));
         }
         let mut changes = Changes::new();
@@ -314,7 +314,7 @@ impl Reconciliation {
 }
 
 /// Every kind of mail must be recoverable from the rows, or it would be lost here. The build fails for a new kind until it is added.
-fn is_told_by_rows(mail: &Mail) {
+fn is_recoverable_from_rows(mail: &Mail) {
     match mail {
         // Open conversations without an agent are queued, and closed ones are removed from the desk.
         Mail::Want { .. } | Mail::Done { .. } => {}

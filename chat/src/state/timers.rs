@@ -22,7 +22,7 @@ impl Weight for DueRow {
     }
 }
 
-pub(crate) struct Dues {
+pub(crate) struct TimerQueue {
     table: Table<Due, Option<DueRow>>,
     /// True if all rows are in the table.
     is_loaded: bool,
@@ -32,9 +32,9 @@ pub(crate) struct Dues {
 
 const EVER: Due = Due { due_ms: 0, site: SiteId(0), session: SessionId(0) };
 
-impl Dues {
-    pub(crate) fn new() -> Dues {
-        Dues { table: Table::new(), is_loaded: false, from: EVER }
+impl TimerQueue {
+    pub(crate) fn new() -> TimerQueue {
+        TimerQueue { table: Table::new(), is_loaded: false, from: EVER }
     }
 
     pub(crate) fn put(&mut self, due: Due, tick: u64, what: DueRow) {

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::limits::{ARCHIVE_EVENTS_MAX, WINDOW_EVENTS};
-use crate::{ApplyError, Archived, HistoryRange, Rejection, Reply, WithObjects, archived_range, is_worth_moving};
+use crate::{ApplyError, Archived, HistoryRange, Rejection, Reply, WithObjects, archived_range, is_worth_archiving};
 use proto::ids::AgentId;
 use proto::log::command::{Command, Event, EventBody, Party};
 use proto::model::action::Act;
@@ -59,7 +59,7 @@ fn archive(world: &mut World, objects: &mut Objects, size: usize) -> Reply {
         let page = world.shard.movable_page(&world.rows, session(1), of, seq, if step % 2 == 0 { 1 } else { 5_000 });
         events.extend(page.unwrap().expect("nothing has happened since").0);
     }
-    assert!(is_worth_moving(&events));
+    assert!(is_worth_archiving(&events));
     let ranges: Vec<ArchivedRange> =
         events.chunks(size).map(|part| of_object(&format!("o{}", part[0].seq), part)).collect();
     let names: Vec<String> = ranges.iter().map(|range| range.object.clone().unwrap().name).collect();
@@ -79,7 +79,7 @@ fn all(world: &World, objects: &Objects) -> Vec<Arc<Event>> {
 
 /// The names of objects that may exist but that no range uses, and whether they must be deleted.
 fn loose(world: &World) -> Vec<(String, bool)> {
-    let found = world.shard.loose_objects(&world.rows, 100).unwrap();
+    let found = world.shard.orphan_objects(&world.rows, 100).unwrap();
     found.into_iter().map(|object| (object.name, object.is_dropped)).collect()
 }
 

@@ -21,7 +21,7 @@ fn found(id: u128, kind: EmailKind, seq: u64, due_ms: u64) -> EmailFound {
 
 /// A step that reads the feed to its end.
 fn step(world: &mut World, found: Vec<EmailFound>) -> Reply {
-    let course = world.shard.email_course(&world.rows).unwrap();
+    let course = world.shard.email_progress(&world.rows).unwrap();
     let version = course.stands.map_or(0, |(version, _)| version);
     let step = EmailStep { version, after: course.head, missed: 0, found };
     change(world, EmailChange::Step(Box::new(step)))
@@ -52,7 +52,7 @@ fn sealed() -> EmailOutcome {
 #[test]
 fn messages_of_one_run_gather_in_one_e_mail_until_it_is_sealed() {
     let mut world = talked();
-    assert_eq!(world.shard.email_course(&world.rows).unwrap().stands, None);
+    assert_eq!(world.shard.email_progress(&world.rows).unwrap().stands, None);
     assert_eq!(
         step(&mut world, vec![found(1, EmailKind::Missed, 1, 50), found(1, EmailKind::Missed, 2, 90)]),
         Reply::Done
@@ -225,8 +225,8 @@ fn who_has_the_secret_of_an_e_mail_stops_them_and_nobody_else() {
     assert_eq!(change(&mut world, stop(7, 16)), Reply::Done);
     world.chill();
     let known = EmailPreferences { unsubscribed: true, key: Some(EmailKey::Legacy(SecretBytes(vec![7; 16]))) };
-    assert_eq!(world.shard.email_stand(&world.rows, session(1)).unwrap(), known);
-    assert_eq!(world.shard.email_stand(&world.rows, session(2)).unwrap(), EmailPreferences::default());
+    assert_eq!(world.shard.email_preferences(&world.rows, session(1)).unwrap(), known);
+    assert_eq!(world.shard.email_preferences(&world.rows, session(2)).unwrap(), EmailPreferences::default());
 }
 
 /// Gives session 1 a key made of `byte`, unless it has one, and returns its key.
@@ -235,7 +235,7 @@ fn key_of(world: &mut World, byte: u8) -> EmailKey {
     let email = all(world).remove(0);
     change(world, told(&email, EmailOutcome::Sealed { secret: SecretBytes(vec![byte; EMAIL_SECRET_BYTES]) }));
     world.chill();
-    world.shard.email_stand(&world.rows, session(1)).unwrap().key.unwrap()
+    world.shard.email_preferences(&world.rows, session(1)).unwrap().key.unwrap()
 }
 
 fn is_valid(world: &mut World, key: &EmailKey) -> bool {
@@ -322,7 +322,7 @@ fn a_full_shard_counts_what_it_does_not_take_and_no_site_takes_the_places_of_all
             step(&mut world, found.collect());
         }
         let count = world.shard.emails_count(&world.rows).unwrap().0;
-        (count, world.shard.email_course(&world.rows).unwrap().missed)
+        (count, world.shard.email_progress(&world.rows).unwrap().missed)
     };
     assert_eq!(find(SITE, 0..EMAILS_OF_SITE_MAX + 10), (EMAILS_OF_SITE_MAX, 10));
     assert_eq!(find(SiteId(7), 10_000..12_010), (EMAILS_MAX, 20));

@@ -3,7 +3,7 @@
 use super::attachments::{all_bytes, file, read, send, small, upload, with_session};
 use super::world::*;
 use crate::limits::RECALL_WITHIN_MS;
-use crate::{FileHere, Rejection, Reply, Shard};
+use crate::{LocalFile, Rejection, Reply, Shard};
 use proto::ids::AttachmentId;
 use proto::log::command::{Command, Party, SecretBytes};
 use proto::model::action::Act;
@@ -31,7 +31,7 @@ fn moved(of: u128, file: u128, objects: &[FileObject]) -> Command {
 }
 
 fn here(world: &World) -> Vec<u128> {
-    let found = world.shard.files_here(&world.rows, SITE, u64::MAX, 100).unwrap();
+    let found = world.shard.local_files(&world.rows, SITE, u64::MAX, 100).unwrap();
     found.into_iter().map(|here| here.file.0).collect()
 }
 
@@ -42,7 +42,7 @@ fn objects_of(world: &World, of: u128, id: u128) -> Option<Vec<FileObject>> {
 
 /// The names of objects that nothing refers to, and whether they must be deleted.
 fn loose(world: &World) -> Vec<(String, bool)> {
-    let found = world.shard.loose_objects(&world.rows, 100).unwrap();
+    let found = world.shard.orphan_objects(&world.rows, 100).unwrap();
     let mut found: Vec<_> = found.into_iter().map(|object| (object.name, object.is_dropped)).collect();
     found.sort();
     found
@@ -121,7 +121,7 @@ fn files_wait_to_be_moved_from_when_a_message_names_them_in_that_order() {
         world.apply(send(of, Party::Visitor, &format!("c{id}"), "", &[id]));
     }
     let upto = |world: &World, upto_ms: u64, limit: usize| {
-        let found = world.shard.files_here(&world.rows, SITE, upto_ms, limit).unwrap();
+        let found = world.shard.local_files(&world.rows, SITE, upto_ms, limit).unwrap();
         found.into_iter().map(|here| here.file.0).collect::<Vec<_>>()
     };
     for _ in 0..2 {
@@ -129,8 +129,8 @@ fn files_wait_to_be_moved_from_when_a_message_names_them_in_that_order() {
         assert_eq!(upto(&world, world.now_ms - 1_000, 9), [8, 6]);
         assert_eq!(upto(&world, world.now_ms, 2), [8, 6]);
         assert_eq!(upto(&world, world.now_ms - 3_000, 9), [] as [u128; 0]);
-        let first = world.shard.files_here(&world.rows, SITE, u64::MAX, 1).unwrap();
-        assert_eq!(first, [FileHere { session: session(1), file: AttachmentId(8), bytes: 9 }]);
+        let first = world.shard.local_files(&world.rows, SITE, u64::MAX, 1).unwrap();
+        assert_eq!(first, [LocalFile { session: session(1), file: AttachmentId(8), bytes: 9 }]);
         world.chill();
     }
     // Changes that are not in rows yet count too.

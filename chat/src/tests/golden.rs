@@ -353,7 +353,7 @@ proptest! {
         round_trips(&AgentTimeRow { since_ms: turn, held: front, ..agent_time_row() });
         round_trips(&TalkRow { asked_ms: turn, waits_ms: front, team: None, ..talk_row() });
         round_trips(&EmailRow { email: Email { number: turn, due_ms: front, ..email() } });
-        round_trips(&EmailPreferencesRow { asked: vec![(turn, front.into()); queued as usize % 9], ..email_stand() });
+        round_trips(&EmailPreferencesRow { asked: vec![(turn, front.into()); queued as usize % 9], ..email_preferences() });
         round_trips(&EmailProgressRow { version: turn, after: front, numbers: queued, missed: turn });
         round_trips(&WebhookRow { state: WebhookState { version: turn, after: front, ..webhook_state() } });
     }

@@ -126,7 +126,7 @@ pub(super) fn email() -> Email {
     Email { site: SiteId(7), session: SESSION, kind, number, first, upto, to, due_ms, since_ms, tries, why, stage }
 }
 
-pub(super) fn email_stand() -> EmailPreferencesRow {
+pub(super) fn email_preferences() -> EmailPreferencesRow {
     EmailPreferencesRow { unsubscribed: true, secret: SecretBytes(vec![7; 3]), asked: vec![(300, 9)] }
 }
 
@@ -135,12 +135,15 @@ pub(super) fn email_lines() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         ("email key", keys::email((SESSION, EmailKind::Form, 300))),
         ("email", encode(&EmailRow { email: email() })),
-        ("email stand key", keys::email_stand(SESSION)),
-        ("email stand", encode(&email_stand())),
-        ("email key row", encode(&EmailKeyRow { preferences: email_stand(), key: Some(SecretBytes(vec![8; 2])) })),
+        ("email stand key", keys::email_preferences(SESSION)),
+        ("email stand", encode(&email_preferences())),
+        (
+            "email key row",
+            encode(&EmailKeyRow { preferences: email_preferences(), key: Some(SecretBytes(vec![8; 2])) }),
+        ),
         ("legacy email key", keys::EMAIL_LEGACY.to_vec()),
         ("legacy email", encode(&LegacyEmailRow { until_ms: 300 })),
-        ("email course key", keys::EMAIL_COURSE.to_vec()),
+        ("email course key", keys::EMAIL_PROGRESS.to_vec()),
         ("email course", encode(&course)),
     ]
 }

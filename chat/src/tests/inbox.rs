@@ -1,7 +1,7 @@
 //! Tests of the lists of conversations: their content and order, and that the index gives the same as reading every session.
 
 use super::world::*;
-use crate::inbox::{InboxFilter, InboxOrder, InboxPlace};
+use crate::inbox::{InboxFilter, InboxOrder, InboxPosition};
 use proptest::prelude::*;
 use proto::client::InboxLine;
 use proto::ids::{AgentId, SessionId, SiteId};
@@ -28,7 +28,7 @@ fn filter(standings: &[Standing]) -> InboxFilter {
 
 /// The whole list, read page by page.
 fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit: usize) -> Vec<u128> {
-    let (mut found, mut after) = (Vec::new(), None::<InboxPlace>);
+    let (mut found, mut after) = (Vec::new(), None::<InboxPosition>);
     loop {
         let page = world.shard.inbox(&world.rows, filter, order, after, limit).unwrap();
         assert!(page.places.len() <= limit && page.next.is_none_or(|next| after.is_none_or(|after| next > after)));

@@ -7,7 +7,7 @@ use proto::ids::{AgentId, TeamId};
 use proto::log::command::{Command, Party};
 use proto::model::action::Act;
 use proto::model::desk::{SeatState, TeamRules};
-use proto::peer::report::{Figures, HOUR_MS, ReportAsk, ReportKind, ReportSum, Times, hour_of};
+use proto::peer::report::{Figures, HOUR_MS, ReportKind, ReportRequest, ReportSum, Times, hour_of};
 
 const VISITOR: Party = Party::Visitor;
 const ANN: u64 = 4;
@@ -35,7 +35,7 @@ fn rate(score: u8) -> Act {
 pub(crate) fn of_hours(world: &World, kind: ReportKind) -> Vec<ReportSum> {
     let end = hour_of(world.now_ms) + 1;
     let starts: Vec<u32> = (0..end).collect();
-    let ask = ReportAsk { site: SITE, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
+    let ask = ReportRequest { site: SITE, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
     world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums
 }
 
@@ -43,7 +43,7 @@ pub(crate) fn of_hours(world: &World, kind: ReportKind) -> Vec<ReportSum> {
 fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64) -> Figures {
     let (starts, from, end) = (vec![hours.start], hours.start, hours.end);
     let (id, now_ms) = (Some(id), world.now_ms);
-    let ask = ReportAsk { site: SITE, kind, id, label: None, starts, end, from, now_ms };
+    let ask = ReportRequest { site: SITE, kind, id, label: None, starts, end, from, now_ms };
     let mut sums = world.shard.report(&world.rows, &ask, usize::MAX).unwrap().sums;
     sums.pop().map(|sum| sum.figures).unwrap_or_default()
 }
@@ -54,7 +54,7 @@ fn all(world: &World, kind: ReportKind, id: u64) -> Figures {
 
 fn of_label(world: &World, label: &str) -> Figures {
     let (starts, from, end, now_ms) = (vec![0], 0, 10_000_000, world.now_ms);
-    let ask = ReportAsk {
+    let ask = ReportRequest {
         site: SITE,
         kind: ReportKind::Label,
         id: None,
@@ -311,7 +311,7 @@ fn a_day_begins_at_any_quarter_of_an_hour_since_version_3() {
         // In Kolkata, the next day begins at 18:30 UTC.
         let days = |world: &World| {
             let (site, kind, starts, end) = (SITE, ReportKind::Site, vec![0, 18 * 4 + 2], 19 * 4);
-            let ask = ReportAsk { site, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
+            let ask = ReportRequest { site, kind, id: None, label: None, starts, end, from: 0, now_ms: world.now_ms };
             let sums = world.shard.report_by_quarters(&world.rows, &ask, usize::MAX).unwrap().sums;
             let of_day = |sum: &ReportSum| (sum.stretch, sum.figures.from_visitors, sum.figures.online_ms / MINUTE_MS);
             sums.iter().map(of_day).collect::<Vec<_>>()
@@ -432,7 +432,7 @@ fn pages_of_a_report_add_up_to_the_whole() {
         let world = morning(cold);
         let ask = |from| {
             let (site, kind, starts, end, now_ms) = (SITE, ReportKind::Agent, vec![9, 10, 11], 12, world.now_ms);
-            ReportAsk { site, kind, id: None, label: None, starts, end, from, now_ms }
+            ReportRequest { site, kind, id: None, label: None, starts, end, from, now_ms }
         };
         let whole = world.shard.report(&world.rows, &ask(9), usize::MAX).unwrap();
         assert_eq!((whole.next, whole.sums.len()), (None, 4));

@@ -9,7 +9,7 @@ use crate::{Rejection, Reply};
 use proptest::prelude::*;
 use proto::ids::{SessionId, WebhookId};
 use proto::log::command::{Command, Event, Party};
-use proto::model::webhook::{GivenUp, WebhookChange, WebhookState, WebhookStep};
+use proto::model::webhook::{AbandonedDelivery, WebhookChange, WebhookState, WebhookStep};
 use std::collections::BTreeMap;
 
 const HOOK: WebhookId = WebhookId(1);
@@ -242,7 +242,7 @@ fn dead_letters_and_sessions_that_lag_are_bounded() {
     }
     assert_eq!((state(&world).lags.len(), queue.wants()), (WEBHOOK_LAGS_MAX, None), "it waits for those");
     let why = "500".to_owned();
-    let given_up = vec![GivenUp { session: SessionId(1), seq: 1, why }; WEBHOOK_LAGS_MAX];
+    let given_up = vec![AbandonedDelivery { session: SessionId(1), seq: 1, why }; WEBHOOK_LAGS_MAX];
     for _ in 0..2 {
         let WebhookState { version, after, lags, .. } = state(&world);
         let step = WebhookStep { version, after, lags, given_up: given_up.clone(), again: Vec::new(), missed: 0 };

@@ -2,7 +2,7 @@
 //! Invariant: every map has a maximum size, and stored answers to writes are deleted after a day.
 
 use super::rows::{ApiTokenRow, OnceRow, SettingRow};
-use super::state::{MetaState, good_name, refused};
+use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
 use proto::ids::AgentId;
 use proto::log::command::{AgentRole, OnceAnswer, OnceState, TokenHash};
@@ -42,7 +42,7 @@ impl MetaState {
         if self.api_tokens.contains_key(&token) {
             return MetaReply::Done;
         }
-        if !good_name(&row.name) {
+        if !is_valid_name(&row.name) {
             return refused("the token name must be 1 to 64 letters, digits or -_.@");
         }
         if self.api_tokens.values().any(|known| known.name == row.name) {
@@ -82,7 +82,7 @@ impl MetaState {
     }
 
     /// Whether a write with this idempotency key is stored.
-    pub fn knows_write(&self, key: &TokenHash) -> bool {
+    pub fn has_idempotency_key(&self, key: &TokenHash) -> bool {
         self.once.contains_key(key)
     }
 
@@ -267,7 +267,7 @@ mod tests {
         for n in 0..ONCE_MAX as u32 + 9 {
             write(1, n, 1 + u64::from(n));
         }
-        assert!(state.knows_write(&key(2, 0)), "the other site's is the oldest, and stays");
-        assert!(!state.knows_write(&key(1, 9)) && state.knows_write(&key(1, 10)));
+        assert!(state.has_idempotency_key(&key(2, 0)), "the other site's is the oldest, and stays");
+        assert!(!state.has_idempotency_key(&key(1, 9)) && state.has_idempotency_key(&key(1, 10)));
     }
 }

@@ -2,7 +2,7 @@
 //! Invariant: nobody can change an agent with a higher role. The roles at the time of apply count.
 
 use super::rows::{AccountRow, AgentRow};
-use super::state::{MetaState, good_name, refused};
+use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
@@ -20,7 +20,7 @@ const SITE_AGENT_ROWS_MAX: usize = 20_000;
 /// From this version on, the meta group enforces the limits of a site and the rule for lowering a role. Nodes check both in every version.
 const STRICT_SINCE: u16 = 4;
 
-const ABOVE_YOU: &str = "that agent has a higher role than yours";
+const HIGHER_ROLE_TEXT: &str = "that agent has a higher role than yours";
 const NO_AGENT: &str = "no such agent";
 
 impl MetaState {
@@ -41,7 +41,7 @@ impl MetaState {
     }
 
     /// Whether the agent can be given conversations.
-    pub fn may_have_seat(&self, agent: AgentId) -> bool {
+    pub fn is_assignable(&self, agent: AgentId) -> bool {
         self.active_agent(agent).is_some_and(|row| row.role > AgentRole::Viewer)
     }
 
@@ -67,7 +67,7 @@ impl MetaState {
             return refused("no such site");
         }
         if self.rank(by).is_none_or(|rank| role > rank) {
-            return refused(ABOVE_YOU);
+            return refused(HIGHER_ROLE_TEXT);
         }
         if let Some((agent, row)) = self.agent_by_name(site, &name) {
             // The command is repeated because its first answer was lost.
@@ -94,7 +94,7 @@ impl MetaState {
 
     /// Checks the name of a new agent, and that the cluster has room for one.
     pub(super) fn check_new_agent(&self, name: &str) -> Result<(), &'static str> {
-        if !good_name(name) {
+        if !is_valid_name(name) {
             return Err("the agent name must be 1 to 64 letters, digits or -_.@");
         }
         let rows_max = if self.version() >= STRICT_SINCE { AGENT_ROWS_MAX } else { AGENTS_MAX };
@@ -142,7 +142,7 @@ impl MetaState {
             AccountChange::EndLogins => is_own || row.role <= rank,
         };
         if !may {
-            return refused(if is_own { "you cannot make this change to your own account" } else { ABOVE_YOU });
+            return refused(if is_own { "you cannot make this change to your own account" } else { HIGHER_ROLE_TEXT });
         }
         if self.version() >= STRICT_SINCE && self.demotes_peer(agent, by, &change) {
             return refused("you can demote only agents whose role is lower than yours");
@@ -182,7 +182,7 @@ impl MetaState {
     }
 
     /// Suspends or removes agents again, when that happened after this state was saved. Returns their names.
-    pub fn keep_out(&mut self, removed: &BTreeSet<AgentId>, suspended: &BTreeSet<AgentId>) -> Vec<String> {
+    pub fn reapply_suspensions(&mut self, removed: &BTreeSet<AgentId>, suspended: &BTreeSet<AgentId>) -> Vec<String> {
         let (mut names, version) = (Vec::new(), self.version());
         for agent in removed.union(suspended) {
             let known = self.accounts.get(agent).copied().unwrap_or_default();

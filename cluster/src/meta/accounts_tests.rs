@@ -39,7 +39,7 @@ fn who_was_demoted_meanwhile_changes_nobody() {
         assert!(!change(&mut state, ann, ChangedBy::Agent(boss), refused));
     }
     assert_eq!(state.agents[&ann].role, AgentRole::Agent);
-    assert!(!state.may_have_seat(boss) && state.may_have_seat(ann));
+    assert!(!state.is_assignable(boss) && state.is_assignable(ann));
 }
 
 #[test]
@@ -109,12 +109,12 @@ fn who_was_out_after_a_backup_is_out_in_what_is_restored_from_it() {
     let mut of_version_1 = state.clone();
     assert!(change(&mut state, cat, ChangedBy::Operator, AccountChange::Removed));
     let (removed, suspended) = ([ann, cat, AgentId(99)].into(), [bob].into());
-    assert_eq!(state.keep_out(&removed, &suspended), ["ann", "bob"], "cat was out, and nobody is a99");
+    assert_eq!(state.reapply_suspensions(&removed, &suspended), ["ann", "bob"], "cat was out, and nobody is a99");
     assert!([ann, bob, cat].iter().all(|agent| state.active_agent(*agent).is_none()));
     assert!(change(&mut state, bob, ChangedBy::Operator, AccountChange::Suspended(false)));
     assert_eq!(state.active_agent(bob).unwrap().password, "hash of bob");
     of_version_1.cluster.as_mut().unwrap().version = 1;
-    assert_eq!(of_version_1.keep_out(&removed, &suspended).len(), 3);
+    assert_eq!(of_version_1.reapply_suspensions(&removed, &suspended).len(), 3);
     assert!(of_version_1.accounts.is_empty() && of_version_1.agents.values().all(|row| row.password.is_empty()));
 }
 

@@ -1,7 +1,7 @@
 //! The rules for the keys with which other systems use a site's API. Invariant: a key belongs to one site for ever.
 
 use super::rows::ApiKeyRow;
-use super::state::{MetaState, good_name, refused};
+use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
 use proto::log::command::TokenHash;
 use proto::peer::MetaReply;
@@ -26,7 +26,7 @@ impl MetaState {
             return MetaReply::Done;
         }
         let is_scope = |scope: &String| (1..=SCOPE_BYTES_MAX).contains(&scope.len());
-        if !good_name(&row.name) || row.scopes.len() > SCOPES_MAX || !row.scopes.iter().all(is_scope) {
+        if !is_valid_name(&row.name) || row.scopes.len() > SCOPES_MAX || !row.scopes.iter().all(is_scope) {
             return refused("the key name must be 1 to 64 letters, digits or -_.@");
         }
         if !self.sites.contains_key(&row.site) {

@@ -23,10 +23,10 @@ pub use access::ONCE_BODY_BYTES_MAX;
 pub use machine::MetaMachine;
 pub use plan::{GroupPlan, missing_replicas, next_move, preferred_leaders, replicas_on};
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
-pub use restore::{Ended, Fresh};
+pub use restore::{Ended, NewClusterParams};
 pub use rows::{
     AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ErasureRow, FounderRow,
     IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow, ReplicaRow, ReplicaRowV1, SettingRow,
     SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
-pub use state::{MetaState, SECRET_KINDS, good_name};
+pub use state::{MetaState, SECRET_KINDS, is_valid_name};

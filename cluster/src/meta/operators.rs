@@ -37,7 +37,7 @@ impl MetaState {
     }
 
     /// Whether this was once the founder's token and has been replaced.
-    pub fn is_void(&self, token: &TokenHash) -> bool {
+    pub fn is_revoked_founder_token(&self, token: &TokenHash) -> bool {
         self.founder.as_ref().is_some_and(|row| row.void.contains(token))
     }
 
@@ -65,12 +65,12 @@ mod tests {
         for _ in 0..2 {
             assert_eq!(state.apply(1, MetaCommand::SetFounderToken { token: [9; 32] }), MetaReply::Done);
         }
-        assert!(state.is_void(&first) && !state.is_void(&[9; 32]));
+        assert!(state.is_revoked_founder_token(&first) && !state.is_revoked_founder_token(&[9; 32]));
         assert_eq!(state.founder_token_at(), None);
         let mut read = MetaState::default();
         for (key, row) in state.rows() {
             read.load(&key, &row.unwrap()).unwrap();
         }
-        assert!(read.is_void(&first) && read.cluster.unwrap().admin_token == [9; 32]);
+        assert!(read.is_revoked_founder_token(&first) && read.cluster.unwrap().admin_token == [9; 32]);
     }
 }

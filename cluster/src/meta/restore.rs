@@ -12,7 +12,7 @@ const FOUNDER_SINCE: u16 = 2;
 
 /// The new values for a cluster that is restored or recovered.
 #[derive(Debug, Clone)]
-pub struct Fresh {
+pub struct NewClusterParams {
     /// A new random id, so that nodes of the old cluster are refused.
     pub cluster: u128,
     pub at_ms: u64,
@@ -47,7 +47,10 @@ impl MetaState {
     /// Removes all nodes, retires all replicas, deletes join tokens, and places one replica of each group on one new node. Returns that node and its replicas.
     /// # Errors
     /// The state contains no cluster.
-    pub fn start_over(&mut self, fresh: &Fresh) -> Result<(NodeId, BTreeMap<ShardId, ReplicaId>), String> {
+    pub fn reset_for_restore(
+        &mut self,
+        fresh: &NewClusterParams,
+    ) -> Result<(NodeId, BTreeMap<ShardId, ReplicaId>), String> {
         let name = self.name().ok_or("the meta group contains no cluster")?;
         let cluster = self.cluster.as_mut().ok_or("the meta group contains no cluster")?;
         let mut before = self.lineage.take().map(|row| row.before).unwrap_or_default();
@@ -103,7 +106,7 @@ impl MetaState {
     }
 
     /// Makes new agents and sites get ids above those that are in use: the meta state may be older than a shard.
-    pub fn count_on_after(&mut self, agent: u64, site: u32) {
+    pub fn advance_id_counters(&mut self, agent: u64, site: u32) {
         if let Some(cluster) = &mut self.cluster {
             // An id above the limit is never reached by counting.
             cluster.next_agent = cluster.next_agent.max(agent.saturating_add(1).min(AGENT_MAX));
@@ -137,15 +140,22 @@ mod tests {
         state
     }
 
-    fn fresh(cluster: u128) -> Fresh {
-        Fresh { cluster, at_ms: 5, restored: false, admin_token: None, admin_password: None, ends_credentials: false }
+    fn fresh(cluster: u128) -> NewClusterParams {
+        NewClusterParams {
+            cluster,
+            at_ms: 5,
+            restored: false,
+            admin_token: None,
+            admin_password: None,
+            ends_credentials: false,
+        }
     }
 
     #[test]
     fn a_cluster_that_starts_over_has_one_node_new_ids_and_its_old_name() {
         let mut state = founded();
         let old: Vec<ReplicaId> = state.replicas.keys().copied().collect();
-        let (node, replicas) = state.start_over(&fresh(8)).unwrap();
+        let (node, replicas) = state.reset_for_restore(&fresh(8)).unwrap();
         assert_eq!(node, NodeId(3));
         assert_eq!(state.members().map(|(id, _)| id).collect::<Vec<_>>(), [node]);
         assert!(replicas.values().all(|replica| !old.contains(replica)));
@@ -154,7 +164,7 @@ mod tests {
         }
         assert_eq!(state.name(), Some(ClusterId(7)));
         assert!(state.tokens.is_empty() && state.authorities.is_empty());
-        state.start_over(&fresh(9)).unwrap();
+        state.reset_for_restore(&fresh(9)).unwrap();
         assert_eq!(state.name(), Some(ClusterId(7)));
         assert_eq!(state.lineage.as_ref().map(|row| row.before.clone()), Some(vec![7, 8]));
         assert_eq!(state.members().map(|(id, _)| id).collect::<Vec<_>>(), [NodeId(4)]);
@@ -163,8 +173,8 @@ mod tests {
     #[test]
     fn the_whole_state_comes_back_from_its_rows() {
         let mut state = founded();
-        state.start_over(&fresh(8)).unwrap();
-        state.count_on_after(300, 4);
+        state.reset_for_restore(&fresh(8)).unwrap();
+        state.advance_id_counters(300, 4);
         let mut read = MetaState::default();
         for (key, row) in state.rows() {
             read.load(&key, &row.unwrap()).unwrap();
@@ -182,8 +192,8 @@ mod tests {
         let key =
             MetaCommand::CreateApiKey { key: [6; 32], site: SiteId(1), name, scopes: Vec::new(), expires_ms: None };
         state.apply(1, key);
-        let fresh = Fresh { admin_password: Some("$argon2id$new".into()), ..fresh(8) };
-        state.start_over(&fresh).unwrap();
+        let fresh = NewClusterParams { admin_password: Some("$argon2id$new".into()), ..fresh(8) };
+        state.reset_for_restore(&fresh).unwrap();
         assert_eq!(state.cluster.as_ref().map(|row| row.admin_password.as_str()), Some("$argon2id$new"));
         let ended = state.end_credentials();
         assert_eq!((ended.api_tokens, ended.api_keys), (vec!["ci".to_owned()], vec!["demo/ci".to_owned()]));
@@ -192,6 +202,6 @@ mod tests {
 
     #[test]
     fn nothing_starts_over_without_a_cluster() {
-        assert!(MetaState::default().start_over(&fresh(8)).is_err());
+        assert!(MetaState::default().reset_for_restore(&fresh(8)).is_err());
     }
 }

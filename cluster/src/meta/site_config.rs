@@ -2,7 +2,7 @@
 //! Invariant: at most two identity keys are valid at a time, so that a new key can replace an old one without a gap.
 
 use super::rows::{LoginRules, SiteEmailRow, SiteRulesRow};
-use super::state::{MetaState, good_name, refused};
+use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
 use proto::log::command::{SecretBytes, SiteChange};
 use proto::model::email::EmailRules;
@@ -121,7 +121,7 @@ impl MetaState {
     }
 
     fn set_identity_key(&mut self, site: SiteId, name: String, secret: Option<SecretBytes>) -> MetaReply {
-        if !good_name(&name) || secret.as_ref().is_some_and(|secret| !KEY_BYTES.contains(&secret.0.len())) {
+        if !is_valid_name(&name) || secret.as_ref().is_some_and(|secret| !KEY_BYTES.contains(&secret.0.len())) {
             return refused("the key name must be 1 to 64 letters, digits or -_.@, and the key must be 32 to 64 bytes");
         }
         let keys = &mut self.identity_keys.entry(site).or_default().keys;

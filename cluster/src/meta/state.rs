@@ -75,7 +75,7 @@ pub(super) fn refused(reason: &str) -> MetaReply {
 
 /// Whether a site, an agent or a token may have this name: letters, digits and -_.@ only. A name of dots alone is refused: in a URL path it means
 /// the parent directory.
-pub fn good_name(name: &str) -> bool {
+pub fn is_valid_name(name: &str) -> bool {
     !name.chars().all(|c| c == '.')
         && name.len() <= NAME_BYTES_MAX
         && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_' | '.' | '@'))
@@ -356,7 +356,7 @@ impl MetaState {
         if let Some((site, _)) = self.exact_site(name) {
             return MetaReply::Site { site };
         }
-        if !good_name(name) || self.sites.len() >= SITES_MAX {
+        if !is_valid_name(name) || self.sites.len() >= SITES_MAX {
             return refused("the site name must be 1 to 64 letters, digits or -_.@");
         }
         let Some(cluster) = &mut self.cluster else { return refused("the cluster is not set up yet") };

@@ -36,7 +36,7 @@ impl MetaState {
     }
 
     /// Whether no member uses a certificate of an older authority.
-    pub fn is_shown_by_all(&self, authority: u32) -> bool {
+    pub fn is_used_by_all(&self, authority: u32) -> bool {
         self.members().all(|(node, _)| self.trust.get(&node).is_some_and(|row| row.certified >= authority))
     }
 
@@ -58,7 +58,7 @@ impl MetaState {
 
     pub(super) fn drop_authorities(&mut self) -> MetaReply {
         let Some((newest, _)) = self.newest_authority() else { return MetaReply::Done };
-        if !self.is_shown_by_all(newest) {
+        if !self.is_used_by_all(newest) {
             return refused("a node still uses a certificate from the previous authority");
         }
         let older: Vec<u32> = self.authorities.range(..newest).map(|(number, _)| *number).collect();

@@ -15,7 +15,7 @@ impl MetaState {
     /// The next version, if every member speaks it.
     pub fn next_version(&self) -> Option<u16> {
         let next = self.version() + 1;
-        (self.cluster.is_some() && self.is_spoken_by_all(next)).then_some(next)
+        (self.cluster.is_some() && self.is_supported_by_all(next)).then_some(next)
     }
 
     /// Members that do not speak the next version, or have not reported what they speak.
@@ -24,7 +24,7 @@ impl MetaState {
         self.members().map(|(node, _)| node).filter(|node| !self.speaks(*node, next)).collect()
     }
 
-    fn is_spoken_by_all(&self, version: u16) -> bool {
+    fn is_supported_by_all(&self, version: u16) -> bool {
         self.members().all(|(node, _)| self.speaks(node, version))
     }
 
@@ -49,7 +49,7 @@ impl MetaState {
         if version < current {
             return refused("the cluster is already at a newer version and cannot be downgraded");
         }
-        if version != current + 1 || !self.is_spoken_by_all(version) {
+        if version != current + 1 || !self.is_supported_by_all(version) {
             return refused("not every node supports that version");
         }
         if let Some(row) = &mut self.cluster {

@@ -2,7 +2,7 @@
 //! Invariant: a webhook's number is never reused.
 
 use super::rows::{WebhookRow, WebhookSecretRow};
-use super::state::{MetaState, good_name, refused};
+use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::{SiteId, WebhookId};
 use proto::log::command::SecretBytes;
 use proto::model::webhook::WebhookRules;
@@ -36,7 +36,7 @@ impl MetaState {
         rules: WebhookRules,
         secret: SecretBytes,
     ) -> MetaReply {
-        let ascends = rules.kinds.windows(2).all(|pair| pair[0] < pair[1]);
+        let is_strictly_ascending = rules.kinds.windows(2).all(|pair| pair[0] < pair[1]);
         let is_kind = |kind: &String| (1..=KIND_BYTES_MAX).contains(&kind.len());
         if !self.sites.contains_key(&site) {
             return refused("no such site");
@@ -44,7 +44,7 @@ impl MetaState {
         if rules.url.is_empty() || rules.url.len() > URL_BYTES_MAX || rules.url.chars().any(char::is_control) {
             return refused("the webhook URL must be 1 to 2048 bytes");
         }
-        if rules.kinds.len() > KINDS_MAX || !ascends || !rules.kinds.iter().all(is_kind) {
+        if rules.kinds.len() > KINDS_MAX || !is_strictly_ascending || !rules.kinds.iter().all(is_kind) {
             return refused("a webhook can have at most 32 event types, with no duplicates");
         }
         if !GIVE_UP_S.contains(&rules.give_up_s) {
@@ -57,7 +57,7 @@ impl MetaState {
             let is_new = self.webhook_secrets.get(&webhook).is_some_and(|row| row.secret == secret);
             return MetaReply::Webhook { webhook, is_new };
         }
-        if !good_name(&name) || secret.0.is_empty() || secret.0.len() > SECRET_BYTES_MAX {
+        if !is_valid_name(&name) || secret.0.is_empty() || secret.0.len() > SECRET_BYTES_MAX {
             return refused("the webhook name must be 1 to 64 letters, digits or -_.@");
         }
         let of_site = self.webhooks.values().filter(|row| row.site == site).count();

@@ -12,7 +12,7 @@ use std::time::Duration;
 impl ClusterNode {
     /// Creates a new authority. Every node then gets a new certificate automatically, and the old authority is removed.
     pub async fn renew_certificates(&self, within: Duration) -> MetaReply {
-        match Authority::mint(self.cluster) {
+        match Authority::generate_authority(self.cluster) {
             Ok(Authority { certificate, key }) => {
                 let key = SecretBytes(key);
                 self.meta_propose(MetaCommand::AddAuthority { certificate, key }, within).await
@@ -39,8 +39,8 @@ impl ClusterNode {
     }
 
     /// Runs one round: does the next step that is due.
-    pub(super) async fn tend_certificates(&self, leads_meta: bool) {
-        self.hand_in_authority().await;
+    pub(super) async fn reconcile_certificates(&self, leads_meta: bool) {
+        self.submit_authority().await;
         if let Err(error) = self.follow_authorities().await {
             tracing::error!(%error, "this node's certificate could not be renewed");
             return;
@@ -48,10 +48,10 @@ impl ClusterNode {
         self.report_trust().await;
         let may_drop = |state: &MetaState| {
             state.authorities.len() > 1
-                && state.newest_authority().is_some_and(|(newest, _)| state.is_shown_by_all(newest))
+                && state.newest_authority().is_some_and(|(newest, _)| state.is_used_by_all(newest))
         };
         if leads_meta && self.with_meta(may_drop) == Some(true) {
-            self.tell_meta(MetaCommand::DropAuthorities).await;
+            self.submit_to_meta(MetaCommand::DropAuthorities).await;
         }
     }
 
@@ -72,14 +72,14 @@ impl ClusterNode {
             (told != Some((trusts, certified))).then_some(MetaCommand::SetNodeTrust { node, trusts, certified })
         });
         let Some(command) = news.flatten() else { return };
-        if matches!(self.tell_meta(command).await, MetaReply::Refused { .. }) {
+        if matches!(self.submit_to_meta(command).await, MetaReply::Refused { .. }) {
             // This node was removed while it was down, and a peer that did not know it yet has linked to it.
             self.ask_membership().await;
         }
     }
 
     /// Passes the founder's authority to the meta group, and deletes it here once it is stored there.
-    async fn hand_in_authority(&self) {
+    async fn submit_authority(&self) {
         let Some(authority) = self.credentials.lock().authority.clone() else { return };
         let known = self
             .with_meta(|state| {
@@ -91,7 +91,7 @@ impl ClusterNode {
             None => {}
             Some(false) => {
                 let (certificate, key) = (authority.certificate, SecretBytes(authority.key));
-                self.tell_meta(MetaCommand::AddAuthority { certificate, key }).await;
+                self.submit_to_meta(MetaCommand::AddAuthority { certificate, key }).await;
             }
             Some(true) => {
                 let kept = Credentials { authority: None, ..self.credentials.lock().clone() };

@@ -47,7 +47,7 @@ impl ClusterNode {
             Ok((log, StateTable::open(engine, replica)?))
         };
         let opened = crate::blocking(open).await.map_err(|error| StartError::Invalid(error.to_string()))?;
-        let opened = opened.inspect_err(|error| self.writer.heed(error));
+        let opened = opened.inspect_err(|error| self.writer.handle_error(error));
         let (log, (table, header)) = opened?;
         let log = match log {
             Opened::Intact(log) => log,
@@ -70,7 +70,7 @@ impl ClusterNode {
             machine
         };
         let core = Core::new(machine, self.engine.clone(), table, header.as_deref()).map_err(invalid)?;
-        if let Err(reason) = check_whole(&log, &core) {
+        if let Err(reason) = check_consistency(&log, &core) {
             tracing::error!(%shard, %replica, reason, "replica lost its state or its vote and will not vote again");
             self.amnesiac.lock().push((replica, shard, reason));
             return Ok(());
@@ -132,7 +132,7 @@ impl ClusterNode {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
                 tracing::warn!(%replica, %error, "failed to delete the rows of an old replica");
-                self.writer.heed(&error);
+                self.writer.handle_error(&error);
             }
             Err(error) => tracing::warn!(%replica, %error, "failed to delete the rows of an old replica"),
         }
@@ -150,7 +150,7 @@ impl ClusterNode {
                 has_known |= leader.is_some();
                 // If this replica itself leads, that counts only once it serves.
                 if has_known && leader.is_none_or(|(node, _)| node != self.me || now.serving) {
-                    self.router.leader_is(group.shard, leader);
+                    self.router.set_leader(group.shard, leader);
                 }
                 if now.serving {
                     self.announce_to_all(group.shard, now.epoch);
@@ -178,7 +178,7 @@ impl ClusterNode {
     }
 
     /// Stops the process when a replica cannot be started. Otherwise its group would have one replica less, and nobody would notice.
-    pub(super) fn does_not_start(&self, replica: ReplicaId, shard: ShardId, error: &StartError) {
+    pub(super) fn fail_replica_start(&self, replica: ReplicaId, shard: ShardId, error: &StartError) {
         // A start that was under way when the node began to stop finds the log writer gone. That is no fault.
         if self.stop.is_cancelled() {
             return;
@@ -239,7 +239,7 @@ impl ClusterNode {
 }
 
 /// Checks that state, vote and log fit together. An error says which part is lost; the replica is then treated as if it had lost its log.
-fn check_whole(log: &RaftLog, core: &Core) -> Result<(), String> {
+fn check_consistency(log: &RaftLog, core: &Core) -> Result<(), String> {
     let known = log.state();
     let purged = known.purged.map(|(index, _)| index);
     if !core.reaches(purged) {

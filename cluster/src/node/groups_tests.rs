@@ -13,6 +13,6 @@ async fn a_node_that_stops_starts_no_replica_again_and_ends_well() {
     node.stop().await;
     node.start_replica(replica, META_SHARD, false).await.unwrap();
     assert!(node.running().iter().all(|running| running.group.replica != replica));
-    node.does_not_start(replica, META_SHARD, &StartError::Invalid("the log writer has stopped".into()));
+    node.fail_replica_start(replica, META_SHARD, &StartError::Invalid("the log writer has stopped".into()));
     assert_eq!(*node.watch_end().borrow(), None);
 }

@@ -82,7 +82,7 @@ impl ClusterNode {
     /// The other voters that this node hears, in the order in which they are tried. The first one differs by shard, to spread the leaders.
     fn successors(&self, group: &Group, at_any_cost: bool) -> Vec<u64> {
         let (voters, members) = group.members();
-        let is_heard = |replica: &u64| members.get(replica).is_some_and(|node| self.hears(*node));
+        let is_heard = |replica: &u64| members.get(replica).is_some_and(|node| self.is_reachable(*node));
         let others = voters.into_iter().filter(|replica| *replica != u64::from(group.replica.0) && is_heard(replica));
         // Otherwise two draining nodes would hand their leaders to each other for ever.
         let may_lead = |replica: &u64| {

@@ -162,7 +162,7 @@ impl Inbound for NodeInbound {
         let node = self.node.upgrade();
         Box::pin(async move {
             match node {
-                Some(node) => node.let_join(hello).await,
+                Some(node) => node.handle_join(hello).await,
                 None => HelloReply::Refused { reason: "this node is stopping".into() },
             }
         })
@@ -180,7 +180,7 @@ impl Inbound for NodeInbound {
 
     fn refused(&self, reason: &str) {
         if let Some(node) = self.node.upgrade().filter(|_| reason == REMOVED_TEXT) {
-            node.was_removed_meanwhile();
+            node.on_removal_reported();
         }
     }
 
@@ -228,7 +228,7 @@ impl ClusterNode {
 
     /// Treats a peer that was silent for an election timeout as if its links had broken: a suspended process keeps them open. The link stays, in case the
     /// process resumes.
-    pub(crate) fn suspect_the_silent(self: &Arc<Self>) {
+    pub(crate) fn suspect_silent_peers(self: &Arc<Self>) {
         for peer in self.transport.peers() {
             let silent = peer.is_up() && peer.silent_for() >= self.timings.election_max;
             let is_new = {
@@ -267,7 +267,7 @@ impl ClusterNode {
         let node = self.clone();
         self.tasks.spawn(async move {
             if let Err(error) = node.start_meta_replica(replica).await {
-                node.does_not_start(replica, META_SHARD, &error);
+                node.fail_replica_start(replica, META_SHARD, &error);
             }
         });
     }

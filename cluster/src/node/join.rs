@@ -19,7 +19,7 @@ const TRIES: u32 = 60;
 /// Longest wait for the meta group on behalf of a joining machine.
 const ADMIT_WITHIN: Duration = Duration::from_secs(8);
 /// When a member restarts with `--join`, longest time to check which cluster listens at that address.
-const RECOGNISE_WITHIN: Duration = Duration::from_secs(3);
+const VERIFY_CLUSTER_TIMEOUT: Duration = Duration::from_secs(3);
 /// What to give with `--join`.
 const PEER_ADDRESS: &str = "--join takes the --peer-listen address of an existing node (default port: 7080)";
 const NO_AUTHORITY: &str = "this node has not loaded the cluster's certificate authority yet: try again";
@@ -91,7 +91,7 @@ pub(super) async fn check_same_cluster(join: &Join, credentials: &Credentials) -
         return Ok(());
     }
     // After the authority was renewed, an old token has the pin of a removed key. The node at that address can tell.
-    match tokio::time::timeout(RECOGNISE_WITHIN, recognise(&join.address, known)).await {
+    match tokio::time::timeout(VERIFY_CLUSTER_TIMEOUT, verify_cluster(&join.address, known)).await {
         Ok(Err(HandshakeError::Tls(rustls::Error::InvalidCertificate(_)))) => {
             Err(StartError::OtherCluster(join.address.clone()))
         }
@@ -106,7 +106,7 @@ pub(super) async fn check_same_cluster(join: &Join, credentials: &Credentials) -
 }
 
 /// Succeeds when a node with a certificate of one of these authorities listens at `address`.
-async fn recognise(address: &str, known: Vec<Pin>) -> Result<(), HandshakeError> {
+async fn verify_cluster(address: &str, known: Vec<Pin>) -> Result<(), HandshakeError> {
     let tls = joiner_config(known).map_err(|error| HandshakeError::Refused(error.to_string()))?;
     let any = rustls::pki_types::ServerName::IpAddress(std::net::Ipv4Addr::LOCALHOST.into());
     tls.connect(any, Socket::connect(address).await?).await?;
@@ -146,7 +146,7 @@ impl ClusterNode {
         self.credentials.lock().trusted.iter().map(pin).collect::<Vec<_>>().join(".")
     }
 
-    pub(super) async fn let_join(&self, hello: Hello) -> HelloReply {
+    pub(super) async fn handle_join(&self, hello: Hello) -> HelloReply {
         let refused = |reason: String| HelloReply::Refused { reason };
         let Hello::Enroll { token, request, address, certificate_request, protocol_min, protocol_max } = hello else {
             return refused("not a join request".into());

@@ -15,11 +15,11 @@ use tokio::sync::watch;
 /// The setting after how many seconds an unreachable node counts as dead.
 pub const DEAD_AFTER: &str = "dead_after_s";
 /// Time limit of one command to the meta group.
-const TELL_WITHIN: Duration = Duration::from_secs(2);
+const META_COMMAND_TIMEOUT: Duration = Duration::from_secs(2);
 /// Longest text of a command in this node's log file, in characters.
 const COMMAND_CHARS_MAX: usize = 200;
 /// A removed node's links are cut after this time, whether it has stopped by itself or not.
-const TOLD_WITHIN: Duration = Duration::from_secs(30);
+const REMOVAL_NOTICE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A node that lacked a link to a peer for this long asks whether it is still a member.
 const UNLINKED_MAX: Duration = Duration::from_secs(3);
 const ASK_EVERY: Duration = Duration::from_secs(2);
@@ -64,7 +64,7 @@ impl ClusterNode {
     }
 
     /// A peer reports that this node was removed while it was down or cut off. A removal is never undone.
-    pub(super) fn was_removed_meanwhile(&self) {
+    pub(super) fn on_removal_reported(&self) {
         // This node already learnt of its removal from the meta group, and is shutting down in order.
         if *self.wanted.borrow() == NodeState::Removed {
             return;
@@ -107,7 +107,7 @@ impl ClusterNode {
     }
 
     /// One round of the meta leader: marks nodes as dead or alive, and removes leaving ones. `unreached`: since when each node could not be reached from here.
-    pub(super) async fn judge_nodes(&self, unreached: &mut BTreeMap<NodeId, Instant>) {
+    pub(super) async fn update_node_liveness(&self, unreached: &mut BTreeMap<NodeId, Instant>) {
         let members = self.with_meta(|state| {
             let member = |(id, row): (NodeId, &crate::meta::NodeRow)| (id, row.state, row.dead, state.holds_data(id));
             state.members().map(member).collect::<Vec<_>>()
@@ -122,10 +122,10 @@ impl ClusterNode {
             }
             let is_dead = unreached.get(&node).is_some_and(|since| since.elapsed() >= dead_after);
             if dead && is_up || is_dead && !dead {
-                self.tell_meta(MetaCommand::SetNodeDead { node, dead: is_dead }).await;
+                self.submit_to_meta(MetaCommand::SetNodeDead { node, dead: is_dead }).await;
             }
             if state == NodeState::Leaving && !holds_data && !self.votes_in_meta(node) {
-                self.tell_meta(MetaCommand::SetNodeState { node, state: NodeState::Removed }).await;
+                self.submit_to_meta(MetaCommand::SetNodeState { node, state: NodeState::Removed }).await;
             }
         }
     }
@@ -143,8 +143,8 @@ impl ClusterNode {
     }
 
     /// Sends a command to the meta group. If it is refused or its outcome is open, a later round tries again.
-    pub(super) async fn tell_meta(&self, command: MetaCommand) -> MetaReply {
-        let reply = self.meta_propose(command.clone(), TELL_WITHIN).await;
+    pub(super) async fn submit_to_meta(&self, command: MetaCommand) -> MetaReply {
+        let reply = self.meta_propose(command.clone(), META_COMMAND_TIMEOUT).await;
         let command = format!("{command:?}");
         // Certificates are lists of numbers: long, and of no use in a log file.
         let command: String = command.chars().take_while(|c| *c != '[').take(COMMAND_CHARS_MAX).collect();
@@ -153,9 +153,11 @@ impl ClusterNode {
     }
 
     /// Whether a node was removed but is still linked. It must learn of its removal before its link is cut.
-    pub(super) fn is_being_told(&self, state: &MetaState, node: NodeId) -> bool {
+    pub(super) fn is_awaiting_removal_notice(&self, state: &MetaState, node: NodeId) -> bool {
         let removed = state.nodes.get(&node).is_some_and(|row| row.state == NodeState::Removed);
         let since = || *self.removals.lock().entry(node).or_insert_with(Instant::now);
-        removed && since().elapsed() < TOLD_WITHIN && self.transport.peer(node).is_some_and(|peer| peer.is_up())
+        removed
+            && since().elapsed() < REMOVAL_NOTICE_TIMEOUT
+            && self.transport.peer(node).is_some_and(|peer| peer.is_up())
     }
 }

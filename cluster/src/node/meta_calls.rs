@@ -20,14 +20,14 @@ const TRY_WITHIN: Duration = Duration::from_secs(3);
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 /// The answer to requests for something that nodes of the version in force cannot read.
-pub const UPGRADE_FIRST: &str =
+pub const UPGRADE_PENDING_TEXT: &str =
     "the cluster is being upgraded: this feature is available after `everdesk admin upgrade finalize`";
 
 impl ClusterNode {
     /// Logs a command in the meta group, through its leader, and waits until this node's replica has applied it too.
     pub async fn meta_propose(&self, command: MetaCommand, within: Duration) -> MetaReply {
         if command.version() > self.version() {
-            return MetaReply::Refused { reason: UPGRADE_FIRST.into() };
+            return MetaReply::Refused { reason: UPGRADE_PENDING_TEXT.into() };
         }
         let reply = self.meta_call(MetaCall::Propose(command), within).await;
         if !matches!(reply, MetaReply::Refused { .. } | MetaReply::Unknown | MetaReply::NotLeader { .. }) {

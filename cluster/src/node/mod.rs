@@ -22,7 +22,7 @@ pub use backup_reads::{CutError, OpenCut};
 pub use handover::{HandedOver, TransferError};
 pub use identity::{Identity, IdentityError, UNFINISHED, is_unfinished, mark_finished, mark_unfinished};
 pub use members::DEAD_AFTER;
-pub use meta_calls::UPGRADE_FIRST;
+pub use meta_calls::UPGRADE_PENDING_TEXT;
 pub use start::{Join, NodeConfig, StartError, Storage};
 pub use status::{ClusterStatus, NodeStatus, ReplicaStatus, ShardStatus};
 pub(crate) use versions::put_mark;
@@ -230,7 +230,7 @@ impl ClusterNode {
             Ok(Ok(())) => {}
             Ok(Err(error)) => {
                 tracing::error!(%error, "{what} failed");
-                self.writer.heed(&error);
+                self.writer.handle_error(&error);
             }
             Err(error) => tracing::error!(%error, "{what} panicked"),
         }

@@ -37,15 +37,15 @@ impl ClusterNode {
             }
             self.sync_peers().await;
             self.sync_replicas().await;
-            self.report_amnesia().await;
+            self.report_log_loss().await;
             self.report_place(&address, &zone).await;
             let leads_meta = self.meta_group().is_some_and(|group| group.leadership().serving);
-            self.tend_certificates(leads_meta).await;
-            self.tend_version().await;
+            self.reconcile_certificates(leads_meta).await;
+            self.reconcile_version().await;
             if leads_meta {
                 self.finalize_when_due(&mut spoken).await;
-                self.judge_nodes(&mut unreached).await;
-                self.allot_replicas().await;
+                self.update_node_liveness(&mut unreached).await;
+                self.allocate_replicas().await;
             } else {
                 unreached.clear();
                 spoken = None;
@@ -58,12 +58,12 @@ impl ClusterNode {
                 }
                 led_since.entry(group.replica).or_insert_with(Instant::now);
                 let Some(plan) = self.with_meta(|state| GroupPlan::of(state, group.shard)) else { continue };
-                self.tend_members(&group, &plan).await;
+                self.reconcile_members(&group, &plan).await;
                 // In a new cluster the founder leads everything. No shard can move to and fro there, so its first move waits for nothing.
                 let is_first = group.leadership().epoch == FIRST_EPOCH;
                 let is_settled = led_since.get(&group.replica).is_some_and(|since| since.elapsed() > SETTLE);
                 let may_move = is_first || is_settled && last_transfer.elapsed() > SETTLE / 5;
-                if may_move && self.give_back(&group, &plan).await {
+                if may_move && self.transfer_to_preferred(&group, &plan).await {
                     last_transfer = Instant::now();
                 }
             }
@@ -86,12 +86,13 @@ impl ClusterNode {
         let known = self.with_meta(|state| {
             let nodes: Vec<_> = state.members().map(|(id, row)| (id, row.address.clone())).collect();
             let removed = state.nodes.iter().filter(|(_, row)| row.state == NodeState::Removed);
-            let removed: BTreeMap<_, _> = removed.map(|(id, _)| (*id, self.is_being_told(state, *id))).collect();
+            let removed: BTreeMap<_, _> =
+                removed.map(|(id, _)| (*id, self.is_awaiting_removal_notice(state, *id))).collect();
             (nodes, removed)
         });
         let Some((nodes, removed)) = known else { return };
-        for (node, is_being_told) in &removed {
-            if !is_being_told {
+        for (node, is_awaiting_removal_notice) in &removed {
+            if !is_awaiting_removal_notice {
                 self.transport.forget_peer(*node);
             }
         }
@@ -138,13 +139,13 @@ impl ClusterNode {
                 self.start_replica(*replica, *shard, *founder).await
             };
             if let Err(error) = started {
-                self.does_not_start(*replica, *shard, &error);
+                self.fail_replica_start(*replica, *shard, &error);
             }
         }
     }
 
     /// Reports replicas that lost their log to the meta group, which replaces them.
-    async fn report_amnesia(&self) {
+    async fn report_log_loss(&self) {
         let lost = self.amnesiac.lock().clone();
         for (replica, shard, _) in lost {
             let known = self.with_meta(|state| state.replicas.get(&replica).is_some_and(|row| row.retired));
@@ -154,7 +155,7 @@ impl ClusterNode {
                 continue;
             }
             tracing::warn!(%replica, %shard, "asking the meta group to replace a replica that lost its log");
-            let reply = self.tell_meta(MetaCommand::RetireReplica { replica }).await;
+            let reply = self.submit_to_meta(MetaCommand::RetireReplica { replica }).await;
             if shard == META_SHARD && reply == MetaReply::Done {
                 let mut identity = self.identity.lock();
                 if identity.meta_replica == Some(replica) {
@@ -171,29 +172,29 @@ impl ClusterNode {
         let Some((known_address, known_zone)) = known.flatten() else { return };
         let node = self.me;
         if known_address != *address {
-            self.tell_meta(MetaCommand::MoveNode { node, address: address.clone() }).await;
+            self.submit_to_meta(MetaCommand::MoveNode { node, address: address.clone() }).await;
         }
         if known_zone != zone {
-            self.tell_meta(MetaCommand::SetNodeZone { node, zone: zone.to_owned() }).await;
+            self.submit_to_meta(MetaCommand::SetNodeZone { node, zone: zone.to_owned() }).await;
         }
     }
 
-    async fn allot_replicas(&self) {
+    async fn allocate_replicas(&self) {
         let wanted = self.with_meta(|state| {
             let missing = missing_replicas(state);
             if missing.is_empty() { next_move(state).into_iter().collect() } else { missing }
         });
         for command in wanted.unwrap_or_default() {
-            self.tell_meta(command).await;
+            self.submit_to_meta(command).await;
         }
     }
 
     /// Brings a led group one step closer to its plan: adds learners, then changes the voters, then removes old members.
-    async fn tend_members(&self, group: &Arc<Group>, plan: &GroupPlan) {
+    async fn reconcile_members(&self, group: &Arc<Group>, plan: &GroupPlan) {
         let (voters, members) = group.members();
         let missing = plan.members.iter().find(|(id, _)| !members.contains_key(id));
         if let Some((id, node)) = missing {
-            let error = changed_in_time(group.raft.add_learner(*id, *node, false)).await.err();
+            let error = await_membership_change(group.raft.add_learner(*id, *node, false)).await.err();
             tracing::info!(shard = %group.shard, replica = id, %node, ?error, "added a learner");
             return;
         }
@@ -204,19 +205,21 @@ impl ClusterNode {
             let ready = planned.iter().all(|id| voters.contains(id) || lags.get(id).is_some_and(|lag| *lag <= LAG_MAX));
             if ready {
                 let change = group.raft.change_membership(planned.clone(), true);
-                let error = changed_in_time(change).await.err();
+                let error = await_membership_change(change).await.err();
                 tracing::info!(shard = %group.shard, voters = ?planned, ?error, "changed the voters");
             }
             return;
         }
         let gone = self.with_meta(|state| {
             let gone = members.iter().filter(|(id, _)| !plan.members.contains_key(id));
-            gone.filter(|(_, node)| !self.is_being_told(state, **node)).map(|(id, _)| *id).collect::<BTreeSet<u64>>()
+            gone.filter(|(_, node)| !self.is_awaiting_removal_notice(state, **node))
+                .map(|(id, _)| *id)
+                .collect::<BTreeSet<u64>>()
         });
         let gone = gone.unwrap_or_default();
         if !gone.is_empty() {
             let change = group.raft.change_membership(ChangeMembers::RemoveNodes(gone.clone()), false);
-            let error = changed_in_time(change).await.err();
+            let error = await_membership_change(change).await.err();
             tracing::info!(shard = %group.shard, ?gone, ?error, "removed replicas");
             return;
         }
@@ -226,12 +229,12 @@ impl ClusterNode {
             return;
         }
         for replica in plan.excess.iter().copied() {
-            self.tell_meta(MetaCommand::RetireExcess { replica }).await;
+            self.submit_to_meta(MetaCommand::RetireExcess { replica }).await;
         }
     }
 
     /// Transfers a shard to its preferred leader if that replica is alive and has caught up. Returns whether the transfer was started.
-    async fn give_back(&self, group: &Arc<Group>, plan: &GroupPlan) -> bool {
+    async fn transfer_to_preferred(&self, group: &Arc<Group>, plan: &GroupPlan) -> bool {
         if Some(&group.members().0) != plan.voters.as_ref() {
             return false;
         }
@@ -244,7 +247,9 @@ impl ClusterNode {
 }
 
 /// Waits for a change of members, but with a time limit: without a quorum it never ends, and this loop also serves other groups.
-async fn changed_in_time<T, E: std::fmt::Display>(change: impl Future<Output = Result<T, E>>) -> Result<(), String> {
+async fn await_membership_change<T, E: std::fmt::Display>(
+    change: impl Future<Output = Result<T, E>>,
+) -> Result<(), String> {
     match tokio::time::timeout(CHANGE_WITHIN, change).await {
         Ok(changed) => changed.map(drop).map_err(|error| error.to_string()),
         Err(_) => Err("timed out, will retry".into()),

@@ -158,7 +158,7 @@ impl ClusterNode {
         node.transport.serve(listener);
         if let Some(replica) = identity.meta_replica {
             node.start_replica(replica, META_SHARD, identity.is_founding()).await?;
-            node.refuse_lonely_amnesia()?;
+            node.check_single_node_log_loss()?;
         }
         if identity.is_founding() {
             node.bootstrap(&config, admin_password).await?;
@@ -168,7 +168,7 @@ impl ClusterNode {
     }
 
     /// Refuses to start when the only node of a cluster has lost log entries: no other replica has them.
-    fn refuse_lonely_amnesia(&self) -> Result<(), StartError> {
+    fn check_single_node_log_loss(&self) -> Result<(), StartError> {
         let lost = self.amnesiac.lock();
         match lost.first() {
             Some((_, _, reason)) if self.identity.lock().peers.is_empty() => Err(StartError::Amnesia(reason.clone())),
@@ -221,7 +221,7 @@ impl ClusterNode {
                 tokio::select! {
                     () = node.router.next_tick() => {
                         node.router.tick();
-                        node.suspect_the_silent();
+                        node.suspect_silent_peers();
                     }
                     () = node.stop.cancelled() => return,
                 }

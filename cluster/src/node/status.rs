@@ -16,7 +16,7 @@ use std::time::Duration;
 pub struct NodeStatus {
     pub node: NodeId,
     pub address: NodeAddress,
-    /// See [`ClusterNode::hears`].
+    /// See [`ClusterNode::is_reachable`].
     pub up: bool,
     /// The state that the operator wants, e.g. draining.
     pub state: NodeState,
@@ -65,20 +65,20 @@ impl ClusterNode {
     pub fn own_shards(&self) -> Vec<(ShardStatus, (u64, u64))> {
         let bytes = |group: &Group| (group.core.table.bytes(), group.log.bytes());
         let held = self.running().into_iter();
-        held.map(|running| (self.judged(replica_status(&running)), bytes(&running.group))).collect()
+        held.map(|running| (self.with_leader_check(replica_status(&running)), bytes(&running.group))).collect()
     }
 
     /// Whether a node is this one, or has a link and was heard of lately. A node that hangs keeps its link for some seconds.
-    pub fn hears(&self, node: NodeId) -> bool {
+    pub fn is_reachable(&self, node: NodeId) -> bool {
         let silence_max = self.timings.election_max + self.timings.heartbeat * 2;
         let is_heard = |peer: Arc<Peer>| peer.is_up() && peer.silent_for() < silence_max;
         node == self.me || self.transport.peer(node).is_some_and(is_heard)
     }
 
     /// The other nodes of the cluster that this one does not hear.
-    pub fn unheard(&self) -> Vec<NodeId> {
+    pub fn unreachable_nodes(&self) -> Vec<NodeId> {
         let members = self.with_meta(|state| state.members().map(|(id, _)| id).collect::<Vec<_>>());
-        members.unwrap_or_default().into_iter().filter(|node| !self.hears(*node)).collect()
+        members.unwrap_or_default().into_iter().filter(|node| !self.is_reachable(*node)).collect()
     }
 
     pub fn status(&self) -> ClusterStatus {
@@ -88,7 +88,7 @@ impl ClusterNode {
         let nodes = nodes
             .into_iter()
             .map(|(node, row)| {
-                let up = self.hears(node);
+                let up = self.is_reachable(node);
                 let NodeRow { address, state, dead, zone } = row;
                 NodeStatus { node, address, up, state, dead, zone }
             })
@@ -106,7 +106,7 @@ impl ClusterNode {
             }
             None => self.with_meta(|state| state.live(shard).map(|(_, row)| row.node).collect()).unwrap_or_default(),
         };
-        let down: Vec<NodeId> = voters.iter().copied().filter(|node| !self.hears(*node)).collect();
+        let down: Vec<NodeId> = voters.iter().copied().filter(|node| !self.is_reachable(*node)).collect();
         // While there is a majority, a short interruption of one node is no problem.
         if 2 * (voters.len() - down.len()) > voters.len() { Vec::new() } else { down }
     }
@@ -124,7 +124,7 @@ impl ClusterNode {
         if leader != self.me {
             return self.transport.peer(leader).is_some_and(|peer| peer.is_up());
         }
-        self.running_of(shard).is_some_and(|running| running.group.hears_majority(self.silence_max()))
+        self.running_of(shard).is_some_and(|running| running.group.has_recent_quorum(self.silence_max()))
     }
 
     /// A leader that no majority has answered for this long serves nobody. Another replica has had time to be elected.
@@ -134,11 +134,11 @@ impl ClusterNode {
 
     fn shard_status(&self, shard: ShardId) -> ShardStatus {
         let running = self.running_of(shard);
-        self.judged(running.map_or_else(|| self.shard_elsewhere(shard), |running| replica_status(&running)))
+        self.with_leader_check(running.map_or_else(|| self.shard_elsewhere(shard), |running| replica_status(&running)))
     }
 
     /// Sets `is_led`. Raft keeps reporting the last leader until there is a new one, even if it is dead.
-    fn judged(&self, status: ShardStatus) -> ShardStatus {
+    fn with_leader_check(&self, status: ShardStatus) -> ShardStatus {
         let is_led = status.leader.is_some_and(|leader| self.is_served_by(status.shard, leader));
         ShardStatus { is_led, ..status }
     }
@@ -156,7 +156,7 @@ impl ClusterNode {
                 state.live(shard).map(replica).collect()
             })
             .unwrap_or_default();
-        let (leader, epoch) = match self.router.told_leader(shard) {
+        let (leader, epoch) = match self.router.notified_leader(shard) {
             Some((node, epoch)) => (Some(node), epoch.0),
             None => (self.router.leader(shard), 0),
         };
@@ -181,7 +181,7 @@ fn replica_status(running: &Running) -> ShardStatus {
         lag: lag_of(id),
     };
     let hash = || running.shard.as_ref().map(|shard| shard.peek(|state, _| state.state_hash()));
-    let (applied, state_hash) = group.core.at_rest(hash);
+    let (applied, state_hash) = group.core.with_apply_paused(hash);
     ShardStatus {
         shard: group.shard,
         leader: leadership.leader.map(|(_, node)| node),

@@ -86,11 +86,11 @@ impl ClusterNode {
         self.meta_catch_up(within).await;
         match self.with_meta(|state| state.next_version()).flatten() {
             Some(version) => self.meta_propose(MetaCommand::Finalize { version }, within).await,
-            None => MetaReply::Refused { reason: self.why_not_next() },
+            None => MetaReply::Refused { reason: self.finalize_refusal() },
         }
     }
 
-    fn why_not_next(&self) -> String {
+    fn finalize_refusal(&self) -> String {
         let behind = self.with_meta(|state| state.behind()).unwrap_or_default();
         let names: Vec<String> = behind.iter().map(ToString::to_string).collect();
         let version = self.version();
@@ -115,12 +115,12 @@ impl ClusterNode {
             _ => spoken.insert((version, Instant::now())).1,
         };
         if since.elapsed() >= after {
-            self.tell_meta(MetaCommand::Finalize { version }).await;
+            self.submit_to_meta(MetaCommand::Finalize { version }).await;
         }
     }
 
     /// One round: marks the directory, reports which versions this build speaks, and raises led shards to the version in force.
-    pub(super) async fn tend_version(&self) {
+    pub(super) async fn reconcile_version(&self) {
         let version = self.version();
         if version > self.marked.load(Ordering::Acquire) {
             let dir = self.data_dir.clone();
@@ -134,7 +134,7 @@ impl ClusterNode {
         if let Some(Some(said)) = said
             && said != Some(Versions::MINE)
         {
-            self.tell_meta(MetaCommand::SetNodeVersions { node, versions: Versions::MINE }).await;
+            self.submit_to_meta(MetaCommand::SetNodeVersions { node, versions: Versions::MINE }).await;
         }
         let Some(version) = self.with_meta(|state| state.version()) else { return };
         for running in self.running() {

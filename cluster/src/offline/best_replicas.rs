@@ -5,9 +5,9 @@
 //! the other one contains. Source: Raft dissertation, sections 3.5 and 3.6.
 
 use super::OfflineError;
-use crate::meta::{Fresh, MetaState};
+use crate::meta::{MetaState, NewClusterParams};
 use crate::node::Identity;
-use crate::offline::new_cluster::{Draft, Drafted};
+use crate::offline::new_cluster::{Draft, RestoreSummary};
 use proto::codec::{self, Frozen};
 use proto::ids::{ClusterId, META_SHARD, NodeId, ReplicaId, ShardId};
 use proto::log::command::{Batch, MetaBatch};
@@ -15,7 +15,7 @@ use proto::peer::{AppliedRow, LogPoint, MembershipRow};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
-use storage::{ReplicaRemains, StoppedNode};
+use storage::{SalvagedReplica, StoppedNode};
 
 /// The losses that the operator accepts.
 #[derive(Debug, Clone, Default)]
@@ -44,7 +44,7 @@ pub struct Choice {
     /// Why its log is incomplete.
     pub damage: Option<String>,
     from: usize,
-    survey: ReplicaRemains,
+    survey: SalvagedReplica,
     applied: Option<LogPoint>,
 }
 
@@ -58,7 +58,7 @@ struct Survivor {
 
 /// One replica in the data directory of a surviving node.
 struct Left {
-    survey: ReplicaRemains,
+    survey: SalvagedReplica,
     applied: Option<LogPoint>,
     membership: MembershipRow,
     last_ms: Option<u64>,
@@ -172,7 +172,12 @@ impl Survivors {
     /// Creates a cluster of one node in `into` from the best replica of each group. The given directories are not changed.
     /// # Errors
     /// Those of [`Survivors::check`]; `Refused` when `into` is not empty; `Storage`, `Shard`.
-    pub fn recover(&self, into: &Path, accepted: &Accepted, fresh: &Fresh) -> Result<Drafted, OfflineError> {
+    pub fn recover(
+        &self,
+        into: &Path,
+        accepted: &Accepted,
+        fresh: &NewClusterParams,
+    ) -> Result<RestoreSummary, OfflineError> {
         self.check(accepted)?;
         let meta = self.choose(META_SHARD).ok_or_else(|| OfflineError::Refused("no meta group".into()))?;
         let disk = &self.survivors[meta.from].disk;
@@ -291,7 +296,7 @@ fn until_error(failed: &mut Option<OfflineError>, done: Result<(), OfflineError>
 /// Reads the meta state and applies all log entries.
 fn read_meta(
     disk: &StoppedNode,
-    survey: &ReplicaRemains,
+    survey: &SalvagedReplica,
     applied: Option<LogPoint>,
 ) -> Result<MetaState, OfflineError> {
     let mut state = MetaState::default();

@@ -9,7 +9,7 @@ mod new_cluster;
 mod shard_draft;
 
 pub use best_replicas::{Accepted, Choice, Survivors};
-pub use new_cluster::{Draft, Drafted};
+pub use new_cluster::{Draft, RestoreSummary};
 pub use shard_draft::{Erasure, ErasureOutcome, ShardDraft};
 
 use proto::ids::ShardId;

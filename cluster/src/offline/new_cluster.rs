@@ -3,7 +3,7 @@
 
 use super::OfflineError;
 use super::shard_draft::{NOWHERE, ShardDraft};
-use crate::meta::{Ended, Fresh, MetaState};
+use crate::meta::{Ended, MetaState, NewClusterParams};
 use crate::node::{Identity, UNFINISHED, put_mark};
 use crate::shard::TableRows;
 use chat::{Reconciled, Reconciliation};
@@ -22,7 +22,7 @@ use storage::{
 };
 
 /// Most changed rows that are written at once while shards are reconciled.
-const ROWS_AT_ONCE: usize = 10_000;
+const WRITE_BATCH_ROWS: usize = 10_000;
 
 /// A new cluster that is being written.
 pub struct Draft {
@@ -44,7 +44,7 @@ pub struct Draft {
 
 /// The result of a restore or recovery.
 #[derive(Debug, Clone)]
-pub struct Drafted {
+pub struct RestoreSummary {
     pub cluster: ClusterId,
     /// The name that operators use for the cluster.
     pub name: ClusterId,
@@ -62,9 +62,14 @@ impl Draft {
     /// Starts a new cluster in `dir`, which must be new or empty. `meta` is the state of the old cluster, as of `meta_at`.
     /// # Errors
     /// `Refused` when the directory is not empty or `meta` contains no cluster; `Storage`.
-    pub fn begin(dir: &Path, mut meta: MetaState, meta_at: LogPoint, fresh: &Fresh) -> Result<Draft, OfflineError> {
+    pub fn begin(
+        dir: &Path,
+        mut meta: MetaState,
+        meta_at: LogPoint,
+        fresh: &NewClusterParams,
+    ) -> Result<Draft, OfflineError> {
         check_empty(dir)?;
-        let (node, replicas) = meta.start_over(fresh).map_err(OfflineError::Refused)?;
+        let (node, replicas) = meta.reset_for_restore(fresh).map_err(OfflineError::Refused)?;
         let shards = replicas.len() as u32 - 1;
         let watermarks = Watermarks::open(dir)?;
         let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default())?;
@@ -114,7 +119,7 @@ impl Draft {
     /// Reconciles the shards and writes the remaining files. This takes seconds per GiB.
     /// # Errors
     /// `Shard` when a shard was not filled or cannot be read; `Storage`, `Identity`.
-    pub fn finish(mut self) -> Result<Drafted, OfflineError> {
+    pub fn finish(mut self) -> Result<RestoreSummary, OfflineError> {
         if let Some(missing) = self.data_shards().find(|shard| !self.filled.contains_key(shard)) {
             return Err(OfflineError::of(missing, "no data was written for this shard"));
         }
@@ -150,7 +155,7 @@ impl Draft {
         put_mark(&self.dir, self.meta.version().max(VERSION_MIN))?;
         identity.save(&self.dir)?;
         let name = self.meta.name().expect("start_over() found a cluster");
-        Ok(Drafted {
+        Ok(RestoreSummary {
             cluster: ClusterId(self.cluster),
             name,
             node: self.node,
@@ -182,7 +187,7 @@ impl Draft {
             told.logins += of_shard.logins;
             let mut changes = changes.into_iter().peekable();
             while changes.peek().is_some() {
-                table.checkpoint(changes.by_ref().take(ROWS_AT_ONCE).collect(), Vec::new())?;
+                table.checkpoint(changes.by_ref().take(WRITE_BATCH_ROWS).collect(), Vec::new())?;
             }
             if *shard == Target::Desk(OPERATORS).shard(self.shards) {
                 let told = chat::audit_offline(&TableRows(table), OPERATORS, self.at_ms, self.act.clone());
@@ -190,7 +195,7 @@ impl Draft {
             }
         }
         let ids = all.ids();
-        self.meta.count_on_after(ids.agent, ids.site);
+        self.meta.advance_id_counters(ids.agent, ids.site);
         let unknown = all.agents().filter(|agent| !self.meta.agents.contains_key(agent)).collect();
         Ok((told, unknown))
     }
@@ -216,7 +221,7 @@ impl Draft {
 }
 
 /// The audit entry. Anyone who may write the directory may do this, so no person is named.
-fn act_of(fresh: &Fresh) -> AuditAct {
+fn act_of(fresh: &NewClusterParams) -> AuditAct {
     let words = if fresh.restored { "everdesk backup restore" } else { "everdesk recover" };
     AuditAct {
         act: fresh.cluster,

@@ -187,7 +187,7 @@ impl Group {
 
     /// Whether a majority has answered this leader within the given time; `false` for a replica that does not lead. A leader that is cut off learns late of its
     /// successor, and commits nothing until then.
-    pub fn hears_majority(&self, within: Duration) -> bool {
+    pub fn has_recent_quorum(&self, within: Duration) -> bool {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();
         if metrics.state != openraft::ServerState::Leader {

@@ -168,14 +168,14 @@ impl SnapshotFeed {
 }
 
 /// A snapshot of which some parts have arrived.
-struct Arriving {
+struct PartialSnapshot {
     applied: AppliedRow,
     installer: Installer,
     chunks: u32,
 }
 
 async fn receive(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>) {
-    let mut arriving: Option<Arriving> = None;
+    let mut arriving: Option<PartialSnapshot> = None;
     while let Some((caller, message)) = waiting.recv().await {
         let (next, reply) = match take_part(&group, arriving.take(), message.body.clone()).await {
             Ok((next, reply)) => (next, reply),
@@ -191,9 +191,9 @@ async fn receive(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message
 
 async fn take_part(
     group: &Arc<Group>,
-    arriving: Option<Arriving>,
+    arriving: Option<PartialSnapshot>,
     body: Bytes,
-) -> Result<(Option<Arriving>, SnapshotReply), String> {
+) -> Result<(Option<PartialSnapshot>, SnapshotReply), String> {
     let part: SnapshotCall = codec::decode(&body).map_err(|error| error.to_string())?;
     match (part, arriving) {
         (SnapshotCall::Begin { vote: from, applied }, _) => {
@@ -205,7 +205,7 @@ async fn take_part(
             let table = group.core.table.clone();
             let installer = blocking(move || table.install()).await?;
             FailPoint::SnapshotBegins.pass();
-            Ok((Some(Arriving { applied, installer, chunks: 0 }), SnapshotReply::Next))
+            Ok((Some(PartialSnapshot { applied, installer, chunks: 0 }), SnapshotReply::Next))
         }
         (SnapshotCall::Chunk { number, rows }, Some(mut arriving)) if number == arriving.chunks => {
             let arriving = blocking(move || {

@@ -115,7 +115,7 @@ impl Core {
     }
 
     /// Runs `read` while no entry is applied. Also returns the index of the last applied entry.
-    pub fn at_rest<T>(&self, read: impl FnOnce() -> T) -> (u64, T) {
+    pub fn with_apply_paused<T>(&self, read: impl FnOnce() -> T) -> (u64, T) {
         let applied = self.applied.lock();
         (applied.0.as_ref().map_or(0, |id| id.index), read())
     }

@@ -140,7 +140,7 @@ impl Lane {
         }
     }
 
-    pub(super) fn leader_is(self: &Arc<Self>, router: &Arc<Router>, leader: Option<NodeId>) {
+    pub(super) fn set_leader(self: &Arc<Self>, router: &Arc<Router>, leader: Option<NodeId>) {
         {
             let mut state = self.state.lock();
             if state.leader == leader {

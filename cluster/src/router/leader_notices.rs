@@ -6,13 +6,13 @@ use proto::ids::{Epoch, NodeId, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
-pub(super) struct Told {
+pub(super) struct LeaderNotices {
     leaders: BTreeMap<ShardId, (NodeId, Epoch)>,
     /// Shards whose leader was told, and the link to it has broken since.
     lost: BTreeSet<ShardId>,
 }
 
-impl Told {
+impl LeaderNotices {
     pub fn leader(&self, shard: ShardId) -> Option<(NodeId, Epoch)> {
         self.leaders.get(&shard).copied()
     }
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn a_leadership_is_told_once_and_again_after_its_link_was_down() {
-        let mut told = Told::default();
+        let mut told = LeaderNotices::default();
         assert!(told.note(SHARD, LEADER, Epoch(64)));
         assert!(!told.note(SHARD, LEADER, Epoch(64)));
         told.lose(NodeId(8));

@@ -36,7 +36,7 @@ pub struct Router {
     transport: Arc<Transport>,
     hooks: Arc<dyn Hooks>,
     /// The leaders that the `node` crate was told of.
-    told: Mutex<leader_notices::Told>,
+    told: Mutex<leader_notices::LeaderNotices>,
     /// The newest leader that peers announced for each shard, also where a local replica knew a newer one.
     announced: Mutex<BTreeMap<ShardId, (NodeId, Epoch)>>,
     /// True while no call is under way and the ticker sleeps for `RESTING_TICK`.
@@ -123,7 +123,7 @@ impl Router {
     }
 
     /// The leader that the `node` crate was last told of.
-    pub fn told_leader(&self, shard: ShardId) -> Option<(NodeId, Epoch)> {
+    pub fn notified_leader(&self, shard: ShardId) -> Option<(NodeId, Epoch)> {
         self.told.lock().leader(shard)
     }
 
@@ -138,9 +138,9 @@ impl Router {
     }
 
     /// A local replica reports who leads, and in which epoch.
-    pub fn leader_is(self: &Arc<Self>, shard: ShardId, leader: Option<(NodeId, Epoch)>) {
+    pub fn set_leader(self: &Arc<Self>, shard: ShardId, leader: Option<(NodeId, Epoch)>) {
         let Some(lane) = self.lane(shard) else { return };
-        lane.leader_is(self, leader.map(|(node, _)| node));
+        lane.set_leader(self, leader.map(|(node, _)| node));
         if let Some((node, epoch)) = leader {
             self.tell(shard, node, epoch);
         }
@@ -167,7 +167,7 @@ impl Router {
             now.leader.is_some() && now.epoch >= epoch
         });
         if !knows_better {
-            self.leader_is(shard, Some((leader, epoch)));
+            self.set_leader(shard, Some((leader, epoch)));
         } else if is_lost {
             // The replica reports nothing new here: it may not have noticed that the link was down.
             self.tell(shard, leader, epoch);

@@ -64,7 +64,7 @@ impl Shard {
         let mut objects = Objects::new();
         loop {
             let (found, lost) = self.peek(|state, rows| attempt(state, rows, &objects, &mut read));
-            self.tell_lost(&lost);
+            self.report_lost(&lost);
             if let Some(found) = self.take((found, BTreeSet::new()), &mut objects).await? {
                 return Ok(found);
             }
@@ -78,13 +78,13 @@ impl Shard {
         &self,
         read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
     ) -> Result<T, ApplyError> {
-        self.peek_telling(read).map(|(found, _)| found)
+        self.peek_reporting_loss(read).map(|(found, _)| found)
     }
 
     /// Like [`Shard::peek_in_place`], and also returns whether any event of the result was lost.
     /// # Errors
     /// Those of [`Shard::peek_in_place`].
-    pub fn peek_telling<T>(
+    pub fn peek_reporting_loss<T>(
         &self,
         mut read: impl FnMut(&mut chat::Shard, &dyn Rows) -> Result<T, ApplyError>,
     ) -> Result<(T, bool), ApplyError> {
@@ -95,7 +95,7 @@ impl Shard {
                 Err(ApplyError::Archived(object)) if is_new(&objects, &object) => object,
                 Err(error) => return Err(error),
                 Ok(found) => {
-                    self.tell_lost(&lost);
+                    self.report_lost(&lost);
                     return Ok((found, !lost.is_empty()));
                 }
             };
@@ -109,25 +109,25 @@ impl Shard {
     /// Turns an attempt into the answer for a caller. `None`: an object was fetched, so read again.
     /// An object that turns out to be lost is reported only by the next read: its events may have been erased while it was fetched.
     async fn take<T>(&self, (found, lost): Attempt<T>, objects: &mut Objects) -> Result<Option<T>, ShardReply> {
-        const AWAY: ShardReply = ShardReply::Refused(Refused::ArchiveAway);
+        const ARCHIVE_UNAVAILABLE: ShardReply = ShardReply::Refused(Refused::ArchiveAway);
         if !lost.is_empty() {
-            self.tell_lost(&lost);
+            self.report_lost(&lost);
             // An error, because a page without these events would look as if there were none.
-            return Err(AWAY);
+            return Err(ARCHIVE_UNAVAILABLE);
         }
         let object = match found {
             Ok(found) => return Ok(Some(found)),
             Err(ApplyError::Archived(object)) if is_new(objects, &object) => *object,
-            Err(ApplyError::Archived(_)) => return Err(AWAY),
+            Err(ApplyError::Archived(_)) => return Err(ARCHIVE_UNAVAILABLE),
             Err(error) => return Err(self.halt(&error.to_string())),
         };
         let name = object.name.clone();
-        let held = self.hooks.archived(object).await.ok_or(AWAY)?;
+        let held = self.hooks.archived(object).await.ok_or(ARCHIVE_UNAVAILABLE)?;
         objects.insert(name, held);
         Ok(None)
     }
 
-    fn tell_lost(&self, lost: &BTreeSet<String>) {
+    fn report_lost(&self, lost: &BTreeSet<String>) {
         lost.iter().for_each(|object| self.hooks.lost(object));
     }
 }

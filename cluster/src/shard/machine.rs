@@ -181,7 +181,7 @@ impl Machine for ShardMachine {
             return;
         }
         if let Some(shard) = self.shard.get().and_then(Weak::upgrade) {
-            shard.tell_effects(None, effects.into_iter().map(|effect| (None, effect)).collect());
+            shard.publish_effects(None, effects.into_iter().map(|effect| (None, effect)).collect());
         }
     }
 

@@ -203,7 +203,7 @@ impl Shard {
     }
 
     /// Passes the effects of applied commands to the `node` crate, if this node serves the shard.
-    pub(crate) fn tell_effects(self: &Arc<Self>, index: Option<u64>, effects: Vec<(Option<NodeId>, Effect)>) {
+    pub(crate) fn publish_effects(self: &Arc<Self>, index: Option<u64>, effects: Vec<(Option<NodeId>, Effect)>) {
         if effects.is_empty() {
             return;
         }

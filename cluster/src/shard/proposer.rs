@@ -142,7 +142,7 @@ async fn run(proposer: Arc<Proposer>) {
             let effects = answer(replies, result, || hint.not_leader());
             FailPoint::BeforePushes.pass();
             if let Some(shard) = hint.shard.upgrade() {
-                shard.tell_effects(index, effects);
+                shard.publish_effects(index, effects);
             }
             FailPoint::AfterPushes.pass();
         };

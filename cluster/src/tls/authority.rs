@@ -44,7 +44,7 @@ impl Authority {
     /// Creates a new authority with an ECDSA key (P-256).
     /// # Errors
     /// The system gives no random numbers.
-    pub fn mint(cluster: ClusterId) -> Result<Authority, TlsError> {
+    pub fn generate_authority(cluster: ClusterId) -> Result<Authority, TlsError> {
         let key = KeyPair::generate()?;
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, format!("everdesk cluster {cluster}"));

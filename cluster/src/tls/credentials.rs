@@ -49,7 +49,7 @@ impl Credentials {
     /// # Errors
     /// The system gives no random numbers.
     pub fn found(cluster: ClusterId, node: NodeId) -> Result<Credentials, TlsError> {
-        let authority = Authority::mint(cluster)?;
+        let authority = Authority::generate_authority(cluster)?;
         let trusted = vec![authority.certificate.clone()];
         Ok(Credentials { authority: Some(authority.clone()), ..Self::issue(&authority, trusted, cluster, node)? })
     }

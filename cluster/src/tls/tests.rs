@@ -43,18 +43,19 @@ async fn meet(
 
 #[tokio::test]
 async fn a_node_is_taken_only_for_itself_and_dialled_only_by_its_name() {
-    let authority = Authority::mint(CLUSTER).unwrap();
+    let authority = Authority::generate_authority(CLUSTER).unwrap();
     let (one, two) = (identities(&of(&authority, 1)), identities(&of(&authority, 2)));
     assert!(meet(&one, two.connector(NodeId(1)).unwrap(), NodeId(2)).await.unwrap());
     assert!(!meet(&one, two.connector(NodeId(1)).unwrap(), NodeId(3)).await.unwrap(), "another's id");
     assert!(meet(&one, two.connector(NodeId(3)).unwrap(), NodeId(2)).await.is_err(), "another node answers");
-    let foreign = identities(&of(&Authority::mint(CLUSTER).unwrap(), 2));
+    let foreign = identities(&of(&Authority::generate_authority(CLUSTER).unwrap(), 2));
     assert!(meet(&one, foreign.connector(NodeId(1)).unwrap(), NodeId(2)).await.is_err(), "another authority");
 }
 
 #[tokio::test]
 async fn a_joining_machine_talks_only_to_a_cluster_with_the_pinned_key() {
-    let (ours, other) = (Authority::mint(CLUSTER).unwrap(), Authority::mint(CLUSTER).unwrap());
+    let (ours, other) =
+        (Authority::generate_authority(CLUSTER).unwrap(), Authority::generate_authority(CLUSTER).unwrap());
     let any = || ServerName::try_from("any.internal").unwrap();
     let joiner = |pin| (joiner_config(vec![pin]).unwrap(), any());
     let one = identities(&of(&ours, 1));
@@ -67,7 +68,7 @@ async fn a_joining_machine_talks_only_to_a_cluster_with_the_pinned_key() {
 
 #[tokio::test]
 async fn both_authorities_are_good_while_one_takes_the_others_place() {
-    let (old, new) = (Authority::mint(CLUSTER).unwrap(), Authority::mint(CLUSTER).unwrap());
+    let (old, new) = (Authority::generate_authority(CLUSTER).unwrap(), Authority::generate_authority(CLUSTER).unwrap());
     let both = vec![old.certificate.clone(), new.certificate.clone()];
     let node = |authority, number| Credentials { trusted: both.clone(), ..of(authority, number) };
     let (one, two) = (identities(&node(&old, 1)), identities(&node(&new, 2)));
@@ -81,7 +82,7 @@ async fn both_authorities_are_good_while_one_takes_the_others_place() {
 
 #[test]
 fn what_a_request_says_about_itself_does_not_get_into_the_certificate() {
-    let authority = Authority::mint(CLUSTER).unwrap();
+    let authority = Authority::generate_authority(CLUSTER).unwrap();
     let key = rcgen::KeyPair::generate().unwrap();
     let mut wants = rcgen::CertificateParams::new(vec!["n1.everdesk.internal".to_owned()]).unwrap();
     wants.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
@@ -96,7 +97,7 @@ fn what_a_request_says_about_itself_does_not_get_into_the_certificate() {
 
 #[test]
 fn a_pin_survives_its_text_and_garbage_is_no_request() {
-    let authority = Authority::mint(CLUSTER).unwrap();
+    let authority = Authority::generate_authority(CLUSTER).unwrap();
     assert_eq!(authority.pin().to_string().parse(), Ok(authority.pin()));
     assert!("short".parse::<Pin>().is_err());
     assert!(authority.sign(b"garbage", "x").is_err());

@@ -244,7 +244,7 @@ impl Transport {
     }
 
     async fn accept(self: Arc<Self>, socket: Socket, place: tokio::sync::OwnedSemaphorePermit) {
-        let heard = tokio::time::timeout(HELLO_WITHIN, self.hear_hello(socket)).await;
+        let heard = tokio::time::timeout(HELLO_WITHIN, self.receive_hello(socket)).await;
         let (mut socket, hello) = match heard {
             Ok(Ok(heard)) => heard,
             Ok(Err(error)) => {
@@ -269,8 +269,8 @@ impl Transport {
         }
     }
 
-    async fn hear_hello(&self, socket: Socket) -> Result<(Stream, Hello), HandshakeError> {
-        socket.send_in_turn()?;
+    async fn receive_hello(&self, socket: Socket) -> Result<(Stream, Hello), HandshakeError> {
+        socket.configure_low_latency()?;
         let socket = BufReader::with_capacity(READ_BYTES, socket);
         let mut socket = TlsStream::from(self.config.tls.acceptor().accept(socket).await?);
         let hello = read_message(&mut socket).await?;

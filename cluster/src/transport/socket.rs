@@ -74,7 +74,7 @@ impl Socket {
             return turmoil::net::TcpStream::connect(address).await.map(Socket::Simulated);
         }
         let socket = Socket::Tcp(TcpStream::connect(address).await?);
-        socket.send_in_turn()?;
+        socket.configure_low_latency()?;
         Ok(socket)
     }
 
@@ -90,7 +90,7 @@ impl Socket {
     /// Disables Nagle's delay, and limits the unsent bytes in the kernel, where urgent messages could not overtake them.
     /// # Errors
     /// The connection was closed.
-    pub fn send_in_turn(&self) -> io::Result<()> {
+    pub fn configure_low_latency(&self) -> io::Result<()> {
         match self {
             Socket::Tcp(socket) => {
                 #[cfg(target_os = "linux")]
@@ -109,7 +109,7 @@ impl Socket {
 /// The connection was closed.
 /// Source: tcp(7), `TCP_USER_TIMEOUT`.
 #[cfg_attr(not(target_os = "linux"), allow(unused_variables, reason = "other systems keep their own patience"))]
-pub fn end_untaken_after(socket: &TcpStream, patience: Duration) -> io::Result<()> {
+pub fn set_send_timeout(socket: &TcpStream, patience: Duration) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     socket2::SockRef::from(socket).set_tcp_user_timeout(Some(patience))?;
     Ok(())

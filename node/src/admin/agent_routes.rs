@@ -6,7 +6,7 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::Role::{Admin, Viewer};
 
-pub fn of_agents() -> Vec<Route> {
+pub fn agent_account_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/agents", Viewer, "agents list", "List agents", || web::get().to(accounts::agents))
             .query::<accounts::AgentsQuery>()

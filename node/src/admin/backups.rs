@@ -1,7 +1,7 @@
 //! The routes for backups: start one, and see how far it is. Invariant: a node makes one backup at a time.
 
 use crate::app::App;
-use crate::backup::{self, BackupError, JobState, Order, Place};
+use crate::backup::{self, BackupError, BackupOptions, JobState, Place};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use actix_web::HttpResponse;
@@ -36,11 +36,11 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
         return Err(Problem::refused("rate_mib_s must be at least 1"));
     }
     let opened = Place::open(&to, true).and_then(|place| Ok((place, backup::new_id(now_ms())?)));
-    let (place, id) = opened.map_err(|error| Problem::refused(told(&error)))?;
+    let (place, id) = opened.map_err(|error| Problem::refused(error_chain(&error)))?;
     let Some(job) = app.backups.begin(id, to) else {
         return Err(Problem::conflict("a backup is already running on this node: wait for it to finish"));
     };
-    let order = Order { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
+    let order = BackupOptions { full, bytes_per_s_max: rate_mib_s.map(|rate| u64::from(rate) << 20) };
     let (node, maker, running) = (app.cluster.clone(), app.cluster.clone(), job.clone());
     app.cluster.spawn(async move {
         let made = backup::create(node, place, order, running.clone()).await;
@@ -51,7 +51,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
                 JobState::Done(Box::new(manifest))
             }
             Err(error) => {
-                let error = told(&error);
+                let error = error_chain(&error);
                 tracing::error!(id = running.id, error, "backup failed");
                 JobState::Failed(error)
             }
@@ -61,7 +61,7 @@ pub async fn create(app: Data<App>, body: Json<NewBackup>) -> Result<HttpRespons
 }
 
 /// The text of an error, with its causes: those tell the operator what to fix.
-fn told(error: &BackupError) -> String {
+fn error_chain(error: &BackupError) -> String {
     error.to_string()
 }
 
@@ -99,10 +99,10 @@ pub struct LastBackup {
 
 /// This node's most recent backup, running or finished. Null if there has been none since the node started.
 pub async fn last(app: Data<App>) -> Answer<LastBackup> {
-    Ok(Json(LastBackup { backup: app.backups.last().map(|job| shown(&job)) }))
+    Ok(Json(LastBackup { backup: app.backups.last().map(|job| job_view(&job)) }))
 }
 
-fn shown(job: &backup::Job) -> BackupView {
+fn job_view(job: &backup::Job) -> BackupView {
     let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     let progress = &job.progress;
     let (state, error, took_ms) = match &*job.state.lock() {

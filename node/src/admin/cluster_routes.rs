@@ -5,7 +5,7 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::Role::{Admin, Monitor, Operator};
 
-pub fn of_nodes() -> Vec<Route> {
+pub fn node_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/cluster", Monitor, "cluster show", "Get the cluster status as seen by this node", || {
             web::get().to(nodes::cluster)
@@ -46,7 +46,7 @@ pub fn of_nodes() -> Vec<Route> {
     ]
 }
 
-pub fn of_shards() -> Vec<Route> {
+pub fn shard_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/shards", Monitor, "shards list", "List shards and the state of their replicas", || {
             web::get().to(shards::list)
@@ -76,7 +76,7 @@ pub fn of_shards() -> Vec<Route> {
 }
 
 /// Who asks, how machines join, and how the first owner does.
-pub fn of_newcomers() -> Vec<Route> {
+pub fn onboarding_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/me", Monitor, "me show", "Get the caller's role", || web::get().to(tokens::me))
             .answers::<tokens::Operator>(200),

@@ -57,7 +57,7 @@ async fn renew_founder_token(app: &Data<App>, given: Option<String>) -> Result<S
         None => secrets::mint_plain_token("admin").map_err(|_| Problem::fault("cannot generate random numbers"))?,
     };
     let token = secret.hash();
-    if crate::calls::meta::read_meta(app, |state| state.is_void(&token))? {
+    if crate::calls::meta::read_meta(app, |state| state.is_revoked_founder_token(&token))? {
         return Err(Problem::refused(
             "this token was used before, and reusing it would restore access for anyone who has it: choose another one",
         ));

@@ -27,9 +27,9 @@ const DELAY_MS: std::ops::RangeInclusive<u64> = 1..=2_000;
 /// Most reports that a node keeps.
 const REPORTS_MAX: usize = 20;
 /// Pause between two test reads of a shard.
-const PROBE_EVERY: Duration = Duration::from_millis(20);
+const PROBE_INTERVAL: Duration = Duration::from_millis(20);
 /// How long the shards are watched after the fault has ended.
-const LOOK_ON: Duration = Duration::from_secs(1);
+const OBSERVE_AFTER_FAULT: Duration = Duration::from_secs(1);
 
 /// A fault on one node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -193,7 +193,7 @@ pub async fn run(app: Data<App>, body: Json<DrillBody>) -> Answer<DrillReport> {
         .map_err(|_| Problem::unavailable("a drill is already running: wait for it to finish"))?;
     let (node, fault, shards) = plan(&app, &body)?;
     let started_ms = now_ms();
-    let until = Instant::now() + Duration::from_millis(body.for_ms) + LOOK_ON;
+    let until = Instant::now() + Duration::from_millis(body.for_ms) + OBSERVE_AFTER_FAULT;
     let seen =
         async { futures_util::future::join_all(shards.into_iter().map(|shard| watch(&app, shard, until))).await };
     let (caused, shards) = futures_util::future::join(ask::<()>(&app, node, &Ask::Fault(fault)), seen).await;
@@ -208,9 +208,9 @@ pub async fn run(app: Data<App>, body: Json<DrillBody>) -> Answer<DrillReport> {
 }
 
 async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
-    let told = || app.cluster.router.told_leader(shard);
+    let told = || app.cluster.router.notified_leader(shard);
     let before = told();
-    let session = some_session(app, shard);
+    let session = probe_session(app, shard);
     let (mut answered, mut unanswered, mut gap, mut last) = (0, 0, Duration::ZERO, Instant::now());
     while Instant::now() < until {
         let probe = ShardCall::History { session, page: Page::Latest, limit: 1, site: None };
@@ -223,7 +223,7 @@ async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
             }
             _ => unanswered += 1,
         }
-        tokio::time::sleep(PROBE_EVERY).await;
+        tokio::time::sleep(PROBE_INTERVAL).await;
     }
     let after = told();
     ShardSeen {
@@ -239,7 +239,7 @@ async fn watch(app: &App, shard: ShardId, until: Instant) -> ShardSeen {
 }
 
 /// An id that belongs to the shard, and to no real session.
-fn some_session(app: &App, shard: ShardId) -> SessionId {
+fn probe_session(app: &App, shard: ShardId) -> SessionId {
     let ids = (0..u128::MAX).map(SessionId);
     ids.into_iter().find(|id| app.cluster.router.shard_of(Target::Session(*id)) == shard).unwrap_or_default()
 }

@@ -6,7 +6,7 @@ use crate::api::desk::{desk_of, set};
 use crate::api::{change_account, forget_visitor, remove_profile, remove_resources};
 use crate::app::App;
 use crate::calls::meta::{propose, read_meta};
-use crate::calls::session_list::{SessionsAsk, found_in};
+use crate::calls::session_list::{SessionsRequest, find_in_shard};
 use crate::calls::sessions::of;
 use crate::http::extractors::Answer;
 use crate::http::paging::id_of;
@@ -22,9 +22,9 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
 /// Sessions that one request erases.
-const SESSIONS_AT_ONCE: usize = 500;
+const SESSIONS_PER_REQUEST: usize = 500;
 /// Sessions that are erased at the same time.
-const ERASED_TOGETHER: usize = 16;
+const ERASE_CONCURRENCY: usize = 16;
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -46,16 +46,22 @@ pub struct SiteErased {
 pub async fn erase(app: Data<App>, Tenant(site): Tenant, query: Query<EraseQuery>) -> Answer<SiteErased> {
     let after = id_of::<SessionId>("after", query.after.as_deref())?;
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Closed { closed: true } }).await?;
-    let asked =
-        SessionsAsk { site: Some(site), state: None, agent: None, visitor: None, after, limit: SESSIONS_AT_ONCE };
-    let found = found_in(&app, asked).await;
+    let asked = SessionsRequest {
+        site: Some(site),
+        state: None,
+        agent: None,
+        visitor: None,
+        after,
+        limit: SESSIONS_PER_REQUEST,
+    };
+    let found = find_in_shard(&app, asked).await;
     if let Some(shard) = found.missing.first() {
         return Err(Problem::unavailable(format!("{shard} has no leader right now: try again in a moment")));
     }
     let (app, erased) = (&*app, found.sessions.len());
     let forget = |session: SessionId| async move { forget_visitor(app, &of(app, session).await?).await };
     let sessions = stream::iter(found.sessions).map(|line| forget(line.session));
-    sessions.buffer_unordered(ERASED_TOGETHER).try_collect::<()>().await?;
+    sessions.buffer_unordered(ERASE_CONCURRENCY).try_collect::<()>().await?;
     if found.next.is_none() {
         remove_accounts(app, site).await?;
         clear_desk(app, site).await?;

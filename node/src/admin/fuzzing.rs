@@ -13,7 +13,7 @@ use super::shards::{Held, LeaderBody};
 use super::sockets::{Sockets, SocketsQuery};
 use super::tokens::NewToken;
 use crate::calls::ask::Ask;
-use crate::calls::session_list::SessionsFound;
+use crate::calls::session_list::SessionsResponse;
 use crate::calls::sessions::{SessionView, known};
 use crate::http::paging::id_of;
 use crate::http::problem::Problem;
@@ -70,7 +70,7 @@ pub fn json(bytes: &[u8]) {
     read::<LeaderBody>(bytes);
     read::<NewToken>(bytes);
     read::<Result<serde_json::Value, Problem>>(bytes);
-    read::<SessionsFound>(bytes);
+    read::<SessionsResponse>(bytes);
     read::<SessionView>(bytes);
     read::<Vec<Held>>(bytes);
     read::<Seat>(bytes);

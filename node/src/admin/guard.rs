@@ -75,10 +75,10 @@ fn bearer(app: &App, request: &HttpRequest) -> Option<Bearer> {
     let found = app.cluster.with_meta(|state| {
         let founder = state.cluster.as_ref().map(|row| row.admin_token);
         let made = state.api_tokens.get(&hash).map(|row| (row.name.clone(), row.role, row.expires_ms));
-        (founder, made, state.is_void(&hash))
+        (founder, made, state.is_revoked_founder_token(&hash))
     });
-    let (founder, made, is_void) = found.unwrap_or_default();
-    if is_void {
+    let (founder, made, is_revoked_founder_token) = found.unwrap_or_default();
+    if is_revoked_founder_token {
         return None;
     }
     let is_founders = founder.is_some_and(|known| secrets::same_hash(&hash, &known));

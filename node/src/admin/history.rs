@@ -2,9 +2,9 @@
 //! Invariant: a leader's own record takes precedence over what other nodes observed.
 
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_heard};
+use crate::calls::ask::{Ask, ask_responsive};
 use crate::calls::meta::read_meta;
-use crate::health::leader_history::{Remembered, SEEN_MAX, SeenLeader};
+use crate::health::leader_history::{NodeLeaderHistory, SEEN_MAX, SeenLeader};
 use crate::http::extractors::Answer;
 use actix_web::web::{Data, Json};
 use proto::ids::{NodeId, ShardId};
@@ -14,7 +14,7 @@ use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Longest wait for what another node remembers.
-const REMEMBERED_WITHIN: Duration = Duration::from_secs(2);
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A period in which one node led a shard.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
@@ -54,17 +54,17 @@ pub struct LeaderChanges {
 
 pub async fn leaders(app: Data<App>) -> Answer<LeaderChanges> {
     let nodes: Vec<NodeId> = read_meta(&app, |state| state.members().map(|(id, _)| id).collect())?;
-    let told = ask_heard::<Remembered>(&app, || Ask::Leaders, REMEMBERED_WITHIN).await;
+    let told = ask_responsive::<NodeLeaderHistory>(&app, || Ask::Leaders, HISTORY_TIMEOUT).await;
     let memory = |node| NodeMemory { node, since_ms: started(&told, node) };
     Ok(Json(LeaderChanges { changes: merged(&told), nodes: nodes.into_iter().map(memory).collect() }))
 }
 
-fn started(told: &[(NodeId, Remembered)], node: NodeId) -> Option<u64> {
+fn started(told: &[(NodeId, NodeLeaderHistory)], node: NodeId) -> Option<u64> {
     told.iter().find(|(by, _)| *by == node).map(|(_, remembered)| remembered.since_ms)
 }
 
 /// Puts together what the nodes remember.
-fn merged(told: &[(NodeId, Remembered)]) -> Vec<LeaderChange> {
+fn merged(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<LeaderChange> {
     let mut all: BTreeMap<(ShardId, u64), Vec<(NodeId, SeenLeader)>> = BTreeMap::new();
     for (by, remembered) in told {
         for seen in &remembered.seen {
@@ -78,7 +78,7 @@ fn merged(told: &[(NodeId, Remembered)]) -> Vec<LeaderChange> {
         let from_ms = own.unwrap_or(first).from_ms;
         let until_ms = match own {
             Some(own) => own.until_ms,
-            None => said.iter().filter_map(|(_, seen)| end_of(seen, started(told, first.node))).min(),
+            None => said.iter().filter_map(|(_, seen)| estimate_end(seen, started(told, first.node))).min(),
         };
         let before = changes.last_mut().filter(|before| before.shard == shard);
         let gap_ms = before.map(|before| {
@@ -95,7 +95,7 @@ fn merged(told: &[(NodeId, Remembered)]) -> Vec<LeaderChange> {
 }
 
 /// When a leader stopped that does not remember it itself, because its process ended. `started_ms`: when its process of today started.
-fn end_of(seen: &SeenLeader, started_ms: Option<u64>) -> Option<u64> {
+fn estimate_end(seen: &SeenLeader, started_ms: Option<u64>) -> Option<u64> {
     // A link may break and come back while the leader goes on. It ended with the link if the link stayed away, or if the process is a new one.
     let was_restarted = started_ms.is_some_and(|at_ms| seen.until_ms.is_none_or(|until_ms| at_ms < until_ms));
     seen.lost_ms.filter(|_| !seen.is_back || was_restarted).or(seen.until_ms)
@@ -111,12 +111,12 @@ mod tests {
         SeenLeader { shard: SHARD, node: NodeId(node), epoch, from_ms, until_ms, lost_ms: None, is_back: false }
     }
 
-    fn told(node: u32, since_ms: u64, seen: &[SeenLeader]) -> (NodeId, Remembered) {
-        (NodeId(node), Remembered { since_ms, seen: seen.to_vec() })
+    fn told(node: u32, since_ms: u64, seen: &[SeenLeader]) -> (NodeId, NodeLeaderHistory) {
+        (NodeId(node), NodeLeaderHistory { since_ms, seen: seen.to_vec() })
     }
 
     /// Node, from, until and gap of each change.
-    fn lines(told: &[(NodeId, Remembered)]) -> Vec<(u32, u64, Option<u64>, Option<u64>)> {
+    fn lines(told: &[(NodeId, NodeLeaderHistory)]) -> Vec<(u32, u64, Option<u64>, Option<u64>)> {
         let line = |change: LeaderChange| (change.node.0, change.from_ms, change.until_ms, change.gap_ms);
         merged(told).into_iter().map(line).collect()
     }

@@ -47,7 +47,7 @@ pub struct Shared {
     drills: drills::Drills,
     pub(crate) watchers: std::sync::Arc<tokio::sync::Semaphore>,
     /// Counts the event streams that sites have open.
-    pub(crate) site_streams: std::sync::Arc<crate::api::stream_places::StreamPlaces>,
+    pub(crate) site_streams: std::sync::Arc<crate::api::stream_places::StreamLimiter>,
 }
 
 impl Shared {

@@ -1,11 +1,11 @@
 //! Gives a conversation to another agent. Invariant: only an agent who is online gets it.
 
-use crate::api::{Holder, done, settled};
+use crate::api::{Holder, done, wait_for_assignment};
 use crate::app::App;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::{SessionState, SessionView, closed, known, of};
-use crate::calls::shards::{led, read_led};
+use crate::calls::shards::{led, read_as_leader};
 use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
@@ -38,7 +38,7 @@ pub struct Seat {
 /// This node does not lead that shard.
 pub async fn seat(node: &ClusterNode, agent: AgentId) -> Result<Seat, Problem> {
     let shard = led(node, Target::Agent(agent), "agent")?;
-    let view = read_led(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
+    let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     Ok(view.map_or(Seat { online: false, open: 0 }, |view| Seat { online: view.online, open: view.open.len() }))
 }
 
@@ -63,5 +63,5 @@ pub async fn move_session(app: Data<App>, session: Path<String>, body: Json<Move
         done(reply)?;
         return Err(crate::calls::meta::unexpected());
     }
-    Ok(Json(settled(&app, session, Holder::Is(agent)).await?))
+    Ok(Json(wait_for_assignment(&app, session, Holder::Is(agent)).await?))
 }

@@ -1,9 +1,9 @@
 //! The routes for nodes and for the cluster as a whole. Invariant: what is not known is null, never guessed.
 
 use super::shards::{ShardView, gather};
-use super::verdict::{Verdict, WarningView, judge};
+use super::verdict::{Verdict, WarningView, assess};
 use crate::app::App;
-use crate::calls::ask::{Ask, ask_heard};
+use crate::calls::ask::{Ask, ask_responsive};
 use crate::calls::meta::{propose, unexpected};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
@@ -19,7 +19,7 @@ use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Longest wait for the warnings of another node.
-const WARNINGS_WITHIN: Duration = Duration::from_millis(500);
+const WARNINGS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The desired state of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
@@ -100,23 +100,23 @@ async fn all(app: &Data<App>) -> Result<Vec<NodeView>, Problem> {
 }
 
 pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
-    let warnings = ask_heard::<Vec<Warning>>(&app, || Ask::WarningCauses, WARNINGS_WITHIN);
-    let of_earlier = ask_heard::<Vec<String>>(&app, || Ask::Warnings, WARNINGS_WITHIN);
-    let unheard = ask_heard::<Vec<NodeId>>(&app, || Ask::Unheard, WARNINGS_WITHIN);
-    let (gathered, told, of_earlier, unheard) =
-        futures_util::future::join4(gather(&app), warnings, of_earlier, unheard).await;
+    let warnings = ask_responsive::<Vec<Warning>>(&app, || Ask::WarningCauses, WARNINGS_TIMEOUT);
+    let of_earlier = ask_responsive::<Vec<String>>(&app, || Ask::Warnings, WARNINGS_TIMEOUT);
+    let unreachable_nodes = ask_responsive::<Vec<NodeId>>(&app, || Ask::Unheard, WARNINGS_TIMEOUT);
+    let (gathered, told, of_earlier, unreachable_nodes) =
+        futures_util::future::join4(gather(&app), warnings, of_earlier, unreachable_nodes).await;
     let (nodes, shards) = gathered?;
     let nodes: Vec<NodeView> = nodes.into_iter().map(view).collect();
     let of_earlier = of_earlier.into_iter().filter(|(node, _)| told.iter().all(|(known, _)| known != node));
     let mut texts: Vec<String> =
         of_earlier.flat_map(|(node, told)| told.into_iter().map(move |text| format!("{node}: {text}"))).collect();
     let of_nodes = told.into_iter().flat_map(|(node, told)| told.into_iter().map(move |what| (Some(node), what)));
-    let of_links = cut_links(&unheard).into_iter().map(|(node, to)| (Some(node), Warning::CutLink { to }));
-    let founder = founder_token_is_gone(&app).map(|what| (None, what));
+    let of_links = broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (Some(node), Warning::CutLink { to }));
+    let founder = founder_token_warning(&app).map(|what| (None, what));
     let causes: Vec<WarningView> =
         of_nodes.chain(of_links).chain(founder).map(|(node, what)| WarningView::new(node, what)).collect();
     texts.extend(causes.iter().map(|cause| cause.text.clone()));
-    let mut health = Verdict { causes, ..judge(&nodes, &shards, texts) };
+    let mut health = Verdict { causes, ..assess(&nodes, &shards, texts) };
     if let Some(advice) = crate::rate_limits::advice(&app.cluster) {
         health.summary = format!("{} {advice}", health.summary);
         health.advice.push(advice);
@@ -127,12 +127,12 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
 }
 
 /// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.
-fn cut_links(unheard: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, NodeId)> {
-    let is_heard = |to: &NodeId| unheard.iter().any(|(node, silent)| node != to && !silent.contains(to));
-    let pairs = unheard.iter().flat_map(|(node, silent)| silent.iter().map(move |to| (*node, *to)));
+fn broken_links(unreachable_nodes: &[(NodeId, Vec<NodeId>)]) -> Vec<(NodeId, NodeId)> {
+    let is_heard = |to: &NodeId| unreachable_nodes.iter().any(|(node, silent)| node != to && !silent.contains(to));
+    let pairs = unreachable_nodes.iter().flat_map(|(node, silent)| silent.iter().map(move |to| (*node, *to)));
     // Both ends of a cut link say so. One warning is enough.
     let is_told = |node: &NodeId, to: &NodeId| {
-        node > to && unheard.iter().any(|(one, silent)| one == to && silent.contains(node))
+        node > to && unreachable_nodes.iter().any(|(one, silent)| one == to && silent.contains(node))
     };
     pairs.filter(|(node, to)| is_heard(to) && !is_told(node, to)).collect()
 }
@@ -180,7 +180,7 @@ pub struct NodeStateView {
 }
 
 /// What an operator must do when this node leaves. Its files leave with the machine, and the founder's token among them is valid at every node.
-fn left_to_do(app: &App, node: NodeId, state: NodeState) -> Option<String> {
+fn next_step(app: &App, node: NodeId, state: NodeState) -> Option<String> {
     let has_token = app.cluster.with_meta(|state| state.founder_token_at()).flatten() == Some(node);
     (has_token && state == NodeState::Leaving).then(|| {
         format!("{node} has the founder token, which is valid on every node: rotate it with `everdesk admin credentials renew founder-token`")
@@ -188,7 +188,7 @@ fn left_to_do(app: &App, node: NodeId, state: NodeState) -> Option<String> {
 }
 
 /// The same for a node that was already removed, until somebody has replaced the token.
-fn founder_token_is_gone(app: &App) -> Option<Warning> {
+fn founder_token_warning(app: &App) -> Option<Warning> {
     let at = app.cluster.with_meta(|state| state.founder_token_at()).flatten()?;
     (app.cluster.wanted_of(at) == Some(NodeState::Removed)).then_some(Warning::FounderToken { at })
 }
@@ -201,7 +201,7 @@ pub async fn set_state(app: Data<App>, node: Path<String>, body: Json<NodeStateB
         Wanted::Leaving => NodeState::Leaving,
     };
     propose(&app, MetaCommand::SetNodeState { node, state }).await?;
-    Ok(Json(NodeStateView { node, state: state.into(), next: left_to_do(&app, node, state) }))
+    Ok(Json(NodeStateView { node, state: state.into(), next: next_step(&app, node, state) }))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -243,10 +243,11 @@ mod tests {
 
     #[test]
     fn a_cut_link_is_told_once_and_a_node_that_is_down_is_none() {
-        let found = |unheard: &[(u32, &[u32])]| {
+        let found = |unreachable_nodes: &[(u32, &[u32])]| {
             let nodes = |ids: &[u32]| ids.iter().copied().map(NodeId).collect();
-            let unheard: Vec<_> = unheard.iter().map(|(node, silent)| (NodeId(*node), nodes(silent))).collect();
-            cut_links(&unheard).into_iter().map(|(node, to)| (node.0, to.0)).collect::<Vec<_>>()
+            let unreachable_nodes: Vec<_> =
+                unreachable_nodes.iter().map(|(node, silent)| (NodeId(*node), nodes(silent))).collect();
+            broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (node.0, to.0)).collect::<Vec<_>>()
         };
         assert_eq!(found(&[(1, &[]), (2, &[3]), (3, &[2])]), [(2, 3)], "both ends say so");
         assert_eq!(found(&[(1, &[3]), (2, &[])]), [(1, 3)], "the other end cannot be asked");

@@ -14,7 +14,7 @@ use std::time::Duration;
 use utoipa::{IntoParams, ToSchema};
 
 /// Samples per second of the CPU profile. The odd number avoids the rhythm of tasks that run every few milliseconds.
-const LOOKS_HZ: i32 = 97;
+const SAMPLE_RATE_HZ: i32 = 97;
 const SECONDS_MAX: u64 = 60;
 const SECONDS_DEFAULT: u64 = 10;
 /// Content types of the two formats.
@@ -63,7 +63,7 @@ pub async fn cpu(app: Data<App>, query: Query<CpuQuery>) -> Result<HttpResponse,
     let _one = app.admin.profiling.try_lock().map_err(|_| busy())?;
     // These libraries may hold their own locks when the signal arrives, so their frames are skipped.
     let guard = pprof::ProfilerGuardBuilder::default()
-        .frequency(LOOKS_HZ)
+        .frequency(SAMPLE_RATE_HZ)
         .blocklist(&["libc", "libgcc", "pthread", "vdso"])
         .build()
         .map_err(no_profile)?;

@@ -17,24 +17,24 @@ use proto::log::command::Role::{Admin, Monitor, Operator, Viewer};
 
 /// Every route. Of two paths that match, the one with fixed words must come first.
 pub fn table() -> Vec<Route> {
-    let mut table = cluster_routes::of_nodes();
-    table.extend(cluster_routes::of_shards());
-    table.extend(cluster_routes::of_newcomers());
-    table.extend(of_accounts());
-    table.extend(of_quotas());
-    table.extend(agent_routes::of_agents());
-    table.extend(of_sessions());
-    table.extend(of_desks());
-    table.extend(of_webhooks());
-    table.extend(of_deliveries());
-    table.extend(of_one_node());
-    table.extend(of_settings_and_drills());
-    table.extend(of_backups_and_builds());
-    table.extend(of_the_audit_log());
+    let mut table = cluster_routes::node_routes();
+    table.extend(cluster_routes::shard_routes());
+    table.extend(cluster_routes::onboarding_routes());
+    table.extend(account_routes());
+    table.extend(quota_routes());
+    table.extend(agent_routes::agent_account_routes());
+    table.extend(session_routes());
+    table.extend(desk_routes());
+    table.extend(webhook_routes());
+    table.extend(delivery_routes());
+    table.extend(diagnostic_routes());
+    table.extend(setting_and_drill_routes());
+    table.extend(backup_and_upgrade_routes());
+    table.extend(audit_routes());
     table
 }
 
-fn of_quotas() -> Vec<Route> {
+fn quota_routes() -> Vec<Route> {
     let path = "/admin/v1/sites/{site}/quota";
     vec![
         Route::get(path, Monitor, "sites quota", "Get a site's storage use and quota", || {
@@ -48,7 +48,7 @@ fn of_quotas() -> Vec<Route> {
     ]
 }
 
-fn of_accounts() -> Vec<Route> {
+fn account_routes() -> Vec<Route> {
     vec![
         Route::get(
             "/admin/v1/api-tokens",
@@ -108,7 +108,7 @@ fn of_accounts() -> Vec<Route> {
     ]
 }
 
-fn of_the_audit_log() -> Vec<Route> {
+fn audit_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/audit", Viewer, "audit operators", "List the operators' audit log entries", || {
             web::get().to(audit::of_operators)
@@ -123,7 +123,7 @@ fn of_the_audit_log() -> Vec<Route> {
     ]
 }
 
-fn of_sessions() -> Vec<Route> {
+fn session_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/sessions", Viewer, "sessions find", "Find sessions", || web::get().to(sessions::list))
             .query::<sessions::SessionsQuery>()
@@ -163,7 +163,7 @@ fn of_sessions() -> Vec<Route> {
     ]
 }
 
-fn of_desks() -> Vec<Route> {
+fn desk_routes() -> Vec<Route> {
     vec![
         Route::get(
             "/admin/v1/sites/{site}/desk",
@@ -226,7 +226,7 @@ fn of_desks() -> Vec<Route> {
     ]
 }
 
-fn of_webhooks() -> Vec<Route> {
+fn webhook_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/sites/{site}/webhooks", Monitor, "webhooks list", "List a site's webhooks", || {
             web::get().to(webhooks::list)
@@ -272,7 +272,7 @@ fn of_webhooks() -> Vec<Route> {
     ]
 }
 
-fn of_deliveries() -> Vec<Route> {
+fn delivery_routes() -> Vec<Route> {
     vec![
         Route::get(
             "/admin/v1/sites/{site}/webhooks/{name}/dead",
@@ -310,7 +310,7 @@ fn of_deliveries() -> Vec<Route> {
     ]
 }
 
-fn of_one_node() -> Vec<Route> {
+fn diagnostic_routes() -> Vec<Route> {
     vec![
         Route::get(
             "/admin/v1/nodes/{node}/sockets",
@@ -350,7 +350,7 @@ fn of_one_node() -> Vec<Route> {
     ]
 }
 
-fn of_settings_and_drills() -> Vec<Route> {
+fn setting_and_drill_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/settings", Monitor, "settings list", "List cluster settings", || {
             web::get().to(settings::list)
@@ -399,7 +399,7 @@ fn of_settings_and_drills() -> Vec<Route> {
     ]
 }
 
-fn of_backups_and_builds() -> Vec<Route> {
+fn backup_and_upgrade_routes() -> Vec<Route> {
     vec![
         Route::get("/admin/v1/backups", Monitor, "backups last", "Get this node's most recent backup", || {
             web::get().to(backups::last)

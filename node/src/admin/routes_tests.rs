@@ -1,7 +1,7 @@
 //! Tests the table of routes: names, documentation, roles and what the audit log records.
 
 use super::*;
-use crate::http::route::{guide_holds, names_are_of_one_form, role_name};
+use crate::http::route::{assert_routes_documented, assert_unique_schema_names, role_name};
 use std::collections::BTreeSet;
 
 #[test]
@@ -15,12 +15,12 @@ fn every_route_has_a_command_and_a_method_of_its_own() {
 
 #[test]
 fn no_two_forms_of_the_document_have_one_name() {
-    names_are_of_one_form(&table());
+    assert_unique_schema_names(&table());
 }
 
 #[test]
 fn the_guide_holds_the_table_of_routes() {
-    guide_holds("ROUTES.md", &table(), |route| format!("{} | `{}`", role_name(route.access), route.words));
+    assert_routes_documented("ROUTES.md", &table(), |route| format!("{} | `{}`", role_name(route.access), route.words));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 use crate::app::App;
 use crate::calls::meta::read_meta;
-use crate::calls::session_list::{Sessions, SessionsAsk, found_in};
+use crate::calls::session_list::{Sessions, SessionsRequest, find_in_shard};
 use crate::calls::sessions::{SessionState, SessionView, known, of};
 use crate::calls::shards::call_shard;
 use crate::http::extractors::Answer;
@@ -46,7 +46,7 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
             Some(found.ok_or_else(|| Problem::not_found("no such site"))?)
         }
     };
-    let asked = SessionsAsk {
+    let asked = SessionsRequest {
         site,
         state: query.state,
         agent: agent_filter(&app, site, query.agent.as_deref())?,
@@ -54,7 +54,7 @@ pub async fn list(app: Data<App>, query: Query<SessionsQuery>) -> Answer<Session
         after: id_of("after", query.after.as_deref())?,
         limit,
     };
-    Ok(Json(found_in(&app, asked).await))
+    Ok(Json(find_in_shard(&app, asked).await))
 }
 
 pub async fn one(app: Data<App>, session: Path<String>) -> Answer<SessionView> {

@@ -21,7 +21,7 @@ const LOG_FILTER: &str = "log_filter";
 /// Most streams at the same time that report changes.
 pub const WATCHERS_MAX: usize = 32;
 /// How often a stream without changes sends a sign of life, so that a dead reader is noticed.
-const STILL_THERE: Duration = Duration::from_secs(15);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
 /// The type of a setting, and its limits.
 pub(crate) enum Kind {
@@ -125,10 +125,10 @@ impl Setting {
 /// # Errors
 /// There is no such setting, or the value is not allowed.
 pub(crate) fn check(name: &str, value: &str) -> Result<(), Problem> {
-    of_name(name)?.check(value)
+    find_setting(name)?.check(value)
 }
 
-fn of_name(name: &str) -> Result<&'static Setting, Problem> {
+fn find_setting(name: &str) -> Result<&'static Setting, Problem> {
     known()
         .find(|setting| setting.name == name)
         .ok_or_else(|| Problem::not_found("no such setting: run `everdesk admin settings list` to list the settings"))
@@ -141,7 +141,7 @@ pub fn number(node: &ClusterNode, name: &'static str) -> u64 {
 
 /// The current value of a setting that has a default.
 pub fn text(node: &ClusterNode, name: &'static str) -> String {
-    let setting = of_name(name).expect("callers name settings of the list");
+    let setting = find_setting(name).expect("callers name settings of the list");
     let set = node.with_meta(|state| state.setting(name).map(str::to_owned)).flatten();
     let set = set.filter(|value| setting.check(value).is_ok());
     set.unwrap_or_else(|| setting.default.expect("callers name settings with a default").to_owned())
@@ -200,7 +200,7 @@ pub async fn list(app: Data<App>) -> Answer<Settings> {
 }
 
 pub async fn one(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
-    let setting = of_name(&name)?;
+    let setting = find_setting(&name)?;
     let value = read_meta(&app, |state| state.setting(setting.name).map(str::to_owned))?;
     Ok(Json(view(setting, value)))
 }
@@ -214,7 +214,7 @@ pub struct SettingBody {
 }
 
 pub async fn set(app: Data<App>, name: Path<String>, body: Json<SettingBody>) -> Answer<SettingView> {
-    let setting = of_name(&name)?;
+    let setting = find_setting(&name)?;
     let value = body.into_inner().value;
     setting.check(&value)?;
     propose(&app, MetaCommand::SetSetting { name: setting.name.into(), value: Some(value.clone()) }).await?;
@@ -222,7 +222,7 @@ pub async fn set(app: Data<App>, name: Path<String>, body: Json<SettingBody>) ->
 }
 
 pub async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, Problem> {
-    let setting = of_name(&name)?;
+    let setting = find_setting(&name)?;
     propose(&app, MetaCommand::SetSetting { name: setting.name.into(), value: None }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -242,7 +242,7 @@ pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse,
         futures_util::stream::unfold((first, permit), |((app, mut changes, told, place), mut permit)| async move {
             loop {
                 changes.mark_unchanged();
-                if !permit.holds(&app).await {
+                if !permit.is_still_valid(&app).await {
                     return None;
                 }
                 let now = all(&app).ok()?;
@@ -254,7 +254,7 @@ pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse,
                         ((app, changes, Some(now), place), permit),
                     ));
                 }
-                match tokio::time::timeout(STILL_THERE, changes.changed()).await {
+                match tokio::time::timeout(KEEPALIVE_INTERVAL, changes.changed()).await {
                     Ok(Ok(())) => {}
                     Ok(Err(_)) => return None,
                     Err(_) => {
@@ -271,7 +271,7 @@ pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse,
 }
 
 /// Applies the setting `log_filter` to this node, now and after each change.
-pub async fn follow_log_filter(app: Data<App>) {
+pub async fn watch_log_filter(app: Data<App>) {
     let mut told = None;
     loop {
         // A node that has just joined has no replica of the meta group yet.
@@ -310,6 +310,6 @@ mod tests {
                 }
             }
         }
-        assert!(of_name(LOG_FILTER).unwrap().check("no=such=thing").is_err());
+        assert!(find_setting(LOG_FILTER).unwrap().check("no=such=thing").is_err());
     }
 }

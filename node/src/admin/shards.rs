@@ -1,7 +1,7 @@
 //! The routes for shards and their leaders. Invariant: a figure of one replica comes with the name of its node.
 
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, ask_heard, leader_of};
+use crate::calls::ask::{Ask, ask, ask_responsive, leader_of};
 use crate::calls::meta::read_meta;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Longest wait for the figures of another node. A node that hangs must not hold up those of the others.
-const HELD_WITHIN: Duration = Duration::from_millis(600);
+const REPLICA_STATUS_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// One replica of a shard.
 #[derive(Debug, Serialize, ToSchema)]
@@ -115,7 +115,7 @@ pub async fn gather(app: &Data<App>) -> Result<(Vec<NodeStatus>, Vec<ShardView>)
     let status = app.on_raft(async move { node.status() }).await;
     let mut status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let mut shards: Vec<ShardView> = status.shards.into_iter().map(view_of).collect();
-    for (node, held) in ask_heard::<Vec<Held>>(app, || Ask::Held, HELD_WITHIN).await {
+    for (node, held) in ask_responsive::<Vec<Held>>(app, || Ask::Held, REPLICA_STATUS_TIMEOUT).await {
         for held in held {
             let Some(shard) = shards.iter_mut().find(|shard| shard.shard == held.shard) else { continue };
             if held.serving && held.is_led && held.epoch >= shard.epoch {
@@ -136,7 +136,7 @@ pub async fn gather(app: &Data<App>) -> Result<(Vec<NodeStatus>, Vec<ShardView>)
         }
     }
     // A node that hangs has held up the answers, and by now it is known to be silent.
-    status.nodes.iter_mut().for_each(|one| one.up = app.cluster.hears(one.node));
+    status.nodes.iter_mut().for_each(|one| one.up = app.cluster.is_reachable(one.node));
     // A leader still remembers the progress of nodes that have gone down since.
     let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
     for shard in &mut shards {

@@ -73,7 +73,7 @@ pub fn page(local: &Local, after: u64, limit: usize) -> Sockets {
 
 fn view(socket: &Socket) -> SocketView {
     let (who, sessions, requests, waiting) =
-        socket.with(|state| (state.who, state.sessions.len(), state.under_way(), state.frames.bytes()));
+        socket.with(|state| (state.who, state.sessions.len(), state.in_flight(), state.frames.bytes()));
     let (kind, who) = match who {
         None => (SocketKind::New, None),
         Some(Who::Visitor { visitor, .. }) => (SocketKind::Visitor, Some(visitor.to_string())),

@@ -61,7 +61,7 @@ pub struct Finalized {
 /// Activates the next version.
 pub async fn finalize(app: Data<App>) -> Answer<Finalized> {
     let node = app.cluster.clone();
-    done(app.on_raft(async move { node.finalize(META_WITHIN).await }).await)?;
+    check_reply(app.on_raft(async move { node.finalize(META_WITHIN).await }).await)?;
     Ok(Json(Finalized { version: app.cluster.version().into() }))
 }
 
@@ -81,7 +81,7 @@ pub struct Authorities {
 /// Creates a new authority. Every node then gets a new certificate by itself.
 pub async fn renew_certificates(app: Data<App>) -> Result<HttpResponse, Problem> {
     let node = app.cluster.clone();
-    done(app.on_raft(async move { node.renew_certificates(META_WITHIN).await }).await)?;
+    check_reply(app.on_raft(async move { node.renew_certificates(META_WITHIN).await }).await)?;
     Ok(HttpResponse::Accepted().json(Authorities { authorities: authorities(&app) }))
 }
 
@@ -112,7 +112,7 @@ fn authorities(app: &App) -> Vec<AuthorityView> {
     known.map(|(authority, pin)| AuthorityView { authority, pin: pin.to_string() }).collect()
 }
 
-fn done(reply: Option<MetaReply>) -> Result<(), Problem> {
+fn check_reply(reply: Option<MetaReply>) -> Result<(), Problem> {
     match reply {
         Some(MetaReply::Done) => Ok(()),
         Some(MetaReply::Refused { reason }) => Err(Problem::refused(reason)),

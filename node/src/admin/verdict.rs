@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
 /// A link that broke for a moment is back within this time.
-const MAJORITY_WITHIN: Duration = Duration::from_secs(2);
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+const QUORUM_TIMEOUT: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
@@ -66,7 +66,7 @@ impl WarningView {
 }
 
 /// Judges the cluster as seen by the node that was asked.
-pub fn judge(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) -> Verdict {
+pub fn assess(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) -> Verdict {
     let nodes_down: Vec<NodeId> = nodes.iter().filter(|node| !node.up).map(|node| node.node).collect();
     let has_majority = |shard: &&ShardView| {
         let voters = shard.replicas.iter().filter(|replica| replica.voter != Some(false));
@@ -89,7 +89,7 @@ pub fn judge(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) ->
     }
     if !shards_without_majority.is_empty() {
         let (lost, have) = (listed(&shards_without_majority), has_or_have(shards_without_majority.len()));
-        summary.push(format!("{lost} {have} lost quorum{}.", stops(&shards_without_majority)));
+        summary.push(format!("{lost} {have} lost quorum{}.", describe_impact(&shards_without_majority)));
         summary.push(format!("Restart {}.", one_of(&nodes_down)));
     }
     if !shards_electing.is_empty() {
@@ -100,7 +100,7 @@ pub fn judge(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) ->
     summary.push(match (state, serving) {
         (Health::Failing, 0) => "No shard is available. Acknowledged data is preserved.".to_owned(),
         (Health::Failing, _) => format!("The other {serving} of {} shards are available.", shards.len()),
-        _ => works(nodes, shards, &nodes_down),
+        _ => describe_availability(nodes, shards, &nodes_down),
     });
     summary.extend(warnings.iter().map(|text| format!("{}.", text.trim_end_matches('.'))));
     let summary = summary.join(" ");
@@ -116,13 +116,13 @@ pub fn judge(nodes: &[NodeView], shards: &[ShardView], warnings: Vec<String>) ->
     }
 }
 
-/// Says why nothing can be written to a shard: it has no majority, and did not get one within `MAJORITY_WITHIN`. `None` when it has one, as far as
+/// Says why nothing can be written to a shard: it has no majority, and did not get one within `QUORUM_TIMEOUT`. `None` when it has one, as far as
 /// this node knows.
 pub async fn no_majority(node: &ClusterNode, shard: ShardId) -> Option<String> {
-    let until = Instant::now() + MAJORITY_WITHIN;
+    let until = Instant::now() + QUORUM_TIMEOUT;
     let mut missing = node.missing_for(shard);
     while !missing.is_empty() && Instant::now() < until {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         missing = node.missing_for(shard);
     }
     let (names, are) = (listed(&missing), is_or_are(missing.len()));
@@ -131,7 +131,7 @@ pub async fn no_majority(node: &ClusterNode, shard: ShardId) -> Option<String> {
 }
 
 /// What does not work while these shards have no majority.
-fn stops(lost: &[ShardId]) -> &'static str {
+fn describe_impact(lost: &[ShardId]) -> &'static str {
     match (lost.contains(&META_SHARD), lost.len()) {
         (true, 1) => ": administration is unavailable",
         (true, _) => ": administration and the affected conversations are unavailable",
@@ -140,7 +140,7 @@ fn stops(lost: &[ShardId]) -> &'static str {
 }
 
 /// Every shard works: says whether another node may stop.
-fn works(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
+fn describe_availability(nodes: &[NodeView], shards: &[ShardView], down: &[NodeId]) -> String {
     let up = nodes.iter().filter(|node| node.up && node.state == State::Active).count();
     let all = format!("{up} of {} nodes are serving, and all {} shards have a leader.", nodes.len(), shards.len());
     match down.is_empty() {
@@ -204,7 +204,7 @@ mod tests {
     #[test]
     fn a_lost_majority_is_named_with_what_it_stops() {
         let nodes = [node(1, false), node(2, false), node(3, true)];
-        let told = judge(&nodes, &[shard(0, None), shard(1, None)], Vec::new());
+        let told = assess(&nodes, &[shard(0, None), shard(1, None)], Vec::new());
         assert_eq!(told.state, Health::Failing);
         assert_eq!(told.shards_without_majority, [ShardId(0), ShardId(1)]);
         for part in ["n1 and n2 are down", "g0 and g1 have lost quorum", "administration", "Restart n1 or n2"] {
@@ -215,17 +215,17 @@ mod tests {
     #[test]
     fn one_of_three_down_is_degraded_and_an_election_is_no_lost_majority() {
         let nodes = [node(1, true), node(2, false), node(3, true)];
-        let told = judge(&nodes, &[shard(0, Some(1)), shard(1, Some(3))], Vec::new());
+        let told = assess(&nodes, &[shard(0, Some(1)), shard(1, Some(3))], Vec::new());
         assert_eq!((told.state, told.nodes_down.as_slice()), (Health::Degraded, &[NodeId(2)][..]));
-        let told = judge(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new());
+        let told = assess(&nodes, &[shard(0, Some(1)), shard(1, None)], Vec::new());
         assert_eq!((told.shards_electing.as_slice(), told.shards_without_majority.len()), (&[ShardId(1)][..], 0));
     }
 
     #[test]
     fn warnings_are_part_of_the_verdict() {
         let nodes = [node(1, true)];
-        assert_eq!(judge(&nodes, &[shard(0, Some(1))], Vec::new()).state, Health::Healthy);
-        let told = judge(&nodes, &[shard(0, Some(1))], vec!["n1: the clock is wrong".into()]);
+        assert_eq!(assess(&nodes, &[shard(0, Some(1))], Vec::new()).state, Health::Healthy);
+        let told = assess(&nodes, &[shard(0, Some(1))], vec!["n1: the clock is wrong".into()]);
         assert!(told.state == Health::Degraded && told.summary.ends_with("n1: the clock is wrong."), "{told:?}");
     }
 }

@@ -23,11 +23,11 @@ pub enum AgentMessage {
         reply: Guarded,
     },
     /// Sockets may have closed: start the grace period if none is left.
-    Look,
+    CheckPresence,
     /// A node with a socket of the agent has subscribed: earlier grace periods no longer count.
     Attached,
     /// The grace period of this number is over.
-    GraceOver(u64),
+    GraceExpired(u64),
     /// Ends the actor after the calls that wait. This is a message, because ractor drops an actor that is drained before it has started,
     /// together with its mailbox.
     Leave,
@@ -62,7 +62,7 @@ impl Actor for Agent {
         here: AgentArguments,
     ) -> Result<AgentActorState, ActorProcessingErr> {
         // After a failover no node has subscribed yet. The grace period gives them time to do so.
-        let _ = myself.send_message(AgentMessage::Look);
+        let _ = myself.send_message(AgentMessage::CheckPresence);
         Ok(AgentActorState { here: Arc::new(here), grace: 0, waiting: false, reads: TaskTracker::new() })
     }
 
@@ -73,10 +73,10 @@ impl Actor for Agent {
         state: &mut AgentActorState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            AgentMessage::Call { caller, call, reply } => state.take(&myself, caller, call, reply),
-            AgentMessage::Look => state.look(&myself),
+            AgentMessage::Call { caller, call, reply } => state.handle_call(&myself, caller, call, reply),
+            AgentMessage::CheckPresence => state.check_presence(&myself),
             AgentMessage::Attached => state.waiting = false,
-            AgentMessage::GraceOver(number) => state.grace_over(number),
+            AgentMessage::GraceExpired(number) => state.on_grace_expired(number),
             // Unlike `stop`, this lets the calls finish that arrived in the meantime.
             AgentMessage::Leave => myself.drain()?,
         }
@@ -85,7 +85,7 @@ impl Actor for Agent {
 }
 
 impl AgentActorState {
-    fn take(&mut self, myself: &ActorRef<AgentMessage>, caller: NodeId, call: Arc<ShardCall>, reply: Guarded) {
+    fn handle_call(&mut self, myself: &ActorRef<AgentMessage>, caller: NodeId, call: Arc<ShardCall>, reply: Guarded) {
         match call.as_ref() {
             ShardCall::AttachAgent { agent, token } => {
                 self.waiting = false;
@@ -99,7 +99,7 @@ impl AgentActorState {
             }
             ShardCall::DetachAgent { agent } => {
                 if self.here.subscribers.remove_agent(*agent, caller) {
-                    self.look(myself);
+                    self.check_presence(myself);
                 }
                 reply.send(ShardReply::Done);
             }
@@ -107,7 +107,7 @@ impl AgentActorState {
         }
     }
 
-    fn look(&mut self, myself: &ActorRef<AgentMessage>) {
+    fn check_presence(&mut self, myself: &ActorRef<AgentMessage>) {
         if self.waiting || self.here.subscribers.has_agent(self.here.agent) {
             return;
         }
@@ -120,10 +120,10 @@ impl AgentActorState {
         }
         let number = self.grace;
         // The timer ends with the actor.
-        drop(myself.send_after(PRESENCE_GRACE, move || AgentMessage::GraceOver(number)));
+        drop(myself.send_after(PRESENCE_GRACE, move || AgentMessage::GraceExpired(number)));
     }
 
-    fn grace_over(&mut self, number: u64) {
+    fn on_grace_expired(&mut self, number: u64) {
         if number != self.grace || !self.waiting {
             return;
         }
@@ -136,7 +136,7 @@ impl AgentActorState {
 }
 
 /// The agent's state as it is sent to the nodes with their sockets.
-pub fn stands(view: AgentView) -> AgentState {
+pub fn agent_state(view: AgentView) -> AgentState {
     let AgentView { site, name, version, open, offers, state, mentions, .. } = view;
     AgentState { site, name, version, open, offers, state, mentions }
 }
@@ -150,12 +150,12 @@ async fn attach(here: &AgentArguments, agent: AgentId, token: Option<TokenHash>,
     };
     let Some(node) = here.node.upgrade() else { return ShardReply::Unknown };
     if let Some(token) = token {
-        if !logins::is_good(&node, &view, &token) {
+        if !logins::is_valid(&node, &view, &token) {
             return ShardReply::Refused(Refused::BadToken);
         }
-        logins::note_use(&here.shard, agent, &view, token);
+        logins::record_use(&here.shard, agent, &view, token);
     }
-    if view.is_barred && node.with_meta(|state| state.may_have_seat(agent)) == Some(true) {
+    if view.is_barred && node.with_meta(|state| state.is_assignable(agent)) == Some(true) {
         // The account was allowed a seat again, and no node has told this shard yet.
         seat_access::set(&node, agent, false).await;
     }
@@ -171,7 +171,7 @@ async fn attach(here: &AgentArguments, agent: AgentId, token: Option<TokenHash>,
     }
     // Read the row again: conversations assigned before the subscription must be in the answer.
     match here.shard.peek(|state, rows| state.agent(rows, agent)) {
-        Ok(Some(view)) => ShardReply::AgentAttached(stands(view)),
+        Ok(Some(view)) => ShardReply::AgentAttached(agent_state(view)),
         Ok(None) => ShardReply::Refused(Refused::UnknownAgent),
         Err(error) => here.shard.halt(&error.to_string()),
     }

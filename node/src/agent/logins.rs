@@ -18,7 +18,7 @@ const DAY_MS: u64 = 86_400_000;
 const SEEN_EVERY_MS: u64 = chat::limits::LOGIN_SEEN_EVERY_MS;
 
 /// Whether the token belongs to the agent and has not expired by the site's rules for the age and the idle time of logins.
-pub fn is_good(node: &ClusterNode, view: &AgentView, token: &TokenHash) -> bool {
+pub fn is_valid(node: &ClusterNode, view: &AgentView, token: &TokenHash) -> bool {
     if !view.tokens.iter().any(|known| same_hash(known, token)) {
         return false;
     }
@@ -33,7 +33,7 @@ fn is_within(login: &Login, rules: LoginRules, now_ms: u64) -> bool {
 }
 
 /// Stores that a login was used, at most once per `SEEN_EVERY_MS`.
-pub fn note_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: TokenHash) {
+pub fn record_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: TokenHash) {
     let known = view.logins.iter().find(|login| login.token == token);
     let is_due = known.is_none_or(|login| login.seen_ms + SEEN_EVERY_MS <= now_ms());
     if is_due && shard.version() >= 2 {
@@ -47,8 +47,8 @@ pub async fn has_token(shard: &Arc<Shard>, node: &ClusterNode, agent: AgentId, t
     match shard.read(|state, rows| state.agent(rows, agent)).await {
         Err(reply) => reply,
         Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok(Some(view))) if is_good(node, &view, &token) => {
-            note_use(shard, agent, &view, token);
+        Ok(Ok(Some(view))) if is_valid(node, &view, &token) => {
+            record_use(shard, agent, &view, token);
             ShardReply::Done
         }
         Ok(Ok(_)) => ShardReply::Refused(Refused::BadToken),
@@ -62,13 +62,13 @@ mod tests {
     #[test]
     fn a_login_ends_by_age_and_by_idleness() {
         let login = Login { token: [1; 32], made_ms: DAY_MS, seen_ms: 10 * DAY_MS, device: String::new() };
-        let is_good = |age_days, idle_days, day: u64| {
+        let is_valid = |age_days, idle_days, day: u64| {
             let rules = LoginRules { idle_days, age_days };
             (is_within(&login, rules, day * DAY_MS - 1), is_within(&login, rules, day * DAY_MS))
         };
-        assert_eq!(is_good(20, 0, 21), (true, false), "20 days after it was made");
-        assert_eq!(is_good(0, 5, 15), (true, false), "5 days after it was last used");
-        assert_eq!(is_good(20, 5, 15), (true, false), "whichever comes first");
-        assert_eq!(is_good(0, 0, 100_000), (true, true), "0 is for ever");
+        assert_eq!(is_valid(20, 0, 21), (true, false), "20 days after it was made");
+        assert_eq!(is_valid(0, 5, 15), (true, false), "5 days after it was last used");
+        assert_eq!(is_valid(20, 5, 15), (true, false), "whichever comes first");
+        assert_eq!(is_valid(0, 0, 100_000), (true, true), "0 is for ever");
     }
 }

@@ -7,7 +7,7 @@ mod seat_access;
 
 use crate::push::Subscribers;
 use crate::util::actors::{Actors, Kind};
-pub use actor::stands;
+pub use actor::agent_state;
 use actor::{Agent, AgentArguments, AgentMessage};
 use cluster::node::ClusterNode;
 use cluster::router::{Guarded, ReplyTo};
@@ -62,7 +62,7 @@ impl Agents {
     }
 
     /// Starts the actors of online agents in a shard that this node now leads. Those without a socket go offline after the grace period.
-    pub fn took_over(&self, shard: &Arc<Shard>) {
+    pub fn on_became_leader(&self, shard: &Arc<Shard>) {
         let online = shard.peek(|state, rows| state.online_agents(rows));
         match online {
             Ok(online) => {
@@ -86,7 +86,7 @@ impl Agents {
     /// A node's sockets are gone: each actor checks whether its agent has any left.
     pub fn node_down(&self, _node: NodeId) {
         // An error means that the actor has ended, and there is no presence to correct.
-        let _ = self.actors.map(|one| one.actor.send_message(AgentMessage::Look).is_ok());
+        let _ = self.actors.map(|one| one.actor.send_message(AgentMessage::CheckPresence).is_ok());
     }
 }
 

@@ -13,38 +13,38 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// The accounts are checked at least this often, also without a change: this node may have become a leader.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What each agent's shard was last told, and in which epoch.
-type Told = BTreeMap<AgentId, (Epoch, bool)>;
+type Applied = BTreeMap<AgentId, (Epoch, bool)>;
 
 /// Checks the accounts whenever the meta group's state changes, for as long as the node runs.
 pub async fn follow(hub: Weak<Hub>) {
-    let mut told = Told::new();
+    let mut told = Applied::new();
     loop {
         let Some(created) = hub.upgrade().map(|hub| hub.node()) else { return };
         let Some(here) = created else {
             // This begins while the node is being created.
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
             continue;
         };
         // Taken before the check, so that a change during the check starts another one.
         let watch = here.watch_meta();
-        look(&here, &mut told).await;
+        check_accounts(&here, &mut told).await;
         drop(here);
         match watch {
-            Some(mut changes) => drop(tokio::time::timeout(LOOK_EVERY, changes.changed()).await),
-            None => tokio::time::sleep(LOOK_EVERY).await,
+            Some(mut changes) => drop(tokio::time::timeout(CHECK_INTERVAL, changes.changed()).await),
+            None => tokio::time::sleep(CHECK_INTERVAL).await,
         }
     }
 }
 
-async fn look(node: &Arc<ClusterNode>, told: &mut Told) {
+async fn check_accounts(node: &Arc<ClusterNode>, told: &mut Applied) {
     if node.version() < 2 {
         return;
     }
     let barred: Vec<AgentId> = node
-        .with_meta(|state| state.agents.keys().filter(|agent| !state.may_have_seat(**agent)).copied().collect())
+        .with_meta(|state| state.agents.keys().filter(|agent| !state.is_assignable(**agent)).copied().collect())
         .unwrap_or_default();
     let back = told.iter().filter(|(agent, (_, is_barred))| *is_barred && barred.binary_search(agent).is_err());
     let back: Vec<AgentId> = back.map(|(agent, _)| *agent).collect();

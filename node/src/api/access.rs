@@ -62,29 +62,29 @@ pub struct Access {
     /// The scope that a key needs.
     pub scope: Scope,
     /// Excludes the role agent, although lower roles may use it.
-    pub but_agents: bool,
+    pub except_agents: bool,
 }
 
 impl Access {
     pub fn new(role: AgentRole, scope: Scope) -> Access {
-        Access { role: Some(role), scope, but_agents: false }
+        Access { role: Some(role), scope, except_agents: false }
     }
 
     /// Excludes agents who have conversations but do not follow those of others.
-    pub fn but_agents(self) -> Access {
-        Access { but_agents: true, ..self }
+    pub fn except_agents(self) -> Access {
+        Access { except_agents: true, ..self }
     }
 
     /// The lowest role, as text for people.
     pub fn role_text(self) -> String {
-        let but = if self.but_agents { ", not agent" } else { "" };
+        let but = if self.except_agents { ", not agent" } else { "" };
         self.role.map_or("-".to_owned(), |role| format!("{}{but}", role_name(role)))
     }
 
     pub fn allows(self, who: &Who) -> bool {
         match who {
             Who::Agent { role, .. } => {
-                let is_out = self.but_agents && *role == AgentRole::Agent;
+                let is_out = self.except_agents && *role == AgentRole::Agent;
                 self.role.is_some_and(|least| *role >= least && !is_out)
             }
             Who::Key { scopes, .. } => self.scope.name().is_some_and(|name| scopes.iter().any(|scope| scope == name)),
@@ -92,8 +92,8 @@ impl Access {
     }
 
     /// Who may use the route, as a sentence for people.
-    pub fn sentence(self) -> String {
-        let but = if self.but_agents { " (except the agent role)" } else { "" };
+    pub fn description(self) -> String {
+        let but = if self.except_agents { " (except the agent role)" } else { "" };
         let least = |role| format!("{} or higher{but}", role_name(role));
         let role = self.role.map_or("none (API keys only)".to_owned(), least);
         let key = self.scope.name().map_or("none (API keys are not accepted)".to_owned(), |name| format!("`{name}`"));
@@ -176,6 +176,6 @@ mod tests {
         let people = Access::new(AgentRole::Owner, Scope::Nothing);
         let all: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         assert!(!people.allows(&key(&all)) && people.allows(&agent(AgentRole::Owner)));
-        assert!(!Access { role: None, scope: Scope::ReadDesk, but_agents: false }.allows(&agent(AgentRole::Owner)));
+        assert!(!Access { role: None, scope: Scope::ReadDesk, except_agents: false }.allows(&agent(AgentRole::Owner)));
     }
 }

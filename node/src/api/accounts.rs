@@ -4,15 +4,15 @@
 use super::access::{Caller, Who};
 use super::agents::MadeAgent;
 use super::password_links;
-use super::people::{OfAgent, above};
+use super::people::{OfAgent, higher_role_error};
 use super::resources;
 use super::seat::call_agent;
 use crate::app::App;
 use crate::audit;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::meta::{propose, read_meta, unexpected};
-use crate::calls::shards::{led, read_led};
-use crate::gateway::{Account, NewLogin, Queue, device_of, new_token, tell_of};
+use crate::calls::shards::{led, read_as_leader};
+use crate::gateway::{Account, NewLogin, Queue, audit_login, device_of, new_token};
 use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
@@ -55,7 +55,7 @@ pub(super) fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentI
     let agent = agent_of(app, Some(caller.site), &of.agent)?;
     let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
     let (_, role) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
-    if role > caller.role() { Err(above()) } else { Ok(agent) }
+    if role > caller.role() { Err(higher_role_error()) } else { Ok(agent) }
 }
 
 /// Changes an account, and returns once this node has applied the change.
@@ -152,9 +152,9 @@ pub async fn log_in_after_password(
 ) -> Answer<LoggedIn> {
     let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
     let cluster = app.cluster.clone();
-    let told = app.on_raft(async move { tell_of(&cluster, (agent, site, role), address, path).await }).await;
+    let told = app.on_raft(async move { audit_login(&cluster, (agent, site, role), address, path).await }).await;
     if !matches!(told, Some(Ok(()))) {
-        return Err(log_in_soon());
+        return Err(sign_in_later_error());
     }
     log_in(app, agent, request).await
 }
@@ -169,10 +169,10 @@ async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answe
     let cluster = app.cluster.clone();
     let made = app.on_raft(async move { new_token(&cluster, login).await }).await;
     let made = made.and_then(Result::ok).and_then(|body| serde_json::from_value(body).ok());
-    made.map(Json).ok_or_else(log_in_soon)
+    made.map(Json).ok_or_else(sign_in_later_error)
 }
 
-fn log_in_soon() -> Problem {
+fn sign_in_later_error() -> Problem {
     Problem::unavailable("the password was set: wait a moment, then sign in with it")
 }
 
@@ -206,9 +206,9 @@ fn name_of(token: &TokenHash) -> String {
 /// Reads an agent's logins at the leader of the agent's shard.
 /// # Errors
 /// This node does not lead that shard.
-pub async fn logins_here(node: &ClusterNode, agent: AgentId) -> Result<Logins, Problem> {
+pub async fn local_logins(node: &ClusterNode, agent: AgentId) -> Result<Logins, Problem> {
     let shard = led(node, Target::Agent(agent), "agent")?;
-    let view = read_led(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
+    let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     let Some(view) = view else { return Ok(Logins { logins: Vec::new() }) };
     let login = |token: &TokenHash| {
         let known = view.logins.iter().find(|login| same_hash(&login.token, token));
@@ -233,12 +233,12 @@ pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
 }
 
 #[derive(Debug, Deserialize)]
-pub struct OfLogin {
+pub struct LoginPath {
     login: String,
 }
 
 /// Ends one of the caller's own logins; `current` is the one that sends the request. Succeeds also when it had already ended.
-pub async fn end_login(app: Data<App>, caller: ReqData<Caller>, of: Path<OfLogin>) -> Result<HttpResponse, Problem> {
+pub async fn end_login(app: Data<App>, caller: ReqData<Caller>, of: Path<LoginPath>) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
     let login = match of.login.as_str() {
         "current" => login_name(&caller.hash),

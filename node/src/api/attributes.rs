@@ -2,8 +2,8 @@
 //! Invariant: a value fits the type that its attribute had when it was set.
 
 use super::access::Caller;
-use super::conversations::OfSession;
-use crate::api::conversation_writes::{Deeds, What};
+use super::conversations::SessionPath;
+use crate::api::conversation_writes::{SessionWriter, WriteKind};
 use crate::api::resources;
 use crate::app::App;
 use crate::calls::sessions::Conversation;
@@ -28,7 +28,7 @@ const TITLE_BYTES_MAX: usize = 128;
 /// Most attributes in one request.
 const SET_MAX: usize = 16;
 /// Attributes that only a proof of the visitor's identity sets.
-pub const PROVED: [&str; 3] = ["user", "name", "email"];
+pub const VERIFIED_NAMES: [&str; 3] = ["user", "name", "email"];
 
 /// Type of an attribute's value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -75,12 +75,12 @@ pub struct Attributes {
 
 /// The part of a path that names an attribute.
 #[derive(Debug, Deserialize)]
-pub struct OfAttribute {
+pub struct AttributePath {
     whose: String,
     name: String,
 }
 
-impl OfAttribute {
+impl AttributePath {
     fn checked(&self) -> Result<(Whose, String), Problem> {
         let whose = match self.whose.as_str() {
             "visitor" => Whose::Visitor,
@@ -88,7 +88,7 @@ impl OfAttribute {
             _ => return Err(Problem::not_found("an attribute must belong to `visitor` or `conversation`")),
         };
         let name = resources::checked_name(&self.name)?;
-        if whose == Whose::Visitor && PROVED.contains(&name) {
+        if whose == Whose::Visitor && VERIFIED_NAMES.contains(&name) {
             return Err(Problem::refused("user, name and email are reserved for identity verification"));
         }
         Ok((whose, name.to_owned()))
@@ -107,7 +107,7 @@ fn is_text(text: &str) -> bool {
 }
 
 impl AttributeBody {
-    fn fault(&self) -> Option<&'static str> {
+    fn validation_error(&self) -> Option<&'static str> {
         match (self.kind, self.options.len()) {
             _ if self.title.len() > TITLE_BYTES_MAX => Some("title must be at most 128 bytes"),
             (Kind::Choice, 0) => Some("an attribute of type choice requires options"),
@@ -152,13 +152,13 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Attributes> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfAttribute>,
+    of: Path<AttributePath>,
     body: Json<AttributeBody>,
 ) -> Answer<AttributeView> {
     let (whose, name) = of.checked()?;
     let attribute = body.into_inner();
-    if let Some(fault) = attribute.fault() {
-        return Err(Problem::refused(fault));
+    if let Some(validation_error) = attribute.validation_error() {
+        return Err(Problem::refused(validation_error));
     }
     let stored = resources::put(&app, site, ItemKind::Attribute, item_name(whose, &name), Some(&attribute)).await?;
     let name = stored.split_once('/').map_or(name, |(_, name)| name.to_owned());
@@ -166,7 +166,7 @@ pub async fn set(
 }
 
 /// Succeeds also when there is no such attribute. Values that were set remain, and can no longer be changed.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfAttribute>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<AttributePath>) -> Result<HttpResponse, Problem> {
     let (whose, name) = of.checked()?;
     resources::put::<AttributeBody>(&app, site, ItemKind::Attribute, item_name(whose, &name), None).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -188,7 +188,7 @@ pub struct ValuesBody {
 pub async fn set_values(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     request: HttpRequest,
     body: Json<ValuesBody>,
 ) -> Answer<Conversation> {
@@ -200,7 +200,7 @@ pub async fn set_values(
         return Err(Problem::refused("send 1 to 16 attributes per request"));
     }
     // This comes first, so that a session of another site gets the answer "not found", whatever was sent.
-    let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     let schema: Vec<(String, AttributeBody)> = resources::all(&app, caller.site, ItemKind::Attribute).await?;
     let schema: BTreeMap<String, AttributeBody> = schema.into_iter().collect();
     let mut acts = Vec::new();
@@ -218,10 +218,10 @@ pub async fn set_values(
         acts.push((key, Act::Attribute { whose, name, value: text }));
     }
     for (key, act) in acts {
-        let what = What::Act(act);
+        let what = WriteKind::Act(act);
         // Under the same key, another value is another write.
         let part = format!("attribute {key} {}", what.name());
-        deeds.say(&part, what).await?;
+        deeds.write_event(&part, what).await?;
     }
     Ok(Json(deeds.end().await))
 }
@@ -258,9 +258,9 @@ mod tests {
         ] {
             assert_eq!(attribute.text_of(&value).ok().as_deref(), text, "{attribute:?} {value}");
         }
-        assert!(choice.fault().is_none());
+        assert!(choice.validation_error().is_none());
         for wrong in [of(Kind::Choice, &[]), of(Kind::Text, &["a"]), of(Kind::Choice, &[""])] {
-            assert!(wrong.fault().is_some(), "{wrong:?}");
+            assert!(wrong.validation_error().is_some(), "{wrong:?}");
         }
     }
 }

@@ -26,7 +26,7 @@ pub struct BlocklistView {
 
 /// The part of a path that names an entry.
 #[derive(Debug, Deserialize)]
-pub struct OfBlocked {
+pub struct BlocklistPath {
     name: String,
 }
 
@@ -39,7 +39,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<BlocklistView>
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfBlocked>,
+    of: Path<BlocklistPath>,
     body: Json<Blocked>,
 ) -> Answer<BlockedView> {
     let (name, blocked) = (resources::checked_title(&of.name)?.to_owned(), body.into_inner());
@@ -51,7 +51,7 @@ pub async fn set(
 }
 
 /// Succeeds also when there is no such entry.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfBlocked>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<BlocklistPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&of.name)?.to_owned();
     resources::put::<Blocked>(&app, site, ItemKind::Blocked, name, None).await?;
     Ok(HttpResponse::NoContent().finish())

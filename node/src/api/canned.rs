@@ -26,7 +26,7 @@ const TEXT_BYTES_MAX: usize = 8 << 10;
 
 /// The stored form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Kept {
+struct StoredReply {
     text: String,
     team: Option<TeamId>,
     agent: Option<AgentId>,
@@ -69,7 +69,7 @@ pub struct CannedBody {
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
-pub struct WhoseQuery {
+pub struct OwnerQuery {
     /// Remove the reply of this team.
     #[param(min_length = 1, max_length = 256, nullable = false)]
     team: Option<String>,
@@ -80,7 +80,7 @@ pub struct WhoseQuery {
 
 /// The part of a path that names a shortcut.
 #[derive(Debug, Deserialize)]
-pub struct OfShortcut {
+pub struct ShortcutPath {
     shortcut: String,
 }
 
@@ -108,30 +108,30 @@ fn name_for(caller: &Caller, shortcut: &str, team: Option<TeamId>, mine: bool) -
 }
 
 /// The replies that the caller may see, with their shortcuts. Their own come first.
-async fn seen(app: &App, caller: &Caller) -> Result<Vec<(String, Kept)>, Problem> {
-    let all: Vec<(String, Kept)> = resources::all(app, caller.site, ItemKind::Canned).await?;
+async fn visible_replies(app: &App, caller: &Caller) -> Result<Vec<(String, StoredReply)>, Problem> {
+    let all: Vec<(String, StoredReply)> = resources::all(app, caller.site, ItemKind::Canned).await?;
     let me = agent_of(caller);
-    let may = |kept: &Kept| kept.agent.is_none() || kept.agent == me;
-    let mut seen: Vec<(String, Kept)> =
+    let may = |kept: &StoredReply| kept.agent.is_none() || kept.agent == me;
+    let mut visible_replies: Vec<(String, StoredReply)> =
         all.into_iter().filter(|(_, kept)| may(kept)).map(|(name, kept)| (resources::own_name(&name), kept)).collect();
-    seen.sort_by_key(|(shortcut, kept)| (shortcut.clone(), kept.agent.is_none(), kept.team.is_none()));
-    Ok(seen)
+    visible_replies.sort_by_key(|(shortcut, kept)| (shortcut.clone(), kept.agent.is_none(), kept.team.is_none()));
+    Ok(visible_replies)
 }
 
 pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<CannedReplies> {
-    let view = |(shortcut, Kept { text, team, agent }): (String, Kept)| CannedView {
+    let view = |(shortcut, StoredReply { text, team, agent }): (String, StoredReply)| CannedView {
         shortcut,
         text,
         team,
         mine: agent.is_some(),
     };
-    Ok(Json(CannedReplies { canned: seen(&app, &caller).await?.into_iter().map(view).collect() }))
+    Ok(Json(CannedReplies { canned: visible_replies(&app, &caller).await?.into_iter().map(view).collect() }))
 }
 
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfShortcut>,
+    of: Path<ShortcutPath>,
     Named(body): Named<CannedBody>,
 ) -> Answer<CannedView> {
     let CannedBody { text, team, mine } = body;
@@ -140,7 +140,7 @@ pub async fn set(
         return Err(Problem::refused("text must be 1 to 8192 bytes"));
     }
     let agent = agent_of(&caller).filter(|_| mine);
-    let kept = Kept { text, team, agent };
+    let kept = StoredReply { text, team, agent };
     let stored = resources::put(&app, caller.site, ItemKind::Canned, name, Some(&kept)).await?;
     Ok(Json(CannedView { shortcut: resources::own_name(&stored), text: kept.text, team, mine }))
 }
@@ -149,12 +149,12 @@ pub async fn set(
 pub async fn remove(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfShortcut>,
-    query: Query<WhoseQuery>,
+    of: Path<ShortcutPath>,
+    query: Query<OwnerQuery>,
 ) -> Result<HttpResponse, Problem> {
     let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
     let name = name_for(&caller, &of.shortcut, team, query.mine.unwrap_or(false))?;
-    resources::put::<Kept>(&app, caller.site, ItemKind::Canned, name, None).await?;
+    resources::put::<StoredReply>(&app, caller.site, ItemKind::Canned, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -166,7 +166,7 @@ pub struct Filled {
 
 /// The part of a path that names a session and a shortcut.
 #[derive(Debug, Deserialize)]
-pub struct OfCannedIn {
+pub struct SessionCannedPath {
     session: String,
     shortcut: String,
 }
@@ -187,7 +187,7 @@ async fn teams_of(app: &App, caller: &Caller) -> Result<Vec<TeamId>, Problem> {
 }
 
 /// The first reply that is for the caller, for one of these teams or for everybody.
-fn preferred(all: Vec<Kept>, teams: &[TeamId]) -> Option<Kept> {
+fn preferred(all: Vec<StoredReply>, teams: &[TeamId]) -> Option<StoredReply> {
     all.into_iter().find(|kept| kept.team.is_none_or(|team| teams.contains(&team)))
 }
 
@@ -196,13 +196,14 @@ fn preferred(all: Vec<Kept>, teams: &[TeamId]) -> Option<Kept> {
 pub async fn filled(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfCannedIn>,
+    path: Path<SessionCannedPath>,
     query: Query<TeamQuery>,
 ) -> Answer<Filled> {
     let team = team_filter(&app, caller.site, query.team.as_deref()).await?;
     let view = own(&app, caller.site, &path.session).await?;
-    let all = seen(&app, &caller).await?.into_iter().filter(|(shortcut, _)| is_same(shortcut, &path.shortcut));
-    let all: Vec<Kept> = all.map(|(_, kept)| kept).collect();
+    let all =
+        visible_replies(&app, &caller).await?.into_iter().filter(|(shortcut, _)| is_same(shortcut, &path.shortcut));
+    let all: Vec<StoredReply> = all.map(|(_, kept)| kept).collect();
     let teams = match team {
         Some(team) => vec![team],
         None if all.iter().any(|kept| kept.team.is_some()) => teams_of(&app, &caller).await?,
@@ -239,7 +240,8 @@ mod tests {
 
     #[test]
     fn members_get_the_reply_of_their_team_before_that_for_everybody() {
-        let kept = |text: &str, team: Option<u32>| Kept { text: text.to_owned(), team: team.map(TeamId), agent: None };
+        let kept =
+            |text: &str, team: Option<u32>| StoredReply { text: text.to_owned(), team: team.map(TeamId), agent: None };
         let all = || vec![kept("of sales", Some(1)), kept("of care", Some(2)), kept("for all", None)];
         let text = |teams: &[TeamId]| preferred(all(), teams).unwrap().text;
         assert_eq!((text(&[TeamId(2)]), text(&[])), ("of care".to_owned(), "for all".to_owned()));

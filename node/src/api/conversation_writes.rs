@@ -2,7 +2,7 @@
 //! Invariant: under one `Idempotency-Key` something is done once, even if its answer was lost.
 
 use super::access::{Caller, Who};
-use super::conversations::{OfSession, call_session, done, own};
+use super::conversations::{SessionPath, call_session, done, own};
 use super::labels;
 use crate::app::App;
 use crate::backup::chunk::hex;
@@ -16,7 +16,7 @@ use crate::http::problem::Problem;
 use crate::util::secrets::{self, mint_plain_token};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
-use cluster::node::UPGRADE_FIRST;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, AttachmentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party};
 use proto::model::action::Act;
@@ -26,8 +26,8 @@ use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
 /// Longest time that an answer waits for its change to show.
-const SETTLED_WITHIN: Duration = Duration::from_secs(3);
-const SETTLED_LOOK: Duration = Duration::from_millis(20);
+const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(3);
+const ASSIGNMENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The version that lets agents open a visitor's first conversation.
 const FIRST_BY_AGENT_SINCE: u16 = 3;
@@ -138,48 +138,50 @@ pub struct SentView {
 }
 
 /// A message, or another act.
-pub enum What {
+pub enum WriteKind {
     Text { text: String, reply_to: Option<u64>, attachments: Vec<AttachmentId> },
     Act(Act),
 }
 
-impl What {
+impl WriteKind {
     /// A name for the content, so that different contents under one key are different writes. It is the same in every build.
     pub fn name(&self) -> String {
         let hash = match self {
-            What::Text { text, reply_to, attachments } => {
+            WriteKind::Text { text, reply_to, attachments } => {
                 let files: String = attachments.iter().map(|id| format!(" {id}")).collect();
                 secrets::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
             }
-            What::Act(act) => secrets::hash_token(&hex(&proto::codec::encode_bare(act))),
+            WriteKind::Act(act) => secrets::hash_token(&hex(&proto::codec::encode_bare(act))),
         };
         hex(&hash)
     }
 }
 
 impl SendBody {
-    fn what(self) -> Result<What, Problem> {
+    fn what(self) -> Result<WriteKind, Problem> {
         let SendBody { text, reply_to, attachments, choices, note, label, edit, recall, react, snooze, reopen } = self;
         if !choices.is_empty() {
             let beside = [note.is_some(), label.is_some(), edit.is_some(), recall.is_some(), react.is_some()];
             let is_alone = !beside.contains(&true) && snooze.is_none() && reopen.is_none();
             return match text.filter(|_| is_alone && reply_to.is_none() && attachments.is_empty()) {
-                Some(text) => Ok(What::Act(Act::Ask { text, choices })),
+                Some(text) => Ok(WriteKind::Act(Act::Ask { text, choices })),
                 None => Err(Problem::bad_request("choices can be sent only with text")),
             };
         }
         let has_text = text.is_some() || !attachments.is_empty();
-        let mut all: Vec<What> = Vec::new();
-        all.extend(has_text.then(|| What::Text { text: text.unwrap_or_default(), reply_to, attachments }));
-        all.extend(note.map(|NoteBody { text, mentions }| What::Act(Act::Note { text, mentions })));
-        all.extend(label.map(|LabelBody { label, on }| What::Act(Act::Label { label, on })));
-        all.extend(edit.map(|EditBody { of, text }| What::Act(Act::Edit { seq: of, text })));
-        all.extend(recall.map(|OfSeq { of }| What::Act(Act::Recall { seq: of })));
-        all.extend(react.map(|ReactBody { of, emoji, on }| What::Act(Act::React { seq: of, emoji, on })));
+        let mut all: Vec<WriteKind> = Vec::new();
+        all.extend(has_text.then(|| WriteKind::Text { text: text.unwrap_or_default(), reply_to, attachments }));
+        all.extend(note.map(|NoteBody { text, mentions }| WriteKind::Act(Act::Note { text, mentions })));
+        all.extend(label.map(|LabelBody { label, on }| WriteKind::Act(Act::Label { label, on })));
+        all.extend(edit.map(|EditBody { of, text }| WriteKind::Act(Act::Edit { seq: of, text })));
+        all.extend(recall.map(|OfSeq { of }| WriteKind::Act(Act::Recall { seq: of })));
+        all.extend(react.map(|ReactBody { of, emoji, on }| WriteKind::Act(Act::React { seq: of, emoji, on })));
         all.extend(
-            snooze.map(|SnoozeBody { conversation, until }| What::Act(Act::Snooze { conversation, until_ms: until })),
+            snooze.map(|SnoozeBody { conversation, until }| {
+                WriteKind::Act(Act::Snooze { conversation, until_ms: until })
+            }),
         );
-        all.extend(reopen.map(|ReopenBody { conversation }| What::Act(Act::Reopen { conversation })));
+        all.extend(reopen.map(|ReopenBody { conversation }| WriteKind::Act(Act::Reopen { conversation })));
         let is_one = all.len() == 1 && (has_text || reply_to.is_none());
         match all.pop().filter(|_| is_one) {
             Some(what) => Ok(what),
@@ -192,7 +194,7 @@ impl SendBody {
 }
 
 /// What a caller does in one session under one key. Each part is done once, however often the whole is repeated.
-pub struct Deeds<'a> {
+pub struct SessionWriter<'a> {
     app: &'a Data<App>,
     caller: &'a Caller,
     key: String,
@@ -203,7 +205,7 @@ pub struct Deeds<'a> {
     becomes: Option<Holder>,
 }
 
-impl<'a> Deeds<'a> {
+impl<'a> SessionWriter<'a> {
     /// Reads the key and the session.
     /// # Errors
     /// The session does not belong to the site, or cannot be read now.
@@ -212,19 +214,19 @@ impl<'a> Deeds<'a> {
         caller: &'a Caller,
         session: &str,
         request: &HttpRequest,
-    ) -> Result<Deeds<'a>, Problem> {
+    ) -> Result<SessionWriter<'a>, Problem> {
         let key = idempotency::key_of(request.headers())?.map(str::to_owned);
         let drawn = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
         let key = key.map_or_else(|| drawn().map(|token| token.expose().to_owned()), Ok)?;
         let view = own(app, caller.site, session).await?;
-        Ok(Deeds { app, caller, key, view, said: None, becomes: None })
+        Ok(SessionWriter { app, caller, key, view, said: None, becomes: None })
     }
 
     /// The session after the change. If it cannot be read, returns it as it was before, because the change itself is done.
     pub async fn end(self) -> Conversation {
         let session = self.view.session;
         let now = match self.becomes {
-            Some(becomes) => settled(self.app, session, becomes).await,
+            Some(becomes) => wait_for_assignment(self.app, session, becomes).await,
             None => of(self.app, session).await,
         };
         now.unwrap_or(self.view).shown
@@ -243,7 +245,7 @@ impl<'a> Deeds<'a> {
     /// Sends a message or another act in the caller's name.
     /// # Errors
     /// The rules forbid it.
-    pub async fn say(&mut self, part: &str, what: What) -> Result<SentView, Problem> {
+    pub async fn write_event(&mut self, part: &str, what: WriteKind) -> Result<SentView, Problem> {
         let (from, n, session, cid) = (self.caller.party(), 0, self.view.session, self.cid(part).into());
         let device = match &self.caller.who {
             Who::Agent { .. } => DEVICE.into(),
@@ -251,15 +253,15 @@ impl<'a> Deeds<'a> {
             Who::Key { .. } => format!("{DEVICE}:{}", hex(&self.caller.hash[..8])).into(),
         };
         let command = match what {
-            What::Act(Act::Label { label, on }) => {
-                let label = labels::spelled(self.app, self.caller.site, label).await;
+            WriteKind::Act(Act::Label { label, on }) => {
+                let label = labels::canonical_label(self.app, self.caller.site, label).await;
                 let (site, act) = (Some(self.caller.site), Act::Label { label, on });
                 Command::Act { session, site, from, device, n, cid, act }
             }
-            What::Text { text, reply_to, attachments } => {
+            WriteKind::Text { text, reply_to, attachments } => {
                 Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
             }
-            What::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
+            WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
         };
         match call_session(self.app, session, ShardCall::Propose(command)).await? {
             ShardReply::Sent { seq, ts_ms, dup } => {
@@ -289,7 +291,7 @@ impl<'a> Deeds<'a> {
     /// Gives the open conversation to an agent, a team, or any free agent. `note` is written first, so that the next agent finds it.
     /// # Errors
     /// The conversation belongs to somebody else, there is no such agent, or they are not online.
-    pub async fn give(
+    pub async fn transfer_to(
         &mut self,
         to: Option<AgentId>,
         team: Option<TeamId>,
@@ -316,13 +318,13 @@ impl<'a> Deeds<'a> {
             return Ok(());
         }
         if !may_all && !self.is_own() {
-            return Err(not_yours());
+            return Err(not_assignee_error());
         }
         if to.is_none() && holder.is_none() {
             return Err(Problem::refused("the conversation is not assigned: it is queued or snoozed"));
         }
         if let Some(text) = note {
-            self.say("note", What::Act(Act::Note { text, mentions: Vec::new() })).await?;
+            self.write_event("note", WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await?;
         }
         let agent = if let Party::Agent(agent) = self.caller.party() { Some(agent) } else { None };
         let (actor, seen) = (Actor { site, agent, may_all, may_overfill: false }, self.seen().max(self.view.head));
@@ -349,11 +351,11 @@ pub enum Holder {
     IsNot(Option<AgentId>),
 }
 
-/// Waits until the conversation has that holder, and returns the session. After `SETTLED_WITHIN`, returns it as it is.
+/// Waits until the conversation has that holder, and returns the session. After `ASSIGNMENT_TIMEOUT`, returns it as it is.
 /// # Errors
 /// The session cannot be read.
-pub async fn settled(app: &App, session: SessionId, becomes: Holder) -> Result<SessionView, Problem> {
-    let until = Instant::now() + SETTLED_WITHIN;
+pub async fn wait_for_assignment(app: &App, session: SessionId, becomes: Holder) -> Result<SessionView, Problem> {
+    let until = Instant::now() + ASSIGNMENT_TIMEOUT;
     loop {
         let view = of(app, session).await?;
         let is_so = match becomes {
@@ -363,28 +365,28 @@ pub async fn settled(app: &App, session: SessionId, becomes: Holder) -> Result<S
         if is_so || Instant::now() >= until {
             return Ok(view);
         }
-        tokio::time::sleep(SETTLED_LOOK).await;
+        tokio::time::sleep(ASSIGNMENT_POLL_INTERVAL).await;
     }
 }
 
 pub async fn send(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     request: HttpRequest,
     Named(body): Named<SendBody>,
 ) -> Answer<SentView> {
     let what = body.what()?;
-    if matches!(what, What::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
+    if matches!(what, WriteKind::Act(Act::Ask { .. })) && matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::refused("choices: only API keys can send choices"));
     }
-    if matches!(what, What::Act(Act::Reopen { conversation: 0 })) && app.cluster.version() < FIRST_BY_AGENT_SINCE {
-        return Err(Problem::refused(UPGRADE_FIRST));
+    if matches!(what, WriteKind::Act(Act::Reopen { conversation: 0 })) && app.cluster.version() < FIRST_BY_AGENT_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
-    let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     // Under the same key, another text is another message.
     let part = format!("say {}", what.name());
-    Ok(Json(deeds.say(&part, what).await?))
+    Ok(Json(deeds.write_event(&part, what).await?))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -403,12 +405,12 @@ pub struct CloseBody {
 pub async fn close(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     request: HttpRequest,
     body: Json<CloseBody>,
 ) -> Answer<Conversation> {
     let CloseBody { reason, seen } = body.into_inner();
-    let deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
+    let deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     deeds.close(reason, seen.unwrap_or(deeds.view.head)).await?;
     Ok(Json(deeds.end().await))
 }
@@ -430,16 +432,16 @@ pub struct TransferBody {
 pub async fn transfer(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     request: HttpRequest,
     Named(body): Named<TransferBody>,
 ) -> Answer<Conversation> {
     let TransferBody { agent, team, note } = body;
-    let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
-    deeds.give(agent, team, note).await?;
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    deeds.transfer_to(agent, team, note).await?;
     Ok(Json(deeds.end().await))
 }
 
-pub fn not_yours() -> Problem {
+pub fn not_assignee_error() -> Problem {
     Problem::new(actix_web::http::StatusCode::FORBIDDEN, "the open conversation is not assigned to you")
 }

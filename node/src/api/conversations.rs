@@ -1,7 +1,7 @@
 //! The routes to list and read a site's conversations. Invariant: a session of another site looks like one that does not exist.
 
 use crate::app::App;
-use crate::calls::session_list::{SessionsAsk, found_in};
+use crate::calls::session_list::{SessionsRequest, find_in_shard};
 pub use crate::calls::sessions::Conversation;
 use crate::calls::sessions::{SessionState, SessionView, known, of};
 use crate::calls::shards::call_shard;
@@ -65,7 +65,7 @@ pub struct ConversationLine {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<ConversationsQuery>) -> Answer<Conversations> {
-    let asked = SessionsAsk {
+    let asked = SessionsRequest {
         site: Some(site),
         state: query.state,
         agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
@@ -73,7 +73,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
         after: id_of("after", query.after.as_deref())?,
         limit: limit(query.limit)?,
     };
-    let found = found_in(&app, asked).await;
+    let found = find_in_shard(&app, asked).await;
     let line = |line: crate::calls::session_list::SessionLine| ConversationLine {
         session: line.session,
         visitor: line.visitor,
@@ -90,7 +90,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<Conversatio
 
 /// The part of a path that names a session.
 #[derive(Debug, Deserialize)]
-pub struct OfSession {
+pub struct SessionPath {
     pub session: String,
 }
 
@@ -102,7 +102,7 @@ pub async fn own(app: &App, site: SiteId, session: &str) -> Result<SessionView, 
     if view.site == site { Ok(view) } else { Err(Problem::not_found("no such session")) }
 }
 
-pub async fn one(app: Data<App>, Tenant(site): Tenant, path: Path<OfSession>) -> Answer<Conversation> {
+pub async fn one(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
     Ok(Json(own(&app, site, &path.session).await?.shown))
 }
 
@@ -132,7 +132,7 @@ pub struct HistoryView {
 pub async fn events(
     app: Data<App>,
     Tenant(site): Tenant,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     query: Query<HistoryQuery>,
 ) -> Answer<HistoryView> {
     let limit = query.limit.unwrap_or(HISTORY_LIMIT_DEFAULT);

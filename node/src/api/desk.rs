@@ -5,14 +5,14 @@ use super::rules::Rules;
 use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::meta::read_meta;
-use crate::calls::shards::{call_shard, led, read_led};
+use crate::calls::shards::{call_shard, led, read_as_leader};
 use crate::http::extractors::Answer;
 use crate::http::names::{Named, agent_of, team_of};
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, Query};
-use chat::{fault_of_seat, fault_of_team};
+use chat::{invalid_seat_field, invalid_team_field};
 use cluster::node::ClusterNode;
 use proto::client::limits::QUEUE_LIMIT_MAX;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
@@ -236,7 +236,7 @@ pub fn site_of(app: &App, name: &str) -> Result<SiteId, Problem> {
 /// This node does not lead that shard.
 pub async fn inspect(node: &ClusterNode, site: SiteId) -> Result<DeskView, Problem> {
     let shard = led(node, Target::Desk(site), "site")?;
-    let view = read_led(&shard, "site", |state, rows| state.desk(rows, site)).await?;
+    let view = read_as_leader(&shard, "site", |state, rows| state.desk(rows, site)).await?;
     let seat = |seat: chat::SeatView| SeatView {
         agent: seat.agent,
         state: seat.state.into(),
@@ -306,14 +306,14 @@ pub async fn set(app: &App, site: SiteId, command: Command, fault: Option<&'stat
 
 /// The team's part of a path.
 #[derive(Debug, Deserialize)]
-pub struct OfTeam {
+pub struct TeamPath {
     team: String,
 }
 
 /// Finds the team to set by its id or name. A new team needs an id.
 /// # Errors
 /// As `team_of`.
-pub async fn team_to_set(app: &App, site: SiteId, of: &OfTeam) -> Result<TeamId, Problem> {
+pub async fn team_to_set(app: &App, site: SiteId, of: &TeamPath) -> Result<TeamId, Problem> {
     let new = |problem: Problem| match problem.status {
         404 => Problem::not_found(format!("{}: to create a team, use an ID such as t3", problem.detail)),
         _ => problem,
@@ -325,20 +325,20 @@ pub async fn team_to_set(app: &App, site: SiteId, of: &OfTeam) -> Result<TeamId,
 /// A rule is out of range, or the site has too many teams.
 pub async fn put_team(app: &App, site: SiteId, team: TeamId, rules: Team) -> Answer<TeamView> {
     let rules = rules.rules();
-    let fault = fault_of_team(team, Some(&rules));
+    let fault = invalid_team_field(team, Some(&rules));
     set(app, site, Command::PutTeam { site, team, rules: Some(rules.clone()) }, fault).await?;
     Ok(Json(TeamView { team, rules: Team::of(rules) }))
 }
 
-pub async fn set_team(app: Data<App>, Tenant(site): Tenant, of: Path<OfTeam>, body: Json<Team>) -> Answer<TeamView> {
+pub async fn set_team(app: Data<App>, Tenant(site): Tenant, of: Path<TeamPath>, body: Json<Team>) -> Answer<TeamView> {
     let team = team_to_set(&app, site, &of).await?;
     put_team(&app, site, team, body.into_inner()).await
 }
 
 /// Succeeds also when there is no such team.
-pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, of: Path<OfTeam>) -> Result<HttpResponse, Problem> {
+pub async fn remove_team(app: Data<App>, Tenant(site): Tenant, of: Path<TeamPath>) -> Result<HttpResponse, Problem> {
     let team = team_of(&app, site, &of.team).await?;
-    set(&app, site, Command::PutTeam { site, team, rules: None }, fault_of_team(team, None)).await?;
+    set(&app, site, Command::PutTeam { site, team, rules: None }, invalid_team_field(team, None)).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -363,7 +363,7 @@ pub fn agent_to_set(app: &App, site: SiteId, of: &OfAgent) -> Result<AgentId, Pr
 /// A rule is out of range.
 pub async fn put_seat(app: &App, site: SiteId, agent: AgentId, rules: Seat) -> Answer<Seat> {
     let rules = rules.rules();
-    let fault = fault_of_seat(&rules);
+    let fault = invalid_seat_field(&rules);
     set(app, site, Command::PutSeat { site, agent, rules: rules.clone() }, fault).await?;
     Ok(Json(Seat::of(rules)))
 }

@@ -2,7 +2,7 @@
 //! Invariant: what a request leaves out stays as it is. Operators replace all of it, as in the first release.
 
 use super::desk::{
-    ChannelLimit, OfAgent, OfTeam, Seat, Team, TeamView, agent_to_set, desk_of, put_seat, put_team, team_to_set,
+    ChannelLimit, OfAgent, Seat, Team, TeamPath, TeamView, agent_to_set, desk_of, put_seat, put_team, team_to_set,
 };
 use crate::app::App;
 use crate::http::extractors::Answer;
@@ -33,7 +33,7 @@ pub struct TeamChange {
 }
 
 impl TeamChange {
-    fn over(self, now: Team) -> Team {
+    fn apply_to(self, now: Team) -> Team {
         Team {
             name: self.name.unwrap_or(now.name),
             accept_s: self.accept_s.unwrap_or(now.accept_s),
@@ -61,7 +61,7 @@ pub struct SeatChange {
 }
 
 impl SeatChange {
-    fn over(self, now: Seat) -> Seat {
+    fn apply_to(self, now: Seat) -> Seat {
         Seat {
             capacity: self.capacity.unwrap_or(now.capacity),
             channels: self.channels.unwrap_or(now.channels),
@@ -74,7 +74,7 @@ impl SeatChange {
 pub async fn set_team(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfTeam>,
+    of: Path<TeamPath>,
     body: Json<TeamChange>,
 ) -> Answer<TeamView> {
     let team = team_to_set(&app, site, &of).await?;
@@ -83,7 +83,7 @@ pub async fn set_team(
         return Err(Problem::refused("name is required for a new team"));
     }
     let now = now.unwrap_or(Team { name: String::new(), accept_s: 0, helps: false, shares: false });
-    put_team(&app, site, team, body.into_inner().over(now)).await
+    put_team(&app, site, team, body.into_inner().apply_to(now)).await
 }
 
 pub async fn set_seat(
@@ -95,5 +95,5 @@ pub async fn set_seat(
     let agent = agent_to_set(&app, site, &of)?;
     let seat = desk_of(&app, site).await?.seats.into_iter().find(|view| view.agent == agent).map(|view| view.rules);
     let unset = || Seat { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
-    put_seat(&app, site, agent, body.over(seat.unwrap_or_else(unset))).await
+    put_seat(&app, site, agent, body.apply_to(seat.unwrap_or_else(unset))).await
 }

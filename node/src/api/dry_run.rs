@@ -3,7 +3,7 @@
 use super::desk::ChannelName;
 use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
-use crate::calls::shards::{led, read_led};
+use crate::calls::shards::{led, read_as_leader};
 use crate::http::extractors::Answer;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
@@ -75,9 +75,9 @@ impl DryRunBody {
 /// Answers at the leader of the desk's shard.
 /// # Errors
 /// This node does not lead that shard.
-pub async fn dry_run_here(node: &ClusterNode, site: SiteId, body: DryRunBody) -> Result<DryRunView, Problem> {
+pub async fn local_dry_run(node: &ClusterNode, site: SiteId, body: DryRunBody) -> Result<DryRunView, Problem> {
     let (shard, asked) = (led(node, Target::Desk(site), "site")?, body.ask()?);
-    let found = read_led(&shard, "site", |state, rows| state.dry_run(rows, site, &asked)).await?;
+    let found = read_as_leader(&shard, "site", |state, rows| state.dry_run(rows, site, &asked)).await?;
     let view =
         |one: chat::TeamDryRun| TeamDryRunView { team: one.team, agent: one.agent, is_possible: one.is_possible };
     Ok(DryRunView {

@@ -1,7 +1,7 @@
 //! Lets other systems read the events of a site: page by page, with a wait for new ones, or as server-sent events.
 //! Invariant: a reader that continues from a cursor gets every later event once, and those of a session in order, even when leaders change.
 
-use super::stream_places::StreamPlace;
+use super::stream_places::StreamPermit;
 use crate::api::Caller;
 use crate::app::App;
 use crate::auth::credentials::Permit;
@@ -29,11 +29,11 @@ const LIMIT_MAX: u32 = 1_000;
 /// Longest wait for an event, in seconds.
 const WAIT_S_MAX: u64 = 60;
 /// Pause between two reads while there are no new events.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a stream for a site's own people or keys lasts. Readers then open a new one, which checks their credential again.
 const SITE_STREAM: Duration = Duration::from_secs(60);
 /// How often a stream without events sends a sign of life.
-const STILL_THERE: Duration = Duration::from_secs(15);
+const KEEP_ALIVE_COMMENT: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -94,14 +94,14 @@ fn gone(why: &str) -> Problem {
 
 /// What was read after a cursor.
 #[derive(Default)]
-struct Found {
+struct EventBatch {
     /// Each event, with the cursor after it.
     events: Vec<(EventView, String)>,
     /// A shard has more events, so the next read needs no pause.
     is_behind: bool,
 }
 
-async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) -> Result<Found, Problem> {
+async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) -> Result<EventBatch, Problem> {
     let shards = app.cluster.router.shards();
     let asked = shards.iter().zip(cursor.after.clone()).map(|(shard, after)| async move {
         call_shard(app, *shard, ShardCall::Feed { site, after: after.unwrap_or(0), limit }).await
@@ -110,7 +110,7 @@ async fn read(app: &Data<App>, site: SiteId, cursor: &mut Cursor, limit: u32) ->
     if !pages.iter().any(|page| matches!(page, ShardReply::Feed(_))) {
         return Err(Problem::unavailable("no shard has a leader right now: try again in a moment"));
     }
-    let mut found = Found::default();
+    let mut found = EventBatch::default();
     for (at, page) in pages.into_iter().enumerate() {
         // A shard without a leader is asked again with the next read.
         let ShardReply::Feed(FeedPage { items, next, head, first }) = page else { continue };
@@ -198,8 +198,8 @@ async fn page(
 ) -> Answer<Events> {
     let until = Instant::now() + wait;
     loop {
-        let Found { events, is_behind } = read(app, site, &mut cursor, limit).await?;
-        if !permit.holds(app).await {
+        let EventBatch { events, is_behind } = read(app, site, &mut cursor, limit).await?;
+        if !permit.is_still_valid(app).await {
             return Err(Problem::new(StatusCode::UNAUTHORIZED, "this credential is no longer valid"));
         }
         // The shards may have returned only events of other sites. Then there is nothing to answer yet, and no reason to wait either.
@@ -208,7 +208,7 @@ async fn page(
             return Ok(Json(Events { events, next: cursor.text() }));
         }
         if !is_behind {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }
@@ -223,12 +223,12 @@ struct Stream {
     waiting: VecDeque<Bytes>,
     told: Instant,
     permit: Permit,
-    _place: Place,
+    _place: StreamSlot,
 }
 
 /// Counts an open stream until it is dropped.
-enum Place {
-    OfSite(#[expect(dead_code, reason = "it counts until it is dropped")] StreamPlace),
+enum StreamSlot {
+    OfSite(#[expect(dead_code, reason = "it counts until it is dropped")] StreamPermit),
     OfOperators(#[expect(dead_code, reason = "it counts until it is dropped")] tokio::sync::OwnedSemaphorePermit),
 }
 
@@ -241,8 +241,8 @@ fn stream(
 ) -> Result<HttpResponse, Problem> {
     // The streams of sites and those of operators have separate limits.
     let place = match is_of_site {
-        true => app.admin.site_streams.take(site).map(Place::OfSite),
-        false => app.admin.watchers.clone().try_acquire_owned().ok().map(Place::OfOperators),
+        true => app.admin.site_streams.take(site).map(StreamSlot::OfSite),
+        false => app.admin.watchers.clone().try_acquire_owned().ok().map(StreamSlot::OfOperators),
     };
     let place =
         place.ok_or_else(|| Problem::unavailable("too many streams are open: close one, or try again later"))?;
@@ -264,7 +264,7 @@ impl Stream {
     /// The next bytes of the stream; `None` when it ends and the reader must open a new one.
     async fn next(&mut self) -> Option<Bytes> {
         loop {
-            if !self.permit.holds(&self.app).await {
+            if !self.permit.is_still_valid(&self.app).await {
                 return None;
             }
             if let Some(bytes) = self.waiting.pop_front() {
@@ -273,7 +273,7 @@ impl Stream {
             if self.until.is_some_and(|until| Instant::now() >= until) {
                 return None;
             }
-            if self.told.elapsed() >= STILL_THERE {
+            if self.told.elapsed() >= KEEP_ALIVE_COMMENT {
                 return Some(Bytes::from_static(b": still there\n\n"));
             }
             let mut is_behind = false;
@@ -289,7 +289,7 @@ impl Stream {
                 Err(_) => return None,
             }
             if self.waiting.is_empty() && !is_behind {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         }
     }

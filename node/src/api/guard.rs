@@ -27,7 +27,7 @@ use proto::peer::{ShardCall, ShardReply};
 use std::time::Duration;
 
 /// Longest wait until this node knows the credentials that others know.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The first characters of every key.
 pub const KEY_PREFIX: &str = "key.";
@@ -103,7 +103,7 @@ async fn in_meta<T>(app: &Data<App>, look: impl Fn(&MetaState) -> Option<T>) -> 
         return Ok(found);
     }
     let cluster = app.cluster.clone();
-    let is_current = app.on_raft(async move { cluster.meta_catch_up(CATCH_UP_WITHIN).await }).await;
+    let is_current = app.on_raft(async move { cluster.meta_catch_up(CATCH_UP_TIMEOUT).await }).await;
     if is_current != Some(true) {
         return Err(Problem::unavailable("this node cannot verify your credentials right now: try again"));
     }

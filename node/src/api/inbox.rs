@@ -13,7 +13,7 @@ use crate::http::paging::id_of;
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
-use crate::shard_calls::inbox::{Counts, InboxAsk, InboxFound, LINES_MAX, Lines, Place, Sort, earlier};
+use crate::shard_calls::inbox::{Counts, InboxPart, InboxRequest, LINES_MAX, Lines, Place, Sort, earlier};
 use actix_web::web::{Data, Json, Query};
 use jiff::tz::TimeZone;
 use proto::client::InboxLine;
@@ -87,7 +87,7 @@ pub struct InboxView {
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>) -> Answer<InboxView> {
-    let asked = InboxAsk {
+    let asked = InboxRequest {
         site,
         states: states(query.state.as_deref())?,
         agent: agent_filter(&app, Some(site), query.agent.as_deref())?,
@@ -105,7 +105,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     if !(1..=LINES_MAX).contains(&asked.limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
     }
-    let found: Vec<InboxFound> = ask_leaders(&app, || Ask::Inbox(asked.clone())).await?;
+    let found: Vec<InboxPart> = ask_leaders(&app, || Ask::Inbox(asked.clone())).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let has_closed = asked.states.is_empty() || asked.states.contains(&SessionState::Closed);
     let total = (!has_closed).then(|| found.iter().map(|found| found.open).sum());
@@ -114,7 +114,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
 }
 
 /// Merges the pages of all nodes into one.
-fn merge(found: Vec<InboxFound>, limit: usize) -> (Vec<InboxLine>, Option<Place>) {
+fn merge(found: Vec<InboxPart>, limit: usize) -> (Vec<InboxLine>, Option<Place>) {
     let mut next = found.iter().fold(None, |next, found| earlier(next, found.next));
     let mut lines: Vec<(Place, InboxLine)> = found.into_iter().flat_map(|found| found.lines).collect();
     lines.retain(|(place, _)| next.is_none_or(|next| *place <= next));
@@ -256,15 +256,15 @@ fn is_partial<'a>(app: &App, shards: impl Iterator<Item = &'a ShardId>) -> bool 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use chat::InboxPlace;
+    use chat::InboxPosition;
     use proto::ids::VisitorId;
     use proto::peer::search::Standing;
 
     fn place(ms: u64) -> Place {
-        Place(InboxPlace { group: 0, ms, session: SessionId(ms.into()) })
+        Place(InboxPosition { group: 0, ms, session: SessionId(ms.into()) })
     }
 
-    fn found(times: &[u64], next: Option<u64>) -> InboxFound {
+    fn found(times: &[u64], next: Option<u64>) -> InboxPart {
         let line = |ms: &u64| InboxLine {
             session: SessionId((*ms).into()),
             visitor: VisitorId(1),
@@ -288,7 +288,7 @@ mod tests {
             snoozed_until_ms: None,
         };
         let lines = times.iter().map(|ms| (place(*ms), line(ms))).collect();
-        InboxFound { shards: Vec::new(), lines, next: next.map(place), open: 0 }
+        InboxPart { shards: Vec::new(), lines, next: next.map(place), open: 0 }
     }
 
     fn times((lines, next): (Vec<InboxLine>, Option<Place>)) -> (Vec<u64>, Option<Place>) {

@@ -2,9 +2,9 @@
 //! Invariant: of several invitations at the same time one is made, and under one `Idempotency-Key` it is made once.
 
 use super::access::{Caller, Who};
-use super::conversations::OfSession;
-use super::online::{OnlineAsk, OnlineFound};
-use crate::api::conversation_writes::{Deeds, SentView, What};
+use super::conversations::SessionPath;
+use super::online::{OnlineRequest, OnlineResponse};
+use crate::api::conversation_writes::{SentView, SessionWriter, WriteKind};
 use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
 use crate::http::extractors::Answer;
@@ -36,7 +36,7 @@ pub struct InviteBody {
 pub async fn invite(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     request: HttpRequest,
     body: Json<InviteBody>,
 ) -> Answer<SentView> {
@@ -45,7 +45,7 @@ pub async fn invite(
     if !(1..=MINUTES_MAX).contains(&minutes) {
         return Err(Problem::bad_request("minutes must be 1 to 60"));
     }
-    let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     if !matches!(caller.who, Who::Agent { .. }) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "API keys cannot send invitations: sign in as an agent"));
     }
@@ -54,8 +54,8 @@ pub async fn invite(
     // refused.
     let until_ms = if is_there { now_ms() + u64::from(minutes) * MINUTE_MS } else { 0 };
     let act = Act::Invite { text: text.clone(), until_ms };
-    let part = format!("invite {}", What::Text { text, reply_to: None, attachments: Vec::new() }.name());
-    match deeds.say(&part, What::Act(act)).await {
+    let part = format!("invite {}", WriteKind::Text { text, reply_to: None, attachments: Vec::new() }.name());
+    match deeds.write_event(&part, WriteKind::Act(act)).await {
         Ok(sent) => Ok(Json(sent)),
         Err(problem) if problem.status == StatusCode::UNPROCESSABLE_ENTITY.as_u16() && !is_there => {
             Err(Problem::conflict("the visitor is not currently on the site"))
@@ -66,7 +66,7 @@ pub async fn invite(
 
 /// Whether the visitor has a page open, at any node that answers.
 async fn is_on_site(app: &App, site: SiteId, session: SessionId) -> bool {
-    let asked = OnlineAsk { site, after: session.0.checked_sub(1).map(SessionId), limit: 1 };
-    let found: Vec<(NodeId, OnlineFound)> = ask_all(app, || Ask::Online(asked.clone())).await;
+    let asked = OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1 };
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, || Ask::Online(asked.clone())).await;
     found.iter().any(|(_, found)| found.begins_with(session))
 }

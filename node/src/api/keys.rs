@@ -80,7 +80,7 @@ pub struct Keys {
 
 /// The part of a path that names a key.
 #[derive(Debug, Deserialize)]
-pub struct OfKey {
+pub struct KeyPath {
     name: String,
 }
 
@@ -121,7 +121,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Keys> {
     Ok(Json(Keys { keys }))
 }
 
-pub async fn revoke(app: Data<App>, Tenant(site): Tenant, of: Path<OfKey>) -> Result<HttpResponse, Problem> {
+pub async fn revoke(app: Data<App>, Tenant(site): Tenant, of: Path<KeyPath>) -> Result<HttpResponse, Problem> {
     if !read_meta(&app, |state| state.api_keys.values().any(|row| row.site == site && row.name == of.name))? {
         return Err(Problem::not_found("no such key"));
     }

@@ -44,7 +44,7 @@ pub struct Labels {
 
 /// The part of a path that names a label.
 #[derive(Debug, Deserialize)]
-pub struct OfLabel {
+pub struct LabelPath {
     label: String,
 }
 
@@ -57,7 +57,7 @@ fn checked(label: &str) -> Result<String, Problem> {
 }
 
 /// A label as the site spells it.
-pub async fn spelled(app: &App, site: SiteId, label: String) -> String {
+pub async fn canonical_label(app: &App, site: SiteId, label: String) -> String {
     // Without an answer of the site's desk, the label counts as it is written.
     let all: Vec<(String, SiteLabel)> = resources::all(app, site, ItemKind::Label).await.unwrap_or_default();
     text::known(all.iter().map(|(name, _)| name.as_str()), &label).map_or(label.clone(), str::to_owned)
@@ -70,7 +70,12 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Labels> {
     Ok(Json(Labels { labels }))
 }
 
-pub async fn set(app: Data<App>, Tenant(site): Tenant, of: Path<OfLabel>, body: Json<SiteLabel>) -> Answer<LabelView> {
+pub async fn set(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<LabelPath>,
+    body: Json<SiteLabel>,
+) -> Answer<LabelView> {
     let (label, body) = (checked(&of.label)?, body.into_inner());
     let is_color = body.color.strip_prefix('#').is_some_and(|digits| {
         digits.len() == 6 && digits.bytes().all(|digit| matches!(digit, b'0'..=b'9' | b'a'..=b'f'))
@@ -86,7 +91,7 @@ pub async fn set(app: Data<App>, Tenant(site): Tenant, of: Path<OfLabel>, body: 
 }
 
 /// Succeeds also when there is no such label. Conversations keep it.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfLabel>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<LabelPath>) -> Result<HttpResponse, Problem> {
     resources::put::<SiteLabel>(&app, site, ItemKind::Label, checked(&of.label)?, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

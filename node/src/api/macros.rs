@@ -3,7 +3,7 @@
 
 use super::access::Caller;
 use super::canned;
-use crate::api::conversation_writes::{Deeds, What};
+use crate::api::conversation_writes::{SessionWriter, WriteKind};
 use crate::api::resources;
 use crate::app::App;
 use crate::http::extractors::Answer;
@@ -75,19 +75,19 @@ pub struct Macros {
 
 /// The part of a path that names a macro.
 #[derive(Debug, Deserialize)]
-pub struct OfMacro {
+pub struct MacroPath {
     name: String,
 }
 
 /// The part of a path that names a session and a macro.
 #[derive(Debug, Deserialize)]
-pub struct OfMacroIn {
+pub struct SessionMacroPath {
     session: String,
     name: String,
 }
 
 impl Action {
-    fn fault(&self) -> Option<&'static str> {
+    fn validation_error(&self) -> Option<&'static str> {
         let is_text = |text: &String, max: usize| !text.trim().is_empty() && text.len() <= max;
         match self {
             Action::Say(text) | Action::Note(text) if !is_text(text, TEXT_BYTES_MAX) => {
@@ -138,15 +138,15 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<Macros> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfMacro>,
+    of: Path<MacroPath>,
     Named(body): Named<MacroBody>,
 ) -> Answer<MacroView> {
     let name = resources::checked_title(&of.name)?.to_owned();
     if !(1..=ACTIONS_MAX).contains(&body.actions.len()) {
         return Err(Problem::refused("a macro must have 1 to 16 actions"));
     }
-    if let Some(fault) = body.actions.iter().find_map(Action::fault) {
-        return Err(Problem::refused(fault));
+    if let Some(validation_error) = body.actions.iter().find_map(Action::validation_error) {
+        return Err(Problem::refused(validation_error));
     }
     if body.actions.iter().rev().skip(1).any(Action::is_last) {
         return Err(Problem::refused(
@@ -158,7 +158,7 @@ pub async fn set(
 }
 
 /// Succeeds also when there is no such macro.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfMacro>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<MacroPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&of.name)?.to_owned();
     resources::put::<MacroBody>(&app, site, ItemKind::Macro, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
@@ -173,14 +173,14 @@ pub struct MacroDone {
 pub async fn run(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfMacroIn>,
+    path: Path<SessionMacroPath>,
     request: HttpRequest,
 ) -> Answer<MacroDone> {
     let all: Vec<(String, MacroBody)> = resources::all(&app, caller.site, ItemKind::Macro).await?;
     let known = text::known(all.iter().map(|(name, _)| name.as_str()), path.name.trim());
     let found = all.iter().find(|(name, _)| known == Some(name));
     let (_, body) = found.ok_or_else(|| Problem::not_found("no such macro"))?;
-    let mut deeds = Deeds::begin(&app, &caller, &path.session, &request).await?;
+    let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
     for (at, action) in body.actions.iter().enumerate() {
         let done = act(&app, &caller, &mut deeds, &format!("m{at}."), action).await;
         done.map_err(|problem| Problem {
@@ -195,31 +195,31 @@ pub async fn run(
 async fn act(
     app: &Data<App>,
     caller: &Caller,
-    deeds: &mut Deeds<'_>,
+    deeds: &mut SessionWriter<'_>,
     part: &str,
     action: &Action,
 ) -> Result<(), Problem> {
-    let label = |label: &String, on: bool| What::Act(Act::Label { label: label.clone(), on });
+    let label = |label: &String, on: bool| WriteKind::Act(Act::Label { label: label.clone(), on });
     match action {
         Action::Say(text) => {
             let text = canned::fill(app, caller, &deeds.view, text)?;
-            deeds.say(part, What::Text { text, reply_to: None, attachments: Vec::new() }).await.map(drop)
+            deeds.write_event(part, WriteKind::Text { text, reply_to: None, attachments: Vec::new() }).await.map(drop)
         }
         Action::Note(text) => {
             let text = canned::fill(app, caller, &deeds.view, text)?;
-            deeds.say(part, What::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
+            deeds.write_event(part, WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await.map(drop)
         }
-        Action::Label(text) => deeds.say(part, label(text, true)).await.map(drop),
-        Action::Unlabel(text) => deeds.say(part, label(text, false)).await.map(drop),
+        Action::Label(text) => deeds.write_event(part, label(text, true)).await.map(drop),
+        Action::Unlabel(text) => deeds.write_event(part, label(text, false)).await.map(drop),
         Action::Snooze(seconds) => {
             let Some(conversation) = deeds.view.conversation else { return Err(crate::calls::sessions::closed()) };
             let until_ms = now_ms() + u64::from(*seconds) * 1_000;
-            deeds.say(part, What::Act(Act::Snooze { conversation, until_ms })).await.map(drop)
+            deeds.write_event(part, WriteKind::Act(Act::Snooze { conversation, until_ms })).await.map(drop)
         }
         Action::Transfer(to) => {
             let agent = id_of("agent", to.agent.as_deref())?;
             let team = id_of("team", to.team.as_deref())?;
-            deeds.give(agent, team, None).await
+            deeds.transfer_to(agent, team, None).await
         }
         // Only as far as the macro's own messages: a later repetition must not close another conversation.
         Action::Close(reason) => deeds.close(reason.clone(), deeds.seen()).await,
@@ -233,10 +233,10 @@ mod tests {
     #[test]
     fn an_action_is_one_word_and_what_it_needs_and_faults_are_named() {
         let read = |text: &str| serde_json::from_str::<Action>(text);
-        let say = read(r#"{"say":"Hello {{visitor.name}}"}"#).unwrap();
-        assert_eq!((say.fault(), say.is_last(), say.name()), (None, false, "say"));
+        let write_event = read(r#"{"say":"Hello {{visitor.name}}"}"#).unwrap();
+        assert_eq!((write_event.validation_error(), write_event.is_last(), write_event.name()), (None, false, "say"));
         let to = read(r#"{"transfer":{"team":"t2"}}"#).unwrap();
-        assert!(to.fault().is_none() && to.is_last());
+        assert!(to.validation_error().is_none() && to.is_last());
         for wrong in [r#"{"shout":"x"}"#, r#"{"say":1}"#, r#"{"transfer":{"to":"t2"}}"#, r#""say""#] {
             assert!(read(wrong).is_err(), "{wrong}");
         }
@@ -248,9 +248,9 @@ mod tests {
             r#"{"transfer":{"team":"a1"}}"#,
             r#"{"transfer":{"agent":"ann"}}"#,
         ] {
-            assert!(read(faulty).unwrap().fault().is_some(), "{faulty}");
+            assert!(read(faulty).unwrap().validation_error().is_some(), "{faulty}");
         }
         let long = Action::Close("x".repeat(chat::limits::REASON_BYTES_MAX + 1));
-        assert!(long.fault().is_some());
+        assert!(long.validation_error().is_some());
     }
 }

@@ -3,7 +3,7 @@
 
 use super::Caller;
 use super::appearance::check_unchanged;
-use super::conversations::{OfSession, call_session, own};
+use super::conversations::{SessionPath, call_session, own};
 use crate::app::App;
 use crate::audit;
 use crate::calls::meta::{catch_up, propose};
@@ -38,7 +38,7 @@ const FORM_AFTER_S: u32 = 60;
 /// Shortest and longest such times, in seconds.
 const AFTER_S: std::ops::RangeInclusive<u32> = 2..=604_800;
 /// Longest wait for the SMTP server when somebody tests the settings.
-const TEST_WITHIN: Duration = Duration::from_secs(60);
+const TEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Most e-mails of each shard in one answer.
 const QUEUE_MAX: u32 = 200;
 
@@ -103,7 +103,7 @@ fn rules_of(app: &App, site: SiteId) -> Result<EmailRules, Problem> {
     Ok(rules)
 }
 
-fn told(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
+fn to_response(app: &App, site: SiteId) -> Result<HttpResponse, Problem> {
     let rules = rules_of(app, site)?;
     let tag = tag_of(&rules);
     let EmailRules { on, missed_after_s, forms_to, form_after_s, sender, base_url, language, .. } = rules;
@@ -122,7 +122,7 @@ fn tag_of(rules: &EmailRules) -> String {
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, Problem> {
-    told(&app, site)
+    to_response(&app, site)
 }
 
 /// Changes the settings. With `If-Match`, only if they still have that `ETag`.
@@ -147,7 +147,7 @@ pub async fn set(
         Some(Language::English) => EmailLanguage::English,
         Some(Language::Chinese) => EmailLanguage::Chinese,
     };
-    fault_of(&rules).map_or(Ok(()), |fault| Err(Problem::bad_request(fault)))?;
+    validation_error(&rules).map_or(Ok(()), |fault| Err(Problem::bad_request(fault)))?;
     let begins = |is: fn(&EmailRules) -> bool| is(&rules) && !is(&before);
     if begins(|rules| rules.on)
         || begins(|rules| rules.missed_after_s > 0)
@@ -157,11 +157,11 @@ pub async fn set(
     }
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Email { rules } }).await?;
     catch_up(&app).await;
-    told(&app, site)
+    to_response(&app, site)
 }
 
 /// Why the settings cannot work; `None` when they can.
-fn fault_of(rules: &EmailRules) -> Option<&'static str> {
+fn validation_error(rules: &EmailRules) -> Option<&'static str> {
     let is_time = |after_s: u32| AFTER_S.contains(&after_s);
     let is_url = |text: &str| {
         let url = text.parse::<Url>().ok().filter(|_| text.is_ascii() && text.len() <= EMAIL_ADDRESS_BYTES_MAX);
@@ -226,7 +226,7 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
     let clock = SiteClock::default();
     let site = Site { id: site, name: &name, rules: &rules, clock: &clock, replies_to: None };
     let message = email::test(mailer.from(), &site, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
-    let why = match tokio::time::timeout(TEST_WITHIN, mailer.send(message, None, false)).await {
+    let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, None, false)).await {
         Ok(sent) => sent.err().map(|failed| failed.why),
         Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),
     };
@@ -252,7 +252,7 @@ pub async fn transcript(
     app: Data<App>,
     caller: ReqData<Caller>,
     request: HttpRequest,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<TranscriptBody>,
 ) -> Result<HttpResponse, Problem> {
     let view = own(&app, caller.site, &path.session).await?;
@@ -270,7 +270,14 @@ pub async fn transcript(
         note_transcript(&app, &caller, &request, receiver).await?;
     }
     // The address is part of the order: the visitor's address may change, and the audit log names this one.
-    email::order(&app, &view, receiver.map(|to| to.to_string()), email::Wanted::of(conversation, whole), false).await?;
+    email::order(
+        &app,
+        &view,
+        receiver.map(|to| to.to_string()),
+        email::TranscriptRange::of(conversation, whole),
+        false,
+    )
+    .await?;
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -278,7 +285,7 @@ pub async fn transcript(
 async fn note_transcript(app: &App, caller: &Caller, request: &HttpRequest, to: &Address) -> Result<(), Problem> {
     let actor = caller.actor();
     let act = AuditAct {
-        act: audit::draw_act().map_err(|_| Problem::fault("failed to generate random bytes"))?,
+        act: audit::new_action_id().map_err(|_| Problem::fault("failed to generate random bytes"))?,
         phase: AuditPhase::Told { status: StatusCode::NO_CONTENT.as_u16() },
         who: actor.who,
         role: actor.role.to_owned(),
@@ -349,8 +356,8 @@ pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
         async move { call_shard(&app, shard, ShardCall::Emails { site, limit: QUEUE_MAX }).await }
     });
     let mut queue = Queue { emails: Vec::new(), total: 0, partial: false };
-    for told in futures_util::future::join_all(asked).await {
-        match told {
+    for to_response in futures_util::future::join_all(asked).await {
+        match to_response {
             ShardReply::Emails { emails, total } => {
                 queue.emails.extend(emails.into_iter().map(Queued::from));
                 queue.total += total;
@@ -363,7 +370,7 @@ pub async fn queue(app: Data<App>, Tenant(site): Tenant) -> Answer<Queue> {
 
 /// The part of a path that names an e-mail.
 #[derive(Debug, Deserialize)]
-pub struct OfEmail {
+pub struct EmailPath {
     session: String,
     number: u64,
 }
@@ -371,7 +378,7 @@ pub struct OfEmail {
 async fn decide(
     app: &App,
     site: SiteId,
-    of: &OfEmail,
+    of: &EmailPath,
     change: impl Fn(SessionId, u64) -> EmailChange,
 ) -> Result<HttpResponse, Problem> {
     own(app, site, &of.session).await?;
@@ -382,12 +389,12 @@ async fn decide(
 }
 
 /// Succeeds also when there is no such dead e-mail.
-pub async fn retry(app: Data<App>, Tenant(site): Tenant, of: Path<OfEmail>) -> Result<HttpResponse, Problem> {
+pub async fn retry(app: Data<App>, Tenant(site): Tenant, of: Path<EmailPath>) -> Result<HttpResponse, Problem> {
     decide(&app, site, &of, |session, number| EmailChange::Again { session, number }).await
 }
 
 /// Succeeds also when there is no such e-mail.
-pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<OfEmail>) -> Result<HttpResponse, Problem> {
+pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<EmailPath>) -> Result<HttpResponse, Problem> {
     decide(&app, site, &of, |session, number| EmailChange::Forget { session, number }).await
 }
 
@@ -404,7 +411,7 @@ mod tests {
             base_url: "https://chat.example.com/desk".into(),
             ..EmailRules::default()
         };
-        assert_eq!(fault_of(&good), None);
+        assert_eq!(validation_error(&good), None);
         let faulty: [(EmailRules, &str); 8] = [
             (EmailRules { missed_after_s: 1, ..good.clone() }, "missed_after_s"),
             (EmailRules { form_after_s: 0, ..good.clone() }, "form_after_s"),
@@ -416,7 +423,7 @@ mod tests {
             (EmailRules { base_url: String::new(), ..good }, "base_url"),
         ];
         for (rules, part) in faulty {
-            assert!(fault_of(&rules).is_some_and(|fault| fault.contains(part)), "{rules:?}");
+            assert!(validation_error(&rules).is_some_and(|fault| fault.contains(part)), "{rules:?}");
         }
     }
 }

@@ -6,7 +6,7 @@ use super::transcript::clock_of;
 use crate::app::App;
 use crate::attachments::is_form;
 use crate::calls::sessions::SessionView;
-use crate::email::{self, Places, Site};
+use crate::email::{self, InboundSlots, Site};
 use crate::extensions::NodeHost;
 use crate::http::extractors::{Answer, read_body};
 use crate::http::problem::Problem;
@@ -24,7 +24,7 @@ use utoipa::ToSchema;
 /// Where replies are sent. Mailgun sends raw emails only to URLs that end with `mime`.
 pub const PATH: &str = "/v1/mail/inbound/mime";
 
-static PLACES: Places = Places::new();
+static PLACES: InboundSlots = InboundSlots::new();
 /// Largest email, in bytes. Gmail sends up to 25 MiB of files, which the encoding makes longer by more than a third.
 const EMAIL_BYTES_MAX: usize = 36 << 20;
 

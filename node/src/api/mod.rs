@@ -59,13 +59,13 @@ mod guide_tests;
 
 pub use access::{Access, Caller, SCOPES, Scope, Who, role_name};
 pub(crate) use accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
-pub use accounts::{Logins, logins_here};
+pub use accounts::{Logins, local_logins};
 pub use appearance::{Appearance, has_tag, of_site as appearance_of, tag_of};
-pub(crate) use conversation_writes::{Holder, settled};
+pub(crate) use conversation_writes::{Holder, wait_for_assignment};
 pub(crate) use conversations::done;
-pub(crate) use dry_run::{DryRunBody, dry_run_here};
+pub(crate) use dry_run::{DryRunBody, local_dry_run};
 pub use guard::caller_of;
-pub use online::{OnlineAsk, OnlineFound, blocked_here, on_this_node};
+pub use online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
 pub(crate) use password_links::{
     LINK_PATH, LinkBody, MadeLink, new_link, revoke_before as revoke_link_before, use_link,
 };
@@ -73,7 +73,7 @@ pub use profile::{ProfileView, number_of as picture_number};
 pub use reports::median_response_ms;
 pub(crate) use resources::remove_all as remove_resources;
 pub use routes::table;
-pub use seat::{SeatOfMine, seat_here};
+pub use seat::{SeatOfMine, local_seat};
 pub(crate) use setup::{SETUP_PATH, SetupBody, set_up};
 pub(crate) use visitors::forget_all as forget_visitor;
 
@@ -92,7 +92,7 @@ use utoipa::openapi::OpenApi;
 pub fn document() -> OpenApi {
     let about = "Authenticate with an agent's token (POST /v1/agents/login) or an API key. The \
         credential determines the site. See docs/REST.md.";
-    let mut document = of_table("Everdesk API", about, &table(), |route| route.access.sentence());
+    let mut document = of_table("Everdesk API", about, &table(), |route| route.access.description());
     let routes = open_routes();
     let mut open = of_table("Everdesk API", about, &routes, |route| format!("Available to {}.", route.access.who()));
     for route in routes.iter().filter(|route| route.access == Open::Everybody) {

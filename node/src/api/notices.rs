@@ -5,7 +5,7 @@ use super::access::Caller;
 use super::conversations::done;
 use crate::app::App;
 use crate::auth::credentials::Credential;
-use crate::calls::ask::{Ask, ask_heard};
+use crate::calls::ask::{Ask, ask_responsive};
 use crate::calls::meta::read_meta;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
@@ -13,7 +13,7 @@ use crate::notices::{self, Browser, BrowserKeys};
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, ReqData};
-use cluster::node::UPGRADE_FIRST;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use proto::ids::{AgentId, NodeId};
 use proto::model::resources::ItemKind;
@@ -26,7 +26,7 @@ use utoipa::ToSchema;
 /// Longest address at a push service, in bytes.
 const ENDPOINT_BYTES_MAX: usize = 2_048;
 /// Longest wait until the other nodes know that an agent allows notices. Those that do not answer learn it later.
-const KNOWN_WITHIN: Duration = Duration::from_secs(1);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The push notification settings of a login.
 #[derive(Debug, Serialize, ToSchema)]
@@ -62,7 +62,7 @@ pub struct PushKeys {
 /// The agent, the generation of their account, and the name of the login.
 fn login_of(app: &App, caller: &Caller) -> Result<(AgentId, u32, String), Problem> {
     if ItemKind::PushSubscription.version() > app.cluster.version() {
-        return Err(Problem::unavailable(UPGRADE_FIRST));
+        return Err(Problem::unavailable(UPGRADE_PENDING_TEXT));
     }
     match caller.credential {
         Credential::Login { agent, generation, token } => Ok((agent, generation, notices::login_text(&token))),
@@ -102,7 +102,7 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) 
     });
     let (key, reply) = kept.await.flatten().ok_or_else(no_leader)?;
     done(reply)?;
-    let _told: Vec<(NodeId, ())> = ask_heard(&app, || Ask::WantNotices { agent }, KNOWN_WITHIN).await;
+    let _told: Vec<(NodeId, ())> = ask_responsive(&app, || Ask::WantNotices { agent }, PROPAGATION_TIMEOUT).await;
     Ok(Json(PushView { key, on: true }))
 }
 

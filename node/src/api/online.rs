@@ -25,7 +25,7 @@ const LIMIT_DEFAULT: usize = 100;
 
 /// Asks one node for visitors of a site.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct OnlineAsk {
+pub struct OnlineRequest {
     pub site: SiteId,
     pub after: Option<SessionId>,
     pub limit: usize,
@@ -33,12 +33,12 @@ pub struct OnlineAsk {
 
 /// The visitors that one node knows.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct OnlineFound {
+pub struct OnlineResponse {
     visitors: Vec<Online>,
     count: u64,
 }
 
-impl OnlineFound {
+impl OnlineResponse {
     /// Whether this session is the first that was found.
     pub fn begins_with(&self, session: SessionId) -> bool {
         self.visitors.first().is_some_and(|online| online.session == session)
@@ -102,9 +102,9 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
         return Err(Problem::bad_request("limit must be 1 to 1000"));
     }
     let after = crate::http::paging::id_of("after", query.after.as_deref())?;
-    let asked = OnlineAsk { site, after, limit: limit + 1 };
+    let asked = OnlineRequest { site, after, limit: limit + 1 };
     let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
-    let found: Vec<(NodeId, OnlineFound)> = ask_all(&app, || Ask::Online(asked.clone())).await;
+    let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, || Ask::Online(asked.clone())).await;
     let (mut all, mut count) = (BTreeMap::new(), 0);
     let partial = found.len() < nodes;
     for (_, found) in found {
@@ -134,7 +134,7 @@ async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
 }
 
 /// Those of the sessions whose visitor is blocked, in the shards that this node leads.
-pub fn blocked_here(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<SessionId> {
+pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<SessionId> {
     let (shards, now_ms) = (node.router.locals(), cluster::shard::now_ms());
     sessions.retain(|session| {
         let id = node.router.shard_of(Target::Session(*session));
@@ -146,7 +146,7 @@ pub fn blocked_here(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Ses
 }
 
 /// The visitors who are connected to this node.
-pub fn on_this_node(local: &Local, ask: &OnlineAsk) -> OnlineFound {
+pub fn on_this_node(local: &Local, ask: &OnlineRequest) -> OnlineResponse {
     let mut all = BTreeMap::new();
     local.hub.each_socket(|socket| {
         if let Some(online) = of_socket(socket, ask.site) {
@@ -155,7 +155,7 @@ pub fn on_this_node(local: &Local, ask: &OnlineAsk) -> OnlineFound {
     });
     let count = all.len() as u64;
     let behind = all.into_values().filter(|online| ask.after.is_none_or(|after| online.session > after));
-    OnlineFound { visitors: behind.take(ask.limit.min(LIMIT_MAX + 1)).collect(), count }
+    OnlineResponse { visitors: behind.take(ask.limit.min(LIMIT_MAX + 1)).collect(), count }
 }
 
 /// Adds a visitor or another tab of theirs. The tab that reported last says where the visitor is.

@@ -34,7 +34,7 @@ pub const LINK_PATH: &str = "/v1/agents/password";
 /// How long a link is valid, in milliseconds.
 const LINK_MS: u64 = 3 * 86_400_000;
 /// Longest wait until this node knows what other nodes have changed.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The first word of a link.
 const LINK_KIND: &str = "invite";
 /// Length of a stamp, in bytes.
@@ -144,7 +144,7 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
 /// Checks a link against the newest state of the meta group, and returns its site.
 async fn check(app: &App, link: &str) -> Result<SiteId, Problem> {
     let node = app.cluster.clone();
-    if app.on_raft(async move { node.meta_catch_up(CATCH_UP_WITHIN).await }).await != Some(true) {
+    if app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
     }
     read_meta(app, |state| account_of(state, now_ms(), link).map(|row| row.site))?.ok_or_else(|| {

@@ -12,7 +12,7 @@ use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query, ReqData};
-use cluster::node::UPGRADE_FIRST;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use proto::ids::AgentId;
 use proto::log::command::{AccountChange, AgentRole, MetaCommand};
@@ -50,7 +50,7 @@ pub async fn me(app: Data<App>, caller: ReqData<Caller>) -> Answer<Me> {
     let of = |agent: AgentId| read_meta(&app, |state| AgentView::of(state, agent));
     Ok(Json(match who {
         Who::Agent { agent, role } => {
-            let cluster_page = if role == AgentRole::Owner { cluster_page_here(&app)? } else { None };
+            let cluster_page = if role == AgentRole::Owner { local_cluster_page(&app)? } else { None };
             let password_link_expires_ms = read_meta(&app, |state| state.link_expires_ms(now_ms(), agent))?;
             Me { site: name, agent: of(agent)?, key: None, cluster_page, password_link_expires_ms }
         }
@@ -61,7 +61,7 @@ pub async fn me(app: Data<App>, caller: ReqData<Caller>) -> Answer<Me> {
     }))
 }
 
-fn cluster_page_here(app: &App) -> Result<Option<String>, Problem> {
+fn local_cluster_page(app: &App) -> Result<Option<String>, Problem> {
     let me = app.cluster.me;
     let admin = read_meta(app, |state| state.nodes.get(&me).map(|row| row.address.admin.clone()))?;
     Ok(admin.and_then(|admin| cluster_page(&admin)))
@@ -123,11 +123,11 @@ pub async fn add_agent(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPe
     // Before version 2, agents can only be added in this way.
     let site = read_meta(&app, |state| state.sites.get(&caller.site).map(|row| row.name.clone()))?;
     let site = site.ok_or_else(|| Problem::not_found("no such site"))?;
-    let Some(password) = password else { return Err(Problem::unavailable(UPGRADE_FIRST)) };
+    let Some(password) = password else { return Err(Problem::unavailable(UPGRADE_PENDING_TEXT)) };
     make_agent(&app, Queue::Site(caller.site), site, name, password).await
 }
 
-pub(super) fn above() -> Problem {
+pub(super) fn higher_role_error() -> Problem {
     Problem::new(StatusCode::FORBIDDEN, "that agent has a higher role than yours")
 }
 
@@ -151,7 +151,7 @@ pub async fn set_role(
     let (_, before) = known.filter(|(site, _)| *site == caller.site).ok_or_else(no_agent)?;
     let role: Role = body.role;
     if before.max(AgentRole::from(role)) > caller.role() {
-        return Err(above());
+        return Err(higher_role_error());
     }
     if app.cluster.version() >= 2 {
         let by = accounts::changed_by(&caller);

@@ -3,7 +3,7 @@
 
 use super::access::{Caller, Who};
 use crate::app::App;
-use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, file_in, portrait};
+use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, extract_file, portrait};
 use crate::calls::meta::{catch_up, propose, read_meta};
 use crate::calls::shards::call_shard;
 use crate::http::extractors::{Answer, read_body};
@@ -14,7 +14,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Payload, ReqData};
 use base64ct::{Base64, Encoding};
 use cluster::meta::AgentProfileRow;
-use cluster::node::UPGRADE_FIRST;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, Command, MetaCommand, SiteChange, Target};
 use proto::model::resources::ItemKind;
@@ -25,7 +25,7 @@ use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Longest time for uploading a picture.
-const UPLOAD_WITHIN: Duration = Duration::from_secs(30);
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An agent's public profile.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -83,18 +83,18 @@ async fn named(app: &App, caller: &Caller, of: &OfAgent, to_change: bool) -> Res
     Ok(agent)
 }
 
-fn told(app: &App, agent: AgentId) -> Answer<ProfileView> {
+fn profile_view(app: &App, agent: AgentId) -> Answer<ProfileView> {
     read_meta(app, |state| Json(ProfileView::of(agent, state.profiles.get(&agent))))
 }
 
 async fn rename(app: &App, site: SiteId, agent: AgentId, body: ProfileBody) -> Answer<ProfileView> {
     let change = SiteChange::AgentName { agent, name: body.name };
     propose(app, MetaCommand::ConfigureSite { site, change }).await?;
-    told(app, agent)
+    profile_view(app, agent)
 }
 
 pub async fn mine(app: Data<App>, caller: ReqData<Caller>) -> Answer<ProfileView> {
-    told(&app, own(&caller)?)
+    profile_view(&app, own(&caller)?)
 }
 
 pub async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<ProfileBody>) -> Answer<ProfileView> {
@@ -102,7 +102,7 @@ pub async fn set_mine(app: Data<App>, caller: ReqData<Caller>, body: Json<Profil
 }
 
 pub async fn show(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) -> Answer<ProfileView> {
-    told(&app, named(&app, &caller, &of, false).await?)
+    profile_view(&app, named(&app, &caller, &of, false).await?)
 }
 
 pub async fn set(
@@ -122,7 +122,7 @@ pub async fn set_my_picture(
     body: Payload,
 ) -> Answer<ProfileView> {
     let agent = own(&caller)?;
-    repaint(&app, &caller, agent, &request, body).await
+    store_picture(&app, &caller, agent, &request, body).await
 }
 
 pub async fn set_picture(
@@ -133,11 +133,11 @@ pub async fn set_picture(
     body: Payload,
 ) -> Answer<ProfileView> {
     let agent = named(&app, &caller, &of, true).await?;
-    repaint(&app, &caller, agent, &request, body).await
+    store_picture(&app, &caller, agent, &request, body).await
 }
 
 /// Stores the body as the agent's picture. An empty body removes the picture.
-async fn repaint(
+async fn store_picture(
     app: &Data<App>,
     caller: &Caller,
     agent: AgentId,
@@ -145,7 +145,7 @@ async fn repaint(
     body: Payload,
 ) -> Answer<ProfileView> {
     if ItemKind::Picture.version() > app.cluster.version() {
-        return Err(Problem::refused(UPGRADE_FIRST));
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let site = caller.site;
     let mut room = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
@@ -153,10 +153,10 @@ async fn repaint(
         let detail = format!("the picture must be at most {PORTRAIT_UPLOAD_BYTES_MAX} bytes: upload a smaller one");
         Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
     };
-    let reading = tokio::time::timeout(UPLOAD_WITHIN, read_body(request, body, PORTRAIT_UPLOAD_BYTES_MAX, |_| Ok(())));
-    let late = |_| Problem::bad_request(format!("the picture upload timed out after {} s", UPLOAD_WITHIN.as_secs()));
+    let reading = tokio::time::timeout(UPLOAD_TIMEOUT, read_body(request, body, PORTRAIT_UPLOAD_BYTES_MAX, |_| Ok(())));
+    let late = |_| Problem::bad_request(format!("the picture upload timed out after {} s", UPLOAD_TIMEOUT.as_secs()));
     let bytes = reading.await.map_err(late)??.ok_or_else(too_large)?;
-    let (_, bytes) = file_in(request, bytes).await?;
+    let (_, bytes) = extract_file(request, bytes).await?;
     let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes.into()).await?) };
     let number = picture.as_deref().map(number_of);
     let text = picture.map(|bytes| Base64::encode_string(&bytes));
@@ -169,7 +169,7 @@ async fn repaint(
     if text.is_none() {
         keep(app, site, agent, None).await?;
     }
-    told(app, agent)
+    profile_view(app, agent)
 }
 
 /// The part of the picture's hash that is used in its address.

@@ -172,8 +172,8 @@ impl RowView {
         cell("time", self.time.clone());
         cell("team", self.team.map(|team| team.to_string()));
         cell("agent", self.agent.map(|agent| agent.to_string()));
-        cell("name", self.name.as_deref().map(harmless));
-        cell("label", self.label.as_deref().map(harmless));
+        cell("name", self.name.as_deref().map(escape_formula));
+        cell("label", self.label.as_deref().map(escape_formula));
         let counts = [
             ("opened", self.opened),
             ("reopened", self.reopened),
@@ -219,7 +219,7 @@ impl RowView {
 
 /// Changes a text so that no spreadsheet takes it for a formula.
 /// Source: OWASP, CSV injection.
-fn harmless(text: &str) -> String {
+fn escape_formula(text: &str) -> String {
     let is_formula = text.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\n']);
     if is_formula { format!("'{text}") } else { text.to_owned() }
 }

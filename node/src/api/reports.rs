@@ -20,7 +20,7 @@ use actix_web::{HttpRequest, HttpResponse};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use proto::ids::{AgentId, ShardId, SiteId, TeamId};
-use proto::peer::report::{Figures, HOUR_MS, ReportAsk, ReportKind, ReportSum};
+use proto::peer::report::{Figures, HOUR_MS, ReportKind, ReportRequest, ReportSum};
 use proto::peer::{ShardCall, ShardReply};
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -87,7 +87,7 @@ pub enum By {
 }
 
 /// The query after it was checked.
-struct Asked {
+struct CheckedQuery {
     by: By,
     unit: Unit,
     kind: ReportKind,
@@ -106,7 +106,7 @@ impl ReportQuery {
         Ok(ReportQuery { team, agent, ..self })
     }
 
-    fn read(&self) -> Result<Asked, Problem> {
+    fn read(&self) -> Result<CheckedQuery, Problem> {
         let (mut by, mut apart) = (None, None);
         for word in self.group_by.iter().flat_map(|words| words.split(',')) {
             let was_named = match word {
@@ -142,7 +142,7 @@ impl ReportQuery {
         };
         let is_apart = id.is_none() && self.label.is_none() && kind != ReportKind::Site;
         let (by, unit) = (by.unwrap_or(By::All), Unit::Hour);
-        Ok(Asked { by, unit, kind, id, label: self.label.clone(), is_apart })
+        Ok(CheckedQuery { by, unit, kind, id, label: self.label.clone(), is_apart })
     }
 
     /// True if a time of the query is a date or time of the zone.
@@ -157,7 +157,7 @@ impl ReportQuery {
     }
 
     /// The first unit of time, and the one after the last.
-    fn range(&self, asked: &Asked, now_ms: u64, zone: &TimeZone) -> Result<(u32, u32), Problem> {
+    fn range(&self, asked: &CheckedQuery, now_ms: u64, zone: &TimeZone) -> Result<(u32, u32), Problem> {
         let (from, to) = self.times(now_ms, zone);
         let end = u32::try_from(to.div_ceil(asked.unit.ms())).unwrap_or(u32::MAX);
         let first = u32::try_from(from / asked.unit.ms()).unwrap_or(u32::MAX);
@@ -181,7 +181,7 @@ pub async fn summary(
     let query = query.into_inner().with_ids(&app, site).await?;
     let mut asked = query.read()?;
     if let Some(label) = asked.label.take() {
-        asked.label = Some(labels::spelled(&app, site, label).await);
+        asked.label = Some(labels::canonical_label(&app, site, label).await);
     }
     let now_ms = cluster::shard::now_ms();
     let zone = zone_of(&app, site, &query, &asked).await?;
@@ -231,7 +231,7 @@ fn wants_csv(query: &ReportQuery, request: &HttpRequest) -> bool {
     query.format.map_or(named, |format| format == Format::Csv)
 }
 
-async fn zone_of(app: &Data<App>, site: SiteId, query: &ReportQuery, asked: &Asked) -> Result<String, Problem> {
+async fn zone_of(app: &Data<App>, site: SiteId, query: &ReportQuery, asked: &CheckedQuery) -> Result<String, Problem> {
     if let Some(zone) = &query.zone {
         return Ok(zone.clone());
     }
@@ -265,14 +265,14 @@ type Sums = BTreeMap<(u32, u128), (String, Figures)>;
 async fn gather(
     app: &Data<App>,
     site: SiteId,
-    asked: &Asked,
+    asked: &CheckedQuery,
     starts: &[u32],
     end: u32,
     now_ms: u64,
 ) -> Result<(Sums, Vec<ShardId>), Problem> {
     let (kind, id, label, starts) = (asked.kind, asked.id, asked.label.clone(), starts.to_vec());
     let from = starts.first().copied().unwrap_or(end);
-    let ask = ReportAsk { site, kind, id, label, starts, end, from, now_ms };
+    let ask = ReportRequest { site, kind, id, label, starts, end, from, now_ms };
     let unit = asked.unit;
     let asks = app.cluster.router.shards().into_iter().map(|shard| {
         let (app, ask) = (app.clone(), ask.clone());
@@ -310,7 +310,12 @@ fn add(sums: &mut Sums, told: ReportSum) -> Result<(), Problem> {
 }
 
 /// Reads all pages of a shard; `None` when it does not answer.
-async fn of_shard(app: &Data<App>, shard: ShardId, mut ask: ReportAsk, unit: Unit) -> Result<Option<Sums>, Problem> {
+async fn of_shard(
+    app: &Data<App>,
+    shard: ShardId,
+    mut ask: ReportRequest,
+    unit: Unit,
+) -> Result<Option<Sums>, Problem> {
     let mut all = Sums::new();
     loop {
         let asked = Box::new(ask.clone());
@@ -333,7 +338,7 @@ async fn of_shard(app: &Data<App>, shard: ShardId, mut ask: ReportAsk, unit: Uni
 /// The rows of the answer. A report about one thing has a row for each period, even if nothing happened.
 fn rows_of(
     app: &App,
-    asked: &Asked,
+    asked: &CheckedQuery,
     starts: &[u32],
     end: u32,
     zone: &TimeZone,

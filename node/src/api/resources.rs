@@ -7,7 +7,7 @@ use crate::calls::meta::read_meta;
 use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;
 use chat::text::known;
-use cluster::node::UPGRADE_FIRST;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
 use proto::model::resources::{Item, ItemKind};
@@ -16,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 /// Longest name that people give. With an agent's id before it, it must fit what a shard takes.
-const PEOPLES_NAME_BYTES_MAX: usize = 100;
+const TITLE_BYTES_MAX: usize = 100;
 
 /// All entries of a kind, by name.
 /// # Errors
@@ -55,7 +55,7 @@ pub async fn put<T: Serialize>(
         return Err(Problem::refused("the item must be at most 16384 bytes in total"));
     }
     if kind.version() > app.cluster.version() {
-        return Err(Problem::refused(UPGRADE_FIRST));
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
     let stored = remove_orphans(app, site, kind).await?;
     let name = known(stored.iter().map(|item| item.name.as_str()), &name).map_or(name.clone(), str::to_owned);
@@ -128,7 +128,7 @@ pub fn checked_name(name: &str) -> Result<&str, Problem> {
 /// It is not a valid name.
 pub fn checked_title(name: &str) -> Result<&str, Problem> {
     let name = name.trim();
-    let is_title = (1..=PEOPLES_NAME_BYTES_MAX).contains(&name.len())
+    let is_title = (1..=TITLE_BYTES_MAX).contains(&name.len())
         && !name.chars().any(|c| c.is_control() || c == '/')
         && !name.chars().all(|c| c == '.');
     if is_title {

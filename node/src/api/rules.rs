@@ -15,7 +15,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{ETAG, IF_MATCH};
 use actix_web::web::Data;
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
-use chat::{fault_of_site, rules_hash};
+use chat::{invalid_site_field, rules_hash};
 use proto::ids::{SiteId, TeamId};
 use proto::log::command::{Command, Target};
 use proto::model::desk::{Condition, Route, SiteRules, Test};
@@ -116,7 +116,7 @@ fn told<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Option<Hours
 
 impl RulesBody {
     /// Gives the addresses in conditions the form in which browsers say them. Only in new routes: those that are stored are compared letter by letter.
-    fn with_usual_hosts(mut self) -> RulesBody {
+    fn with_normalized_hosts(mut self) -> RulesBody {
         let conditions = self.routes.iter_mut().flatten().flat_map(|route| &mut route.when);
         for ConditionView { is, starts_with, .. } in conditions {
             for address in is.iter_mut().flatten() {
@@ -132,7 +132,7 @@ impl RulesBody {
         self
     }
 
-    fn over(self, now: Rules) -> Rules {
+    fn apply_to(self, now: Rules) -> Rules {
         Rules {
             routes: self.routes.unwrap_or(now.routes),
             sticky_s: self.sticky_s.unwrap_or(now.sticky_s),
@@ -225,7 +225,7 @@ pub async fn set_rules(
     request: HttpRequest,
     Named(body): Named<RulesBody>,
 ) -> Result<HttpResponse, Problem> {
-    let (is_of_site, body) = (request.extensions().contains::<Caller>(), body.with_usual_hosts());
+    let (is_of_site, body) = (request.extensions().contains::<Caller>(), body.with_normalized_hosts());
     let expected = request.headers().get(IF_MATCH).and_then(|value| value.to_str().ok());
     for _ in 0..TRIES {
         let now = rules_of(&app, site).await?;
@@ -234,13 +234,13 @@ pub async fn set_rules(
             return Err(Problem::new(StatusCode::PRECONDITION_FAILED, changed));
         }
         let before = rules_hash(&now.clone().rules()?);
-        let rules = body.clone().over(if is_of_site { now } else { Rules::unset() }).rules()?;
+        let rules = body.clone().apply_to(if is_of_site { now } else { Rules::unset() }).rules()?;
         if app.cluster.version() < 2 {
-            let fault = fault_of_site(&rules);
+            let fault = invalid_site_field(&rules);
             set(&app, site, Command::PutSite { site, rules: rules.clone() }, fault).await?;
             return Ok(answer(&Rules::of(rules)));
         }
-        if let Some(what) = fault_of_site(&rules) {
+        if let Some(what) = invalid_site_field(&rules) {
             return Err(Problem::refused(format!("{what} is empty, too long, out of range, or has too many entries")));
         }
         let shard = app.cluster.router.shard_of(Target::Desk(site));
@@ -265,7 +265,7 @@ mod tests {
             {"fact":"page","starts_with":"HTTPS://Shop.example:443/Cart"},{"fact":"page","contains":"Shop"},
             {"fact":"page","starts_with":"https://Shop"}]}]}"#;
         let body: RulesBody = serde_json::from_str(body).unwrap();
-        let when = &body.with_usual_hosts().routes.unwrap()[0].when;
+        let when = &body.with_normalized_hosts().routes.unwrap()[0].when;
         assert_eq!(when[0].is.as_deref(), Some(&["https://shop.example/".to_owned(), "/cart".to_owned()][..]));
         assert_eq!(when[1].starts_with.as_deref(), Some("https://shop.example/Cart"));
         assert_eq!(when[2].contains.as_deref(), Some("Shop"));

@@ -13,13 +13,13 @@ use crate::http::names::{agent_filter, team_filter};
 use crate::http::problem::Problem;
 use crate::http::query::QueryTime;
 use crate::http::tenant::Tenant;
-use crate::search::Wanted;
+use crate::search::ParsedQuery;
 use actix_web::web::{Data, Json, Query};
 use chat::limits::SCORE_MAX;
 use jiff::tz::TimeZone;
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::Party;
-use proto::peer::search::{SaidBy, SearchAsk, SearchHit, SearchPage, SearchPlace};
+use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::schema::{AnyOfBuilder, ObjectBuilder, SchemaType, Type};
@@ -196,11 +196,11 @@ impl Filters {
     /// The search that is sent to each shard.
     /// # Errors
     /// 400: one of the filters is malformed.
-    pub async fn ask(&self, app: &App, site: SiteId) -> Result<SearchAsk, Problem> {
+    pub async fn ask(&self, app: &App, site: SiteId) -> Result<SearchRequest, Problem> {
         let text = self.q.clone().unwrap_or_default();
         let words = text.clone();
         // The dictionary may have to be read from disk first.
-        let read = app.on_raft(cluster::blocking(move || Wanted::read(&words).map(drop))).await;
+        let read = app.on_raft(cluster::blocking(move || ParsedQuery::read(&words).map(drop))).await;
         match read {
             Some(Ok(Ok(()))) => {}
             Some(Ok(Err(error))) => return Err(Problem::bad_request(error.to_string())),
@@ -209,7 +209,7 @@ impl Filters {
         if self.label.as_ref().is_some_and(|label| label.len() > chat::limits::LABEL_BYTES_MAX) {
             return Err(Problem::bad_request("label is too long"));
         }
-        Ok(SearchAsk {
+        Ok(SearchRequest {
             site,
             text,
             by: self.by.map(said_by),
@@ -241,7 +241,8 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     let after = match after {
         None => None,
         Some(text) => Some(
-            place_of(&text).ok_or_else(|| Problem::bad_request("after must be the `next` value of an earlier page"))?,
+            parse_cursor(&text)
+                .ok_or_else(|| Problem::bad_request("after must be the `next` value of an earlier page"))?,
         ),
     };
     let ms = |time: QueryTime| time.ms(&TimeZone::UTC);
@@ -249,7 +250,7 @@ pub async fn search(app: Data<App>, Tenant(site): Tenant, query: Query<SearchQue
     let filters = Filters { q, by, from, to, agent, team, label, state, rating_min, rating_max, channel };
     let asked = filters.ask(&app, site).await?;
     let states = states(filters.state.as_deref())?;
-    let asked = SearchAsk { after, limit, ..asked };
+    let asked = SearchRequest { after, limit, ..asked };
     let pages = app.cluster.router.shards().into_iter().map(|shard| {
         let (app, call, states) = (app.clone(), ShardCall::Search(Box::new(asked.clone())), &states);
         async move {
@@ -285,14 +286,14 @@ fn merge(pages: Vec<SearchPage>, limit: usize) -> SearchPage {
     SearchPage { hits, next, behind }
 }
 
-fn text_of(SearchPlace { ts_ms, session, seq }: SearchPlace) -> String {
+fn text_of(SearchPosition { ts_ms, session, seq }: SearchPosition) -> String {
     format!("s1.{ts_ms}.{session}.{seq}")
 }
 
-fn place_of(text: &str) -> Option<SearchPlace> {
+fn parse_cursor(text: &str) -> Option<SearchPosition> {
     let mut parts = text.strip_prefix("s1.")?.split('.');
     let (ts_ms, session, seq) = (parts.next()?, parts.next()?, parts.next()?);
-    let place = SearchPlace { ts_ms: ts_ms.parse().ok()?, session: session.parse().ok()?, seq: seq.parse().ok()? };
+    let place = SearchPosition { ts_ms: ts_ms.parse().ok()?, session: session.parse().ok()?, seq: seq.parse().ok()? };
     parts.next().is_none().then_some(place)
 }
 
@@ -306,7 +307,7 @@ fn said_by(by: By) -> SaidBy {
 }
 
 fn view(hit: SearchHit) -> HitView {
-    let SearchPlace { ts_ms, session, seq } = hit.place;
+    let SearchPosition { ts_ms, session, seq } = hit.place;
     HitView {
         session,
         seq,
@@ -334,8 +335,8 @@ mod tests {
     use super::*;
     use proto::peer::search::Standing;
 
-    fn place(ts_ms: u64, session: u128) -> SearchPlace {
-        SearchPlace { ts_ms, session: SessionId(session), seq: 7 }
+    fn place(ts_ms: u64, session: u128) -> SearchPosition {
+        SearchPosition { ts_ms, session: SessionId(session), seq: 7 }
     }
 
     fn hit(ts_ms: u64, session: u128) -> SearchHit {
@@ -375,7 +376,7 @@ mod tests {
 
     #[test]
     fn a_place_reads_back_and_nothing_else_is_one() {
-        assert_eq!(place_of(&text_of(place(3, 4))), Some(place(3, 4)));
+        assert_eq!(parse_cursor(&text_of(place(3, 4))), Some(place(3, 4)));
         for wrong in [
             "",
             "s1",
@@ -383,7 +384,7 @@ mod tests {
             "s2.3.00000000000000000000000000000004.7",
             "s1.3.00000000000000000000000000000004.7.1",
         ] {
-            assert_eq!(place_of(wrong), None, "{wrong}");
+            assert_eq!(parse_cursor(wrong), None, "{wrong}");
         }
     }
 }

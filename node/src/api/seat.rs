@@ -2,15 +2,15 @@
 //! Invariant: agents act only in their own name, and a key has no seat.
 
 use super::access::{Caller, Who};
-use super::conversations::{OfSession, call_session, done, own};
+use super::conversations::{SessionPath, call_session, done, own};
 use super::desk::State;
-use crate::api::conversation_writes::{Holder, settled};
+use crate::api::conversation_writes::{Holder, wait_for_assignment};
 use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::conversation_actions;
 use crate::calls::meta::unexpected;
 use crate::calls::sessions::{Conversation, of};
-use crate::calls::shards::{call_shard, led, read_led};
+use crate::calls::shards::{call_shard, led, read_as_leader};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use actix_web::HttpResponse;
@@ -69,9 +69,9 @@ pub struct SeatOfMine {
 /// Reads the seat at the leader of the agent's shard.
 /// # Errors
 /// This node does not lead that shard, or there is no such agent.
-pub async fn seat_here(node: &ClusterNode, agent: AgentId) -> Result<SeatOfMine, Problem> {
+pub async fn local_seat(node: &ClusterNode, agent: AgentId) -> Result<SeatOfMine, Problem> {
     let shard = led(node, Target::Agent(agent), "agent")?;
-    let view = read_led(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
+    let view = read_as_leader(&shard, "agent", |state, rows| state.agent(rows, agent)).await?;
     let view = view.ok_or_else(|| Problem::not_found("no such agent"))?;
     let open = |(session, conversation)| OpenOfMine { session, conversation };
     let offer = |(session, offer, until_ms)| OfferOfMine { session, offer, until_ms };
@@ -136,13 +136,13 @@ pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<SeatBody>) 
 }
 
 #[derive(Debug, Deserialize)]
-pub struct OfMention {
+pub struct MentionPath {
     session: String,
     seq: u64,
 }
 
 /// Succeeds also when there was no such mention.
-pub async fn dismiss(app: Data<App>, caller: ReqData<Caller>, of: Path<OfMention>) -> Result<HttpResponse, Problem> {
+pub async fn dismiss(app: Data<App>, caller: ReqData<Caller>, of: Path<MentionPath>) -> Result<HttpResponse, Problem> {
     let agent = me(&caller)?;
     let session = own(&app, caller.site, &of.session).await?.session;
     call_agent(&app, agent, Command::Dismiss { agent, session, seq: of.seq }).await?;
@@ -159,23 +159,24 @@ pub struct OfferBody {
 pub async fn accept(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<OfferBody>,
 ) -> Answer<Conversation> {
     let offer = body.offer;
-    let session = at_desk(&app, &caller, &path, |site, agent, session| Command::Accept { site, agent, session, offer });
+    let session =
+        call_desk(&app, &caller, &path, |site, agent, session| Command::Accept { site, agent, session, offer });
     mine(&app, &caller, session.await?).await
 }
 
 pub async fn decline(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<OfferBody>,
 ) -> Answer<Conversation> {
     let offer = body.offer;
     let command = |site, agent, session| Command::Decline { site, agent, session, offer };
-    Ok(Json(of(&app, at_desk(&app, &caller, &path, command).await?).await?.shown))
+    Ok(Json(of(&app, call_desk(&app, &caller, &path, command).await?).await?.shown))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -188,7 +189,7 @@ pub struct TakeBody {
 pub async fn take(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<TakeBody>,
 ) -> Answer<Conversation> {
     let (agent, site) = (me(&caller)?, caller.site);
@@ -206,7 +207,7 @@ pub async fn take(
 /// Waits until the caller has the conversation, and returns it.
 async fn mine(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversation> {
     let agent = me(caller)?;
-    let view = settled(app, session, Holder::Is(agent)).await?;
+    let view = wait_for_assignment(app, session, Holder::Is(agent)).await?;
     if view.agent.is_none() && view.conversation.is_some() {
         return Err(Problem::unavailable("the conversation is still being assigned to you: check again in a moment"));
     }
@@ -214,10 +215,10 @@ async fn mine(app: &App, caller: &Caller, session: SessionId) -> Answer<Conversa
 }
 
 /// Sends a command to the site's desk, and returns the session that it is about.
-async fn at_desk(
+async fn call_desk(
     app: &App,
     caller: &Caller,
-    path: &OfSession,
+    path: &SessionPath,
     command: impl FnOnce(proto::ids::SiteId, AgentId, SessionId) -> Command,
 ) -> Result<SessionId, Problem> {
     let (agent, site) = (me(caller)?, caller.site);
@@ -244,7 +245,7 @@ pub struct CursorBody {
 pub async fn cursor(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<CursorBody>,
 ) -> Answer<CursorBody> {
     me(&caller)?;
@@ -267,7 +268,7 @@ pub struct TypingBody {
 pub async fn typing(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<TypingBody>,
 ) -> Result<HttpResponse, Problem> {
     me(&caller)?;

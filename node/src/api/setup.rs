@@ -12,7 +12,7 @@ use crate::passwords;
 use crate::startup::setup_link;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
-use cluster::meta::good_name;
+use cluster::meta::is_valid_name;
 use cluster::shard::now_ms;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AgentRole, ChangedBy, MetaCommand, OnceAnswer, OnceState, TokenHash};
@@ -23,7 +23,7 @@ use utoipa::ToSchema;
 
 pub const SETUP_PATH: &str = "/v1/setup";
 /// Longest wait until this node knows a link that another node created.
-const LINK_KNOWN_WITHIN: Duration = Duration::from_secs(3);
+const LINK_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
@@ -58,7 +58,7 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
 
 fn checked(field: &str, name: &str) -> Result<String, Problem> {
     let name = name.trim();
-    let is_good = good_name(name);
+    let is_good = is_valid_name(name);
     is_good
         .then(|| name.to_owned())
         .ok_or_else(|| Problem::refused(format!("{field}: use 1 to 64 letters, digits or -_.@")))
@@ -74,7 +74,7 @@ async fn check_link(app: &App, request: &HttpRequest, link: &TokenHash) -> Resul
     let attempt = app.logins.admit(Account::Setup, address, Instant::now());
     let attempt = attempt.map_err(|wait| too_many("too many invalid links", wait))?;
     let node = app.cluster.clone();
-    let is_current = app.on_raft(async move { node.meta_catch_up(LINK_KNOWN_WITHIN).await }).await;
+    let is_current = app.on_raft(async move { node.meta_catch_up(LINK_LOOKUP_TIMEOUT).await }).await;
     if is_current != Some(true) {
         app.logins.undo(&attempt);
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));

@@ -166,7 +166,7 @@ pub async fn set(
 
 /// The part of a path that names a key.
 #[derive(Debug, Deserialize)]
-pub struct OfKey {
+pub struct IdentityKeyPath {
     name: String,
 }
 
@@ -179,7 +179,7 @@ pub struct MadeIdentityKey {
     pub secret: String,
 }
 
-pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<OfKey>) -> Answer<MadeIdentityKey> {
+pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<IdentityKeyPath>) -> Answer<MadeIdentityKey> {
     let mut key = [0; KEY_BYTES];
     getrandom::fill(&mut key).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let name = of.name.clone();
@@ -192,7 +192,11 @@ pub async fn make_key(app: Data<App>, Tenant(site): Tenant, of: Path<OfKey>) -> 
 }
 
 /// Succeeds also when there is no such key. Visitors whom the key proved are logged out, unless the site keeps such logins.
-pub async fn remove_key(app: Data<App>, Tenant(site): Tenant, of: Path<OfKey>) -> Result<HttpResponse, Problem> {
+pub async fn remove_key(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    of: Path<IdentityKeyPath>,
+) -> Result<HttpResponse, Problem> {
     let change = SiteChange::IdentityKey { name: of.name.clone(), secret: None };
     propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
     Ok(HttpResponse::NoContent().finish())

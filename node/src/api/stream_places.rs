@@ -10,20 +10,20 @@ const STREAMS_MAX: usize = 2_000;
 
 /// How many streams each site has open.
 #[derive(Debug, Default)]
-pub struct StreamPlaces {
+pub struct StreamLimiter {
     open: Mutex<HashMap<SiteId, usize>>,
 }
 
 /// One open stream. Dropping this makes room for another.
 #[derive(Debug)]
-pub struct StreamPlace {
-    of: Arc<StreamPlaces>,
+pub struct StreamPermit {
+    of: Arc<StreamLimiter>,
     site: SiteId,
 }
 
-impl StreamPlaces {
+impl StreamLimiter {
     /// Allows a stream as long as the site has fewer than are free. A single site gets up to 1,000, two equally busy ones 666 each.
-    pub fn take(self: &Arc<Self>, site: SiteId) -> Option<StreamPlace> {
+    pub fn take(self: &Arc<Self>, site: SiteId) -> Option<StreamPermit> {
         let mut open = self.open.lock();
         let free = STREAMS_MAX - open.values().sum::<usize>();
         let own = open.entry(site).or_default();
@@ -34,11 +34,11 @@ impl StreamPlaces {
             return None;
         }
         *own += 1;
-        Some(StreamPlace { of: self.clone(), site })
+        Some(StreamPermit { of: self.clone(), site })
     }
 }
 
-impl Drop for StreamPlace {
+impl Drop for StreamPermit {
     fn drop(&mut self) {
         let mut open = self.of.open.lock();
         if let Some(own) = open.get_mut(&self.site) {
@@ -56,8 +56,8 @@ mod tests {
 
     #[test]
     fn a_site_with_many_streams_leaves_places_for_others() {
-        let places = Arc::new(StreamPlaces::default());
-        let take_all = |site: u32| -> Vec<StreamPlace> { std::iter::from_fn(|| places.take(SiteId(site))).collect() };
+        let places = Arc::new(StreamLimiter::default());
+        let take_all = |site: u32| -> Vec<StreamPermit> { std::iter::from_fn(|| places.take(SiteId(site))).collect() };
         let (one, two, three) = (take_all(1), take_all(2), take_all(3));
         assert_eq!((one.len(), two.len(), three.len()), (1_000, 500, 250));
         drop(one);

@@ -1,7 +1,7 @@
 //! Makes transcripts of sessions, to keep or to print.
 //! Invariant: what people wrote appears as plain text, and notes between agents only on request.
 
-use super::conversations::{OfSession, call_session, own};
+use super::conversations::{SessionPath, call_session, own};
 use crate::app::App;
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::SessionView;
@@ -204,7 +204,7 @@ pub async fn newest(app: &App, view: &SessionView) -> Result<(Vec<Event>, bool),
 pub async fn transcript(
     app: Data<App>,
     Tenant(site): Tenant,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     query: Query<TranscriptQuery>,
 ) -> Result<HttpResponse, Problem> {
     let view = own(&app, site, &path.session).await?;

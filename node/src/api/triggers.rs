@@ -44,7 +44,7 @@ pub struct TriggersView {
 
 /// The part of a path that names a trigger.
 #[derive(Debug, Deserialize)]
-pub struct OfTrigger {
+pub struct TriggerPath {
     name: String,
 }
 
@@ -62,7 +62,7 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant) -> Answer<TriggersView> 
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfTrigger>,
+    of: Path<TriggerPath>,
     Named(rule): Named<Rule>,
 ) -> Answer<TriggerView> {
     let name = resources::checked_title(&of.name)?.to_owned();
@@ -83,7 +83,7 @@ pub async fn set(
 }
 
 /// Succeeds also when there is no such trigger. Its counts are removed, too.
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfTrigger>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<TriggerPath>) -> Result<HttpResponse, Problem> {
     let name = resources::checked_title(&of.name)?.to_owned();
     let name = resources::put::<Rule>(&app, site, ItemKind::Trigger, name, None).await?;
     resources::put::<(u64, u64)>(&app, site, ItemKind::TriggerCount, name, None).await?;

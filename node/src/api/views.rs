@@ -18,7 +18,7 @@ use utoipa::{IntoParams, ToSchema};
 
 /// The stored form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct Kept {
+struct StoredView {
     filters: Filters,
     agent: Option<AgentId>,
 }
@@ -49,7 +49,7 @@ pub struct ViewBody {
 
 #[derive(Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
-pub struct WhoseQuery {
+pub struct OwnerQuery {
     /// Set to true to remove your personal view.
     #[param(nullable = false)]
     mine: Option<bool>,
@@ -57,7 +57,7 @@ pub struct WhoseQuery {
 
 /// The part of a path that names a view.
 #[derive(Debug, Deserialize)]
-pub struct OfView {
+pub struct ViewPath {
     name: String,
 }
 
@@ -83,10 +83,10 @@ fn name_for(caller: &Caller, name: &str, mine: bool) -> Result<String, Problem> 
 }
 
 pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
-    let all: Vec<(String, Kept)> = resources::all(&app, caller.site, ItemKind::View).await?;
+    let all: Vec<(String, StoredView)> = resources::all(&app, caller.site, ItemKind::View).await?;
     let me = agent_of(&caller);
-    let may = |(_, kept): &(String, Kept)| kept.agent.is_none() || kept.agent == me;
-    let view = |(name, Kept { filters, agent }): (String, Kept)| ViewView {
+    let may = |(_, kept): &(String, StoredView)| kept.agent.is_none() || kept.agent == me;
+    let view = |(name, StoredView { filters, agent }): (String, StoredView)| ViewView {
         name: resources::own_name(&name),
         filters,
         mine: agent.is_some(),
@@ -99,7 +99,7 @@ pub async fn list(app: Data<App>, caller: ReqData<Caller>) -> Answer<Views> {
 pub async fn set(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfView>,
+    of: Path<ViewPath>,
     Named(body): Named<ViewBody>,
 ) -> Answer<ViewView> {
     let ViewBody { filters, mine } = body;
@@ -107,7 +107,7 @@ pub async fn set(
     // Filters that a search would refuse are refused now.
     let asked = filters.ask(&app, caller.site).await;
     asked.map_err(|problem| if problem.status == 400 { Problem::refused(problem.detail) } else { problem })?;
-    let kept = Kept { filters, agent: agent_of(&caller).filter(|_| mine) };
+    let kept = StoredView { filters, agent: agent_of(&caller).filter(|_| mine) };
     let stored = resources::put(&app, caller.site, ItemKind::View, name, Some(&kept)).await?;
     Ok(Json(ViewView { name: resources::own_name(&stored), filters: kept.filters, mine }))
 }
@@ -116,10 +116,10 @@ pub async fn set(
 pub async fn remove(
     app: Data<App>,
     caller: ReqData<Caller>,
-    of: Path<OfView>,
-    query: Query<WhoseQuery>,
+    of: Path<ViewPath>,
+    query: Query<OwnerQuery>,
 ) -> Result<HttpResponse, Problem> {
     let name = name_for(&caller, &of.name, query.mine.unwrap_or(false))?;
-    resources::put::<Kept>(&app, caller.site, ItemKind::View, name, None).await?;
+    resources::put::<StoredView>(&app, caller.site, ItemKind::View, name, None).await?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -1,7 +1,7 @@
 //! The routes for a visitor as a whole: block, log out, export and erase. Invariant: a visitor of another site looks like one that does not exist.
 
 use super::access::Caller;
-use super::conversations::{Conversation, OfSession, call_session, done, own};
+use super::conversations::{Conversation, SessionPath, call_session, done, own};
 use crate::app::App;
 use crate::calls::meta::propose;
 use crate::calls::sessions::{SessionView, of};
@@ -13,7 +13,7 @@ use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path, ReqData};
-use cluster::node::UPGRADE_FIRST;
+use cluster::node::UPGRADE_PENDING_TEXT;
 use cluster::shard::now_ms;
 use proto::client;
 use proto::client::limits::HISTORY_LIMIT_MAX;
@@ -52,7 +52,7 @@ async fn set_block(app: &Data<App>, site: SiteId, session: &str, until_ms: Optio
 pub async fn block(
     app: Data<App>,
     Tenant(site): Tenant,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     body: Json<BlockBody>,
 ) -> Answer<Conversation> {
     let until_ms = match body.for_s {
@@ -64,13 +64,13 @@ pub async fn block(
 }
 
 /// Succeeds also when the visitor was not blocked.
-pub async fn unblock(app: Data<App>, Tenant(site): Tenant, path: Path<OfSession>) -> Answer<Conversation> {
+pub async fn unblock(app: Data<App>, Tenant(site): Tenant, path: Path<SessionPath>) -> Answer<Conversation> {
     set_block(&app, site, &path.session, None).await
 }
 
 /// The part of a path that names a visitor.
 #[derive(Debug, Deserialize)]
-pub struct OfVisitor {
+pub struct VisitorPath {
     visitor: String,
 }
 
@@ -111,7 +111,7 @@ pub struct ExportQuery {
 }
 
 /// Reads a cursor: the number of a session, and a `seq` in it.
-fn place_of(text: &str) -> Option<(usize, u64)> {
+fn parse_cursor(text: &str) -> Option<(usize, u64)> {
     let (number, seq) = text.split_once('-')?;
     Some((number.parse().ok()?, seq.parse().ok()?))
 }
@@ -119,12 +119,12 @@ fn place_of(text: &str) -> Option<(usize, u64)> {
 pub async fn export(
     app: Data<App>,
     Tenant(site): Tenant,
-    path: Path<OfVisitor>,
+    path: Path<VisitorPath>,
     query: actix_web::web::Query<ExportQuery>,
 ) -> Answer<Export> {
     let view = view_of(&app, site, &path.visitor).await?;
     let wrong = || Problem::bad_request("after: must be the `next` value of an export");
-    let place = query.after.as_deref().map_or(Ok((0, 0)), |text| place_of(text).ok_or_else(wrong));
+    let place = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(wrong));
     let (mut number, mut after) = place?;
     let mut views = Vec::new();
     for session in &view.merged {
@@ -154,10 +154,14 @@ pub async fn export(
 }
 
 /// Logs the visitor out on every device, e.g. after they used a shared computer or after an identity key has leaked.
-pub async fn end_logins(app: Data<App>, Tenant(site): Tenant, path: Path<OfVisitor>) -> Result<HttpResponse, Problem> {
+pub async fn end_logins(
+    app: Data<App>,
+    Tenant(site): Tenant,
+    path: Path<VisitorPath>,
+) -> Result<HttpResponse, Problem> {
     let view = view_of(&app, site, &path.visitor).await?;
     if app.cluster.version() < 2 {
-        return Err(Problem::conflict(UPGRADE_FIRST));
+        return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
     }
     for session in view.merged.iter().copied().chain([view.session]) {
         call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
@@ -175,7 +179,7 @@ pub struct Erased {
 }
 
 /// Closes an open conversation, then erases everything that was said in the visitor's sessions or is known about the visitor.
-pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<OfVisitor>) -> Answer<Erased> {
+pub async fn erase(app: Data<App>, Tenant(site): Tenant, path: Path<VisitorPath>) -> Answer<Erased> {
     let view = view_of(&app, site, &path.visitor).await?;
     forget_all(&app, &view).await?;
     Ok(Json(Erased { erased: vec![view.visitor], unknown: Vec::new() }))

@@ -7,7 +7,7 @@ use crate::http::extractors::Answer;
 use crate::http::openapi::words;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::webhooks::{SECRET_BYTES, is_wanted, secret_text};
+use crate::webhooks::{SECRET_BYTES, is_subscribed, secret_text};
 use actix_web::dev::Payload;
 use actix_web::web::{Data, Json, Path};
 use actix_web::{FromRequest, HttpMessage, HttpRequest, HttpResponse};
@@ -23,7 +23,7 @@ use utoipa::ToSchema;
 use utoipa::openapi::{RefOr, Schema};
 
 /// How long deliveries are also signed with the old secret after a new one was created.
-const SECRET_BEFORE_MS: u64 = 86_400_000;
+const OLD_SECRET_VALID_MS: u64 = 86_400_000;
 /// Events that are read at a time to count those that wait.
 const COUNTED_PER_PAGE: u32 = 1_000;
 /// Most pages of them that are read of one shard.
@@ -165,22 +165,22 @@ pub struct ReplayBody {
 
 /// Whether the caller may see whole addresses, because a path often holds a secret.
 #[derive(Debug, Clone, Copy)]
-pub struct SeesAddresses(bool);
+pub struct CanSeeUrls(bool);
 
-impl FromRequest for SeesAddresses {
+impl FromRequest for CanSeeUrls {
     type Error = Problem;
-    type Future = std::future::Ready<Result<SeesAddresses, Problem>>;
+    type Future = std::future::Ready<Result<CanSeeUrls, Problem>>;
 
     /// Requests of a site's own people and keys come without this role. They see everything.
     fn from_request(request: &HttpRequest, _: &mut Payload) -> Self::Future {
         let role = request.extensions().get::<Role>().copied();
-        std::future::ready(Ok(SeesAddresses(role.is_none_or(|role| role >= Role::Viewer))))
+        std::future::ready(Ok(CanSeeUrls(role.is_none_or(|role| role >= Role::Viewer))))
     }
 }
 
 impl WebhookView {
     /// Removes what the caller may not see.
-    fn shown_to(mut self, SeesAddresses(whole): SeesAddresses) -> WebhookView {
+    fn view_for(mut self, CanSeeUrls(whole): CanSeeUrls) -> WebhookView {
         if !whole {
             self.rules.url = without_path(&self.rules.url);
         }
@@ -201,13 +201,13 @@ fn without_path(url: &str) -> String {
 
 /// The webhook's part of a path.
 #[derive(Debug, Deserialize)]
-pub struct OfWebhook {
+pub struct WebhookPath {
     pub name: String,
 }
 
 /// The part of a path that names a webhook and a dead letter.
 #[derive(Debug, Deserialize)]
-pub struct OfLetter {
+pub struct DeadLetterPath {
     name: String,
     letter: String,
 }
@@ -222,15 +222,15 @@ pub fn find(app: &App, site: SiteId, name: &str) -> Result<WebhookView, Problem>
     view.ok_or_else(|| Problem::not_found("no such webhook"))
 }
 
-pub async fn list(app: Data<App>, Tenant(site): Tenant, sees: SeesAddresses) -> Answer<Webhooks> {
+pub async fn list(app: Data<App>, Tenant(site): Tenant, sees: CanSeeUrls) -> Answer<Webhooks> {
     let webhooks = read_meta(&app, |state| {
         let of_site = state.webhooks.iter().filter(|(_, row)| row.site == site);
-        of_site.map(|(id, row)| WebhookView::of(state, *id, row).shown_to(sees)).collect()
+        of_site.map(|(id, row)| WebhookView::of(state, *id, row).view_for(sees)).collect()
     })?;
     Ok(Json(Webhooks { webhooks }))
 }
 
-fn draw() -> Result<SecretBytes, Problem> {
+fn generate_secret() -> Result<SecretBytes, Problem> {
     let mut secret = vec![0; SECRET_BYTES];
     getrandom::fill(&mut secret).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     Ok(SecretBytes(secret))
@@ -239,7 +239,7 @@ fn draw() -> Result<SecretBytes, Problem> {
 pub async fn set(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfWebhook>,
+    of: Path<WebhookPath>,
     body: Json<Webhook>,
 ) -> Answer<MadeWebhook> {
     let Webhook { url, mut kinds, give_up_s, on } = body.into_inner();
@@ -256,7 +256,7 @@ pub async fn set(
         )));
     }
     let rules = WebhookRules { url, kinds, give_up_s, on };
-    let secret = draw()?;
+    let secret = generate_secret()?;
     let text = secret_text(&secret.0);
     let command = MetaCommand::PutWebhook { site, name: of.name.clone(), rules, secret };
     let MetaReply::Webhook { webhook, is_new } = propose(&app, command).await? else { return Err(unexpected()) };
@@ -271,7 +271,7 @@ async fn in_every_shard(app: &Data<App>, webhook: WebhookId, change: &WebhookCha
     futures_util::future::join_all(asked).await.iter().all(Result::is_ok)
 }
 
-pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfWebhook>) -> Result<HttpResponse, Problem> {
+pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Result<HttpResponse, Problem> {
     // Succeeds also when there is no such webhook. The shards forget a removed one by themselves.
     catch_up(&app).await;
     if let Some(webhook) = read_meta(&app, |state| state.webhook_by_name(site, &of.name).map(|(id, _)| id))? {
@@ -280,17 +280,17 @@ pub async fn remove(app: Data<App>, Tenant(site): Tenant, of: Path<OfWebhook>) -
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn rotate(app: Data<App>, Tenant(site): Tenant, of: Path<OfWebhook>) -> Answer<WebhookSecret> {
+pub async fn rotate(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<WebhookSecret> {
     let webhook = find(&app, site, &of.name)?.webhook;
-    let secret = draw()?;
+    let secret = generate_secret()?;
     let text = secret_text(&secret.0);
-    let before_until_ms = now_ms() + SECRET_BEFORE_MS;
+    let before_until_ms = now_ms() + OLD_SECRET_VALID_MS;
     propose(&app, MetaCommand::SetWebhookSecret { webhook, secret, before_until_ms }).await?;
     Ok(Json(WebhookSecret { secret: text }))
 }
 
 /// How far each shard is with its deliveries, and the shards without a leader.
-async fn standing(app: &Data<App>, webhook: WebhookId) -> (Vec<(ShardId, WebhookState, u64)>, Vec<ShardId>) {
+async fn delivery_status(app: &Data<App>, webhook: WebhookId) -> (Vec<(ShardId, WebhookState, u64)>, Vec<ShardId>) {
     let asked = app.cluster.router.shards().into_iter().map(|shard| async move {
         match call_shard(app, shard, ShardCall::Webhook { webhook }).await {
             ShardReply::Webhook { state, head } => Ok((shard, state.unwrap_or_default(), head)),
@@ -321,7 +321,7 @@ async fn waiting(
         }
         let call = ShardCall::Feed { site, after, limit: COUNTED_PER_PAGE };
         let ShardReply::Feed(page) = call_shard(app, shard, call).await else { break };
-        count += page.items.iter().filter(|item| is_wanted(kinds, &item.event)).count() as u64;
+        count += page.items.iter().filter(|item| is_subscribed(kinds, &item.event)).count() as u64;
         after = page.next;
     }
     count + head.saturating_sub(after)
@@ -330,11 +330,11 @@ async fn waiting(
 pub async fn show(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfWebhook>,
-    sees: SeesAddresses,
+    of: Path<WebhookPath>,
+    sees: CanSeeUrls,
 ) -> Answer<WebhookStanding> {
-    let view = find(&app, site, &of.name)?.shown_to(sees);
-    let (found, silent) = standing(&app, view.webhook).await;
+    let view = find(&app, site, &of.name)?.view_for(sees);
+    let (found, silent) = delivery_status(&app, view.webhook).await;
     let lag = |lag: &Lag| LagView {
         session: lag.session,
         seq: lag.next,
@@ -359,9 +359,9 @@ pub async fn show(
     }))
 }
 
-pub async fn dead(app: Data<App>, Tenant(site): Tenant, of: Path<OfWebhook>) -> Answer<DeadLetters> {
+pub async fn dead(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<DeadLetters> {
     let webhook = find(&app, site, &of.name)?.webhook;
-    let (found, _) = standing(&app, webhook).await;
+    let (found, _) = delivery_status(&app, webhook).await;
     let letters = found.into_iter().flat_map(|(shard, state, _)| {
         state.dead.into_iter().map(move |DeadLetter { number, session, seq, at_ms, why, again }| DeadLetterView {
             letter: format!("{shard}-{number}"),
@@ -393,7 +393,7 @@ async fn change(app: &Data<App>, webhook: WebhookId, shard: ShardId, change: Web
 pub async fn replay(
     app: Data<App>,
     Tenant(site): Tenant,
-    of: Path<OfWebhook>,
+    of: Path<WebhookPath>,
     body: Json<ReplayBody>,
 ) -> Result<HttpResponse, Problem> {
     let webhook = find(&app, site, &of.name)?.webhook;
@@ -411,7 +411,7 @@ pub async fn replay(
     Ok(HttpResponse::NoContent().finish())
 }
 
-pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<OfLetter>) -> Result<HttpResponse, Problem> {
+pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
     let webhook = find(&app, site, &of.name)?.webhook;
     let (shard, number) = letter_of(&app, &of.letter)?;
     change(&app, webhook, shard, WebhookChange::Forget { letter: number }).await?;

@@ -25,7 +25,7 @@ pub fn folders(node: &ClusterNode) -> Vec<String> {
 impl Turn<'_> {
     /// Deletes a shard's unused objects, and marks those for deletion whose writing was never finished.
     pub(super) async fn clear(&self, shard: &Arc<Shard>) {
-        let loose = match shard.peek(|state, rows| state.loose_objects(rows, LOOK_MAX)) {
+        let loose = match shard.peek(|state, rows| state.orphan_objects(rows, LOOK_MAX)) {
             Ok(loose) => loose,
             Err(error) => return tracing::error!(shard = %shard.id, %error, "failed to read the shard for archiving"),
         };

@@ -1,12 +1,12 @@
 //! Moves the bytes of attachments to archive objects of their own, and reads them back.
 //! Invariant: one file at a time is in memory here, and every part that is read is checked against its SHA-256.
 
-use super::mover::{LOOK_EVERY, MoveError, Rules, Turn, attempt, drop_all, led, log, rules};
+use super::mover::{CHECK_INTERVAL, MoveError, Rules, Turn, attempt, discard_objects, led, log, rules};
 use super::{Archive, ArchiveError};
 use crate::backup::Place;
 use crate::push::Hub;
 use actix_web::web::Bytes;
-use chat::FileHere;
+use chat::LocalFile;
 use cluster::shard::{Shard, now_ms};
 use proto::ids::{AttachmentId, SessionId, ShardId, SiteId};
 use proto::model::archive::{ArchiveChange, FILE_PART_BYTES, FileObject};
@@ -21,7 +21,7 @@ const FILES_MAX: usize = 16;
 /// Sites whose files are looked up at a time, while the shard is locked.
 const SITES_MAX: usize = 200;
 /// Damaged files of a shard that are remembered and skipped. Further ones are tried and reported again in every round.
-const STUCK_MAX: usize = 200;
+const DAMAGED_MAX: usize = 200;
 
 /// What is known about one shard while this node leads it.
 #[derive(Default)]
@@ -43,8 +43,8 @@ impl FileMoves {
     }
 
     /// Skips a damaged file until this or another node becomes leader of the shard.
-    fn leave(&mut self, file: &FileHere) {
-        if self.stuck.len() < STUCK_MAX {
+    fn skip_damaged(&mut self, file: &LocalFile) {
+        if self.stuck.len() < DAMAGED_MAX {
             self.stuck.insert((file.session, file.file));
         }
     }
@@ -60,7 +60,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
     let mut is_done = true;
     loop {
         if std::mem::replace(&mut is_done, true) {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
@@ -85,7 +85,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
 enum MoveResult {
     Moved,
     /// The file was deleted, moved already, or must wait for the next round.
-    NotNow,
+    RetryLater,
     /// Its stored pieces do not match what was uploaded.
     Damaged,
 }
@@ -104,7 +104,7 @@ impl Turn<'_> {
         let look = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
             let of_site = |(site, after): &(SiteId, Duration)| {
                 let upto_ms = now_ms().saturating_sub(u64::try_from(after.as_millis()).unwrap_or(u64::MAX));
-                state.files_here(rows, *site, upto_ms, FILES_MAX + stuck)
+                state.local_files(rows, *site, upto_ms, FILES_MAX + stuck)
             };
             sites.iter().map(of_site).collect::<Result<Vec<_>, _>>()
         };
@@ -112,16 +112,16 @@ impl Turn<'_> {
         let mut is_all = true;
         for of_site in found {
             let mut moved = 0;
-            let is_known = |here: &FileHere| course.stuck.contains(&(here.session, here.file));
+            let is_known = |here: &LocalFile| course.stuck.contains(&(here.session, here.file));
             let to_move: Vec<_> = of_site.into_iter().filter(|here| !is_known(here)).take(FILES_MAX).collect();
             for here in to_move {
                 match self.file(shard, &folder, here).await? {
                     MoveResult::Moved => moved += 1,
-                    MoveResult::NotNow => {}
+                    MoveResult::RetryLater => {}
                     MoveResult::Damaged => {
-                        let FileHere { session, file, .. } = here;
+                        let LocalFile { session, file, .. } = here;
                         tracing::error!(%session, %file, "cannot archive a file because its chunks are damaged");
-                        course.leave(&here);
+                        course.skip_damaged(&here);
                     }
                 }
             }
@@ -130,41 +130,41 @@ impl Turn<'_> {
         Ok(is_all)
     }
 
-    async fn file(&self, shard: &Arc<Shard>, folder: &str, here: FileHere) -> Result<MoveResult, MoveError> {
-        let FileHere { session, file, .. } = here;
+    async fn file(&self, shard: &Arc<Shard>, folder: &str, here: LocalFile) -> Result<MoveResult, MoveError> {
+        let LocalFile { session, file, .. } = here;
         let state = || shard.peek(|state, rows| state.attachment(rows, session, file));
-        let (Some(known), Some(attempt)) = (state()?, attempt()) else { return Ok(MoveResult::NotNow) };
+        let (Some(known), Some(attempt)) = (state()?, attempt()) else { return Ok(MoveResult::RetryLater) };
         self.gate.pass().await?;
         let name = |form| format!("{folder}{session}/file-{file}-{form}-{attempt:016x}");
         let mut packed = Vec::new();
         for (variant, len) in forms(&known) {
-            let bytes = pieces(shard, here, variant, len)?;
+            let bytes = read_chunks(shard, here, variant, len)?;
             let (name, sha256) = (name(variant as u8), (variant == Variant::Whole).then_some(known.sha256));
             let Ok(form) = cluster::blocking(move || pack(name, bytes?, sha256)).await else {
-                return Ok(MoveResult::NotNow);
+                return Ok(MoveResult::RetryLater);
             };
             let Some(form) = form else {
                 // The file may have been recalled or erased in the meantime.
                 let is_here = state()?.is_some_and(|now| now.objects.is_empty());
-                return Ok(if is_here { MoveResult::Damaged } else { MoveResult::NotNow });
+                return Ok(if is_here { MoveResult::Damaged } else { MoveResult::RetryLater });
             };
             packed.push(form);
         }
         let (objects, bytes): (Vec<FileObject>, Vec<Vec<u8>>) = packed.into_iter().unzip();
         let names: Vec<String> = objects.iter().map(|object| object.name.clone()).collect();
         if !log(shard, session, ArchiveChange::BeginFile { file, objects: names.clone() }).await {
-            return Ok(MoveResult::NotNow);
+            return Ok(MoveResult::RetryLater);
         }
         for (object, bytes) in objects.iter().zip(bytes) {
             if let Err(error) = self.archive.store_file(object, bytes).await {
-                drop_all(shard, session, names).await;
+                discard_objects(shard, session, names).await;
                 return Err(error.into());
             }
         }
         if !log(shard, session, ArchiveChange::FileMoved { file, objects }).await {
             // The file may have been recalled in the meantime. If the change was logged after all, dropping the objects is refused.
-            drop_all(shard, session, names).await;
-            return Ok(MoveResult::NotNow);
+            discard_objects(shard, session, names).await;
+            return Ok(MoveResult::RetryLater);
         }
         metrics::counter!("chat_archive_files_moved_total").increment(1);
         metrics::counter!("chat_archive_file_bytes_total").increment(here.bytes);
@@ -180,7 +180,12 @@ fn forms(state: &AttachmentState) -> impl Iterator<Item = (Variant, u64)> {
 }
 
 /// Reads a form piece by piece, so that the shard can go on in between.
-fn pieces(shard: &Arc<Shard>, here: FileHere, variant: Variant, len: u64) -> Result<Option<Vec<u8>>, chat::ApplyError> {
+fn read_chunks(
+    shard: &Arc<Shard>,
+    here: LocalFile,
+    variant: Variant,
+    len: u64,
+) -> Result<Option<Vec<u8>>, chat::ApplyError> {
     let mut bytes = Vec::with_capacity(usize::try_from(len).unwrap_or(0));
     for number in 0..len.div_ceil(CHUNK_BYTES_MAX as u64) as u32 {
         let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
@@ -212,7 +217,7 @@ impl Archive {
             }
             Ok(())
         };
-        tokio::time::timeout(super::WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Late)?
+        tokio::time::timeout(super::WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
     }
 }
 
@@ -262,12 +267,12 @@ mod tests {
                 fresh.lost.lock().is_empty(),
                 "it may have been erased: whoever still finds it named says that it is lost"
             );
-            fresh.tell_lost(&object.name);
-            fresh.tell_lost(&object.name);
+            fresh.report_lost(&object.name);
+            fresh.report_lost(&object.name);
             assert_eq!(fresh.lost.lock().len(), 1);
         }
         std::fs::remove_file(home.path().join(super::super::MARKER)).unwrap();
         let object = FileObject { name: "c/1/s/x".into(), bytes: 1, parts: vec![[0; 32]] };
-        assert!(matches!(archive.fetch_part(&object, 0).await, Err(ArchiveError::Elsewhere)), "the disk went away");
+        assert!(matches!(archive.fetch_part(&object, 0).await, Err(ArchiveError::WrongLocation)), "the disk went away");
     }
 }

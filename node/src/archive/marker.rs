@@ -27,13 +27,13 @@ impl<'a> MarkerCheck<'a> {
     }
 
     async fn ask(&self) -> Result<(), ArchiveError> {
-        if self.archive.is_there().await? {
+        if self.archive.has_marker().await? {
             return Ok(());
         }
         let has_any = |shard: &Arc<Shard>| shard.peek(|state, rows| state.has_archived(rows)).unwrap_or(true);
         if self.node.router.locals().iter().any(has_any) {
-            return Err(ArchiveError::Elsewhere);
+            return Err(ArchiveError::WrongLocation);
         }
-        self.archive.found().await
+        self.archive.create_marker().await
     }
 }

@@ -65,9 +65,9 @@ pub enum ArchiveError {
     #[error("{0}")]
     Place(#[from] BackupError),
     #[error("the archive request timed out")]
-    Late,
+    Timeout,
     #[error("archive requests are paused after repeated failures")]
-    LeftAlone,
+    CircuitOpen,
     /// The object differs from what was stored: restore it from a copy of the archive.
     #[error("an object is damaged: {0}")]
     Damaged(String),
@@ -76,7 +76,7 @@ pub enum ArchiveError {
     Missing,
     /// Check the directory or the store: objects were written before, but the marker is missing.
     #[error("the marker {MARKER} is missing: check that --archive points to the right location")]
-    Elsewhere,
+    WrongLocation,
     /// Create the marker file; see docs/ARCHIVE.md.
     #[error("the directory has no {MARKER} file: if it is the right archive directory, create that file in it")]
     Unmarked,
@@ -106,7 +106,7 @@ impl Archive {
 
     /// The events of an object.
     /// # Errors
-    /// Why the events cannot be read. The error was logged, except for `Missing`: see [`Archive::tell_lost`].
+    /// Why the events cannot be read. The error was logged, except for `Missing`: see [`Archive::report_lost`].
     pub async fn fetch(&self, object: ArchivedObject) -> Result<ObjectEvents, ArchiveError> {
         if let Some(known) = self.events.lock().get(&object.name) {
             return Ok(known);
@@ -148,8 +148,8 @@ impl Archive {
         let fetched = match tokio::time::timeout(FETCH_WITHIN, self.fetch_guarded(read)).await {
             Ok(fetched) => fetched,
             Err(_) => {
-                self.breaker.lock().tell(Instant::now(), false, false);
-                Err(ArchiveError::Late)
+                self.breaker.lock().record_result(Instant::now(), false, false);
+                Err(ArchiveError::Timeout)
             }
         };
         let result = if fetched.is_ok() { "ok" } else { "failed" };
@@ -157,14 +157,14 @@ impl Archive {
         match &fetched {
             Ok(_) => metrics::histogram!("chat_archive_fetch_seconds").record(started.elapsed().as_secs_f64()),
             // The object may just have been erased: the caller looks at the shard again.
-            Err(ArchiveError::LeftAlone | ArchiveError::Missing) => {}
+            Err(ArchiveError::CircuitOpen | ArchiveError::Missing) => {}
             Err(error) => tracing::warn!(object = name, %error, "failed to read an archive object"),
         }
         fetched
     }
 
     /// Logs once that an object is lost: it is missing although the log still refers to it. Readers go on asking for it.
-    pub fn tell_lost(&self, name: &str) {
+    pub fn report_lost(&self, name: &str) {
         let mut lost = self.lost.lock();
         if lost.len() < LOST_MAX && lost.insert(name.to_owned()) {
             metrics::counter!("chat_archive_lost_total").increment(1);
@@ -177,22 +177,22 @@ impl Archive {
         read: impl AsyncFnOnce(&Place) -> Result<T, ArchiveError>,
     ) -> Result<T, ArchiveError> {
         let place = self.place()?;
-        let _turn = self.fetches.acquire().await.map_err(|_| ArchiveError::LeftAlone)?;
+        let _turn = self.fetches.acquire().await.map_err(|_| ArchiveError::CircuitOpen)?;
         let is_trial = match self.breaker.lock().state(Instant::now()) {
-            State::Open(_) => return Err(ArchiveError::LeftAlone),
+            State::Open(_) => return Err(ArchiveError::CircuitOpen),
             State::Trial => true,
             State::Closed => false,
         };
         if is_trial && !self.breaker.lock().try_once(Instant::now(), FETCH_WITHIN) {
-            return Err(ArchiveError::LeftAlone);
+            return Err(ArchiveError::CircuitOpen);
         }
         let mut read = read(place).await;
-        if matches!(read, Err(ArchiveError::Missing)) && !self.is_there().await.unwrap_or(false) {
-            read = Err(ArchiveError::Elsewhere);
+        if matches!(read, Err(ArchiveError::Missing)) && !self.has_marker().await.unwrap_or(false) {
+            read = Err(ArchiveError::WrongLocation);
         }
         // One damaged or missing object does not mean that the others cannot be read.
         let is_well = matches!(read, Ok(_) | Err(ArchiveError::Damaged(_) | ArchiveError::Missing));
-        self.breaker.lock().tell(Instant::now(), is_well, is_trial);
+        self.breaker.lock().record_result(Instant::now(), is_well, is_trial);
         read
     }
 
@@ -203,7 +203,7 @@ impl Archive {
             place.put(&object.name, bytes).await?;
             read(place, object).await.map(drop)
         };
-        tokio::time::timeout(WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Late)?
+        tokio::time::timeout(WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
     }
 
     /// Deletes an object. It may be deleted already.
@@ -213,22 +213,22 @@ impl Archive {
         // Parts of files may stay in the cache: nobody reads them, because the log no longer refers to the object.
         let delete = async {
             // A missing object counts as deleted only if the place is really the archive.
-            if !self.is_there().await? {
-                return Err(ArchiveError::Elsewhere);
+            if !self.has_marker().await? {
+                return Err(ArchiveError::WrongLocation);
             }
             Ok(place.delete(std::iter::once(name.to_owned())).await?)
         };
-        tokio::time::timeout(WRITE_WITHIN, delete).await.map_err(|_| ArchiveError::Late)?
+        tokio::time::timeout(WRITE_WITHIN, delete).await.map_err(|_| ArchiveError::Timeout)?
     }
 
     /// Whether the place has the archive's marker.
-    async fn is_there(&self) -> Result<bool, ArchiveError> {
+    async fn has_marker(&self) -> Result<bool, ArchiveError> {
         const MARKER_BYTES_MAX: u64 = 1 << 10;
         Ok(self.place()?.get(MARKER, MARKER_BYTES_MAX).await?.is_some())
     }
 
     /// Writes the marker to a store. For a directory the operator must do it, because an empty one may be below a disk that is not mounted.
-    async fn found(&self) -> Result<(), ArchiveError> {
+    async fn create_marker(&self) -> Result<(), ArchiveError> {
         if !self.is_store {
             return Err(ArchiveError::Unmarked);
         }

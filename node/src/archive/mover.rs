@@ -22,9 +22,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 /// Time between two slices of a shard.
-pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
+pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the archive's marker is checked when there is nothing to move.
-const ASK_EVERY: Duration = Duration::from_secs(30);
+const MARKER_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// Sessions in one slice.
 const SLICE: usize = 200;
 /// Sessions that are moved at the same time.
@@ -67,7 +67,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
     let mut asked_at = Instant::now();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let rules = rules(&node, day);
@@ -81,7 +81,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
             if rests || !rules.values().any(Rules::is_of_events) {
                 continue;
             }
-            match turn.look(shard, &rules, round.after).await {
+            match turn.process_slice(shard, &rules, round.after).await {
                 Ok(next) => {
                     let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY);
                     *round = Round { after: next, rests_until: rests };
@@ -90,7 +90,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
             }
         }
         // This logs early that the archive is not available, before something must be moved.
-        if !rules.is_empty() && !led.is_empty() && asked_at.elapsed() >= ASK_EVERY {
+        if !rules.is_empty() && !led.is_empty() && asked_at.elapsed() >= MARKER_CHECK_INTERVAL {
             asked_at = Instant::now();
             if let Err(error) = turn.gate.pass().await {
                 tracing::warn!(%error, "the archive is unavailable");
@@ -147,7 +147,7 @@ impl<'a> Turn<'a> {
 
 impl Turn<'_> {
     /// Handles one slice of a shard. Returns where the next one begins.
-    async fn look(
+    async fn process_slice(
         &self,
         shard: &Arc<Shard>,
         rules: &BTreeMap<SiteId, Rules>,
@@ -206,7 +206,7 @@ impl Turn<'_> {
             Err(error) => {
                 let ranges = shard.peek(|state, rows| state.archived(rows, id))?;
                 if matches!(error, ArchiveError::Missing) && ranges.contains(range) {
-                    self.archive.tell_lost(&object.name);
+                    self.archive.report_lost(&object.name);
                 }
                 // This session is tried again in the next round; the others go on.
                 return Ok(());
@@ -238,7 +238,7 @@ impl Turn<'_> {
         let (mut ranges, mut bytes) = (Vec::new(), [0_u64; 2]);
         for Packed { range, object, bytes: object_bytes } in packed {
             if let Err(error) = self.archive.store(&object, object_bytes).await {
-                drop_all(shard, id, names).await;
+                discard_objects(shard, id, names).await;
                 return Err(error.into());
             }
             bytes = [bytes[0] + u64::from(object.plain_bytes), bytes[1] + u64::from(object.bytes)];
@@ -251,7 +251,7 @@ impl Turn<'_> {
         } else {
             // The session changed in the meantime. If the change was logged after all, dropping the objects is refused.
             tracing::debug!(session = %id, "a session changed while it was being archived");
-            drop_all(shard, id, names).await;
+            discard_objects(shard, id, names).await;
         }
         Ok(())
     }
@@ -275,7 +275,7 @@ async fn events_of(shard: &Arc<Shard>, id: SessionId, of: Movable) -> Result<Opt
         events.extend(page);
         tokio::task::yield_now().await;
     }
-    Ok(chat::is_worth_moving(&events).then_some(events))
+    Ok(chat::is_worth_archiving(&events).then_some(events))
 }
 
 /// Why a session was not moved.
@@ -295,7 +295,7 @@ pub(super) fn attempt() -> Option<u64> {
 }
 
 /// Marks objects in the log that nothing refers to, so that they will be deleted.
-pub(super) async fn drop_all(shard: &Arc<Shard>, session: SessionId, objects: Vec<String>) {
+pub(super) async fn discard_objects(shard: &Arc<Shard>, session: SessionId, objects: Vec<String>) {
     for object in objects {
         log(shard, session, ArchiveChange::Dropped { object }).await;
     }

@@ -13,7 +13,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 /// Time between two slices of a shard.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Sessions in one slice.
 const SLICE: usize = 200;
 /// How many times a day each shard is searched.
@@ -56,7 +56,7 @@ struct Round {
 pub async fn watch(hub: Weak<Hub>, day: Duration) {
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let kept = kept(&node, day);
@@ -68,7 +68,7 @@ pub async fn watch(hub: Weak<Hub>, day: Duration) {
             if round.rests_until.is_some_and(|until| Instant::now() < until) {
                 continue;
             }
-            match look(&shard, &kept, round.after, now_ms()) {
+            match scan_slice(&shard, &kept, round.after, now_ms()) {
                 Ok(next) => {
                     let rests = next.is_none().then(|| Instant::now() + day / ROUNDS_PER_DAY as u32);
                     *round = Round { after: next, rests_until: rests };
@@ -92,7 +92,7 @@ fn kept(node: &ClusterNode, day: Duration) -> BTreeMap<SiteId, Duration> {
 }
 
 /// Searches one slice. Returns where the next one begins.
-fn look(
+fn scan_slice(
     shard: &Arc<Shard>,
     kept: &BTreeMap<SiteId, Duration>,
     after: Option<SessionId>,

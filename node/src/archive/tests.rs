@@ -4,7 +4,7 @@ use super::files::FileMoves;
 use super::mover::{Rules, Turn};
 use super::retention::Aging;
 use super::{Archive, MARKER};
-use crate::shard_calls::Outside;
+use crate::shard_calls::ExternalServices;
 use crate::testing::test_node;
 use chat::HistoryRange;
 use cluster::node::ClusterNode;
@@ -39,7 +39,7 @@ impl Node {
         std::fs::write(place.path().join(MARKER), "").unwrap();
         let aging = Aging::new(DAY, place.path().to_str()).unwrap();
         let archive = aging.archive.clone();
-        let (cluster, data) = test_node::alone_with(Outside { aging, ..Outside::nowhere() }).await;
+        let (cluster, data) = test_node::alone_with(ExternalServices { aging, ..ExternalServices::nowhere() }).await;
         let node = Node { cluster, archive, _data: [data, place] };
         let (session, site, visitor) = (SESSION, SITE, VisitorId(1));
         node.propose(Command::OpenSession { session, site, visitor, token: [9; 32] }).await;
@@ -102,10 +102,10 @@ async fn a_damaged_file_is_left_where_it_is_without_a_word_in_the_log_and_the_ot
     let turn = Turn::new(&node.archive, &node.cluster, DAY);
     for _ in 0..3 {
         assert!(turn.files(&shard, &rules, &mut course).await.unwrap());
-        let loose = shard.peek(|state, rows| state.loose_objects(rows, 9)).unwrap();
+        let loose = shard.peek(|state, rows| state.orphan_objects(rows, 9)).unwrap();
         assert!(loose.is_empty(), "no object was begun: {loose:?}");
         assert_eq!(course.stuck.len(), 1);
-        let here = shard.peek(|state, rows| state.files_here(rows, SITE, u64::MAX, 9)).unwrap();
+        let here = shard.peek(|state, rows| state.local_files(rows, SITE, u64::MAX, 9)).unwrap();
         assert_eq!(here.iter().map(|here| here.file).collect::<Vec<_>>(), [damaged]);
     }
 }
@@ -153,14 +153,14 @@ async fn an_object_is_told_to_be_lost_only_when_somebody_still_finds_it_named() 
         }
     };
     assert_eq!(shard.peek_whole(once()).await, Ok(()));
-    assert!(matches!(shard.peek_telling(once()), Ok(((), false))));
+    assert!(matches!(shard.peek_reporting_loss(once()), Ok(((), false))));
     assert_eq!(node.lost(), 0);
     let away = shard.peek_whole(read).await.map(drop);
     assert_eq!(away, Err(ShardReply::Refused(proto::peer::Refused::ArchiveAway)));
     assert_eq!(node.lost(), 1);
     let left = shard.peek_without_lost(read).await.unwrap().unwrap().events;
     assert!(left.iter().all(|event| event.body == EventBody::Gone), "{left:?}");
-    let (found, is_lost) = shard.peek_telling(read).unwrap();
+    let (found, is_lost) = shard.peek_reporting_loss(read).unwrap();
     assert!(is_lost && found.is_some_and(|page| page.events.len() == events.len()));
     assert_eq!(node.lost(), 1, "it is told once");
 }

@@ -48,7 +48,7 @@ fn signed_until(secret: UrlSecret, path: &str, until_s: u64) -> String {
 }
 
 /// Whether the signature belongs to this path and has not expired.
-pub fn is_good(secret: UrlSecret, path: &str, (until_s, text): (u64, &str), now_ms: u64) -> bool {
+pub fn is_valid(secret: UrlSecret, path: &str, (until_s, text): (u64, &str), now_ms: u64) -> bool {
     let expected = crate::backup::chunk::hex(&sign(secret, path, until_s));
     // The comparison takes the same time wherever the texts differ.
     let differing = expected.bytes().zip(text.bytes()).fold(0, |differing, (a, b)| differing | (a ^ b));
@@ -96,22 +96,22 @@ mod tests {
         let (named, until_s, sign) = parts(&address);
         assert_eq!(named, path);
         assert!((HOUR_S..=2 * HOUR_S).contains(&(until_s - NOW_MS / 1_000)));
-        assert!(is_good(SECRET, &path, (until_s, sign), NOW_MS));
-        assert!(is_good(SECRET, &path, (until_s, sign), until_s * 1_000 - 1));
-        assert!(!is_good(SECRET, &path, (until_s, sign), until_s * 1_000), "its time is over");
-        assert!(!is_good(SECRET, &path, (until_s + 1, sign), NOW_MS), "a longer time is not signed");
-        assert!(!is_good(UrlSecret([8; 16]), &path, (until_s, sign), NOW_MS), "another attachment");
+        assert!(is_valid(SECRET, &path, (until_s, sign), NOW_MS));
+        assert!(is_valid(SECRET, &path, (until_s, sign), until_s * 1_000 - 1));
+        assert!(!is_valid(SECRET, &path, (until_s, sign), until_s * 1_000), "its time is over");
+        assert!(!is_valid(SECRET, &path, (until_s + 1, sign), NOW_MS), "a longer time is not signed");
+        assert!(!is_valid(UrlSecret([8; 16]), &path, (until_s, sign), NOW_MS), "another attachment");
         for other in [
             super::path(SESSION, AttachmentId(6), true, Variant::Whole),
             super::path(SessionId(1), AttachmentId(5), true, Variant::Whole),
             super::path(SESSION, AttachmentId(5), true, Variant::Thumbnail),
             super::path(SESSION, AttachmentId(5), false, Variant::Whole),
         ] {
-            assert!(!is_good(SECRET, &other, (until_s, sign), NOW_MS), "{other}");
+            assert!(!is_valid(SECRET, &other, (until_s, sign), NOW_MS), "{other}");
         }
         let flipped = format!("{}0", &sign[..sign.len() - 1]);
         for wrong in ["", "0", &sign[1..], &format!("{sign}0"), &sign.to_uppercase(), &flipped] {
-            assert!(wrong == sign || !is_good(SECRET, &path, (until_s, wrong), NOW_MS), "{wrong:?}");
+            assert!(wrong == sign || !is_valid(SECRET, &path, (until_s, wrong), NOW_MS), "{wrong:?}");
         }
     }
 

@@ -18,13 +18,13 @@ const AGENTS_BYTES_MAX: usize = 128 << 20;
 /// Bytes that an upload counts with before its first byte has arrived. This limits the number of uploads.
 const BYTES_MIN: u32 = 64 << 10;
 /// Files that are processed and stored at the same time, for visitors and for agents each.
-const WORKING_MAX: usize = 8;
+const CONCURRENT_MAX: usize = 8;
 /// Longest wait for such a turn.
-const TURN_WITHIN: Duration = Duration::from_secs(30);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Uploads of one visitor, agent or API key at the same time. A message can have as many attachments.
-const OF_ONE_MAX: usize = 8;
+const PER_SENDER_MAX: usize = 8;
 /// Uploads of visitors from one network address at the same time.
-const OF_ADDRESS_MAX: usize = 16;
+const PER_ADDRESS_MAX: usize = 16;
 /// The retry time in the answer when there are too many, in milliseconds.
 const RETRY_MS: u64 = 2_000;
 
@@ -43,7 +43,7 @@ pub enum Sender {
 
 /// What uploads are counted by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum Whose {
+enum LimitKey {
     Session(SessionId),
     Address(IpAddr),
     Credential(TokenHash),
@@ -52,7 +52,7 @@ enum Whose {
 }
 
 /// The uploads under way of one sender, address or site.
-struct UnderWay {
+struct InFlight {
     count: usize,
     /// Lets only one of their images wait for the encoder, so that senders and sites take turns.
     queue: Arc<Semaphore>,
@@ -62,7 +62,7 @@ struct UnderWay {
 pub struct Uploads {
     visitors: Share,
     agents: Share,
-    under_way: Mutex<HashMap<Whose, UnderWay>>,
+    under_way: Mutex<HashMap<LimitKey, InFlight>>,
 }
 
 struct Share {
@@ -76,7 +76,7 @@ impl Share {
     fn new(bytes: usize) -> Share {
         Share {
             bytes: Arc::new(Semaphore::new(bytes)),
-            work: Semaphore::new(WORKING_MAX),
+            work: Semaphore::new(CONCURRENT_MAX),
             encoder: Arc::new(Semaphore::new(1)),
         }
     }
@@ -97,39 +97,39 @@ impl Uploads {
         if matches!(sender, Sender::Visitor { .. }) { &self.visitors } else { &self.agents }
     }
 
-    /// Counts an upload until the returned [`Room`] is dropped.
+    /// Counts an upload until the returned [`UploadPermit`] is dropped.
     /// # Errors
     /// 503: the sender, their address or this node has too many uploads.
-    pub fn begin(&self, sender: Sender) -> Result<Room<'_>, Problem> {
+    pub fn begin(&self, sender: Sender) -> Result<UploadPermit<'_>, Problem> {
         let (one, address) = match sender {
-            Sender::Visitor { session, address } => (Whose::Session(session), address.map(network_of)),
-            Sender::Agent { credential } => (Whose::Credential(credential), None),
+            Sender::Visitor { session, address } => (LimitKey::Session(session), address.map(network_of)),
+            Sender::Agent { credential } => (LimitKey::Credential(credential), None),
         };
-        let whose = [Some((one, OF_ONE_MAX)), address.map(|at| (Whose::Address(at), OF_ADDRESS_MAX))];
-        let mut room = Room { uploads: self, sender, counted: Vec::new(), held: None };
+        let whose = [Some((one, PER_SENDER_MAX)), address.map(|at| (LimitKey::Address(at), PER_ADDRESS_MAX))];
+        let mut room = UploadPermit { uploads: self, sender, counted: Vec::new(), held: None };
         for (whose, most) in whose.into_iter().flatten() {
             if room.count(whose).0 > most {
                 return Err(busy("you have as many uploads under way as you can, try again when one is done"));
             }
         }
-        room.take_bytes(BYTES_MIN)?;
+        room.reserve_bytes(BYTES_MIN)?;
         Ok(room)
     }
 }
 
 /// The resources of one upload. They are given back when this is dropped.
-pub struct Room<'a> {
+pub struct UploadPermit<'a> {
     uploads: &'a Uploads,
     sender: Sender,
-    counted: Vec<Whose>,
+    counted: Vec<LimitKey>,
     held: Option<OwnedSemaphorePermit>,
 }
 
-impl<'a> Room<'a> {
+impl<'a> UploadPermit<'a> {
     /// Counts this upload for somebody. Returns the number of their uploads, and their queue.
-    fn count(&mut self, whose: Whose) -> (usize, Arc<Semaphore>) {
+    fn count(&mut self, whose: LimitKey) -> (usize, Arc<Semaphore>) {
         let mut all = self.uploads.under_way.lock();
-        let theirs = all.entry(whose).or_insert_with(|| UnderWay { count: 0, queue: Arc::new(Semaphore::new(1)) });
+        let theirs = all.entry(whose).or_insert_with(|| InFlight { count: 0, queue: Arc::new(Semaphore::new(1)) });
         theirs.count += 1;
         self.counted.push(whose);
         (theirs.count, theirs.queue.clone())
@@ -144,7 +144,7 @@ impl<'a> Room<'a> {
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
         let of_sender = self.uploads.under_way.lock()[&self.counted[0]].queue.clone();
-        let (_, of_site) = self.count(Whose::Site(site, matches!(self.sender, Sender::Visitor { .. })));
+        let (_, of_site) = self.count(LimitKey::Site(site, matches!(self.sender, Sender::Visitor { .. })));
         let queues = [of_sender, of_site, self.uploads.share(self.sender).encoder.clone()];
         let waiting = async {
             let mut turns = Vec::new();
@@ -153,7 +153,7 @@ impl<'a> Room<'a> {
             }
             turns
         };
-        let turns = tokio::time::timeout(TURN_WITHIN, waiting).await;
+        let turns = tokio::time::timeout(QUEUE_TIMEOUT, waiting).await;
         let turns = turns.map_err(|_| busy("this node has too many images to process: try again"))?;
         // The turn ends with the work, even if the request has ended before.
         let done = crate::util::background::run(move || (work(), turns).0).await;
@@ -163,7 +163,7 @@ impl<'a> Room<'a> {
     /// Reserves memory for bytes that have arrived.
     /// # Errors
     /// 503: other uploads use all the memory for them.
-    pub fn take_bytes(&mut self, count: u32) -> Result<(), Problem> {
+    pub fn reserve_bytes(&mut self, count: u32) -> Result<(), Problem> {
         let bytes = self.uploads.share(self.sender).bytes.clone();
         let more = bytes
             .try_acquire_many_owned(count)
@@ -180,12 +180,12 @@ impl<'a> Room<'a> {
     /// 503: no turn was free within half a minute.
     pub async fn turn(&self) -> Result<SemaphorePermit<'a>, Problem> {
         let waiting = self.uploads.share(self.sender).work.acquire();
-        let turn = tokio::time::timeout(TURN_WITHIN, waiting).await.ok().and_then(Result::ok);
+        let turn = tokio::time::timeout(QUEUE_TIMEOUT, waiting).await.ok().and_then(Result::ok);
         turn.ok_or_else(|| busy("this node has too many files to store: try again"))
     }
 }
 
-impl Drop for Room<'_> {
+impl Drop for UploadPermit<'_> {
     fn drop(&mut self) {
         let mut under_way = self.uploads.under_way.lock();
         for whose in &self.counted {
@@ -217,10 +217,10 @@ mod tests {
     #[test]
     fn one_visitor_and_one_address_have_a_few_uploads_each() {
         let uploads = Uploads::default();
-        let open: Vec<_> = (0..OF_ONE_MAX).map(|_| uploads.begin(visitor(1, "192.0.2.1")).ok().unwrap()).collect();
+        let open: Vec<_> = (0..PER_SENDER_MAX).map(|_| uploads.begin(visitor(1, "192.0.2.1")).ok().unwrap()).collect();
         assert!(uploads.begin(visitor(1, "192.0.2.1")).is_err(), "one visitor has as many as they can");
         let more: Vec<_> =
-            (OF_ONE_MAX..OF_ADDRESS_MAX).map(|_| uploads.begin(visitor(2, "192.0.2.1")).ok().unwrap()).collect();
+            (PER_SENDER_MAX..PER_ADDRESS_MAX).map(|_| uploads.begin(visitor(2, "192.0.2.1")).ok().unwrap()).collect();
         assert!(uploads.begin(visitor(3, "192.0.2.1")).is_err(), "so has the address");
         assert!(uploads.begin(visitor(3, "192.0.2.2")).is_ok() && uploads.begin(AGENT).is_ok());
         drop((open, more));
@@ -258,14 +258,14 @@ mod tests {
         for number in 0.. {
             let from = format!("10.0.{}.{}", number / 250, number % 250);
             let Ok(mut room) = uploads.begin(visitor(number, &from)) else { break };
-            if room.take_bytes(10 << 20).is_err() {
+            if room.reserve_bytes(10 << 20).is_err() {
                 break;
             }
             open.push(room);
         }
         assert!(open.len() > 20, "{}", open.len());
         let mut agent = uploads.begin(AGENT).ok().unwrap();
-        agent.take_bytes(10 << 20).ok().unwrap();
+        agent.reserve_bytes(10 << 20).ok().unwrap();
         let _turn = agent.turn().await.ok().unwrap();
         assert!(open[0].turn().await.is_ok(), "who waits for bytes holds no place of work");
     }

@@ -24,7 +24,7 @@ pub fn is_form(request: &HttpRequest) -> bool {
 /// The file that a body holds, and its name if the body is a form.
 /// # Errors
 /// The form cannot be read, or does not hold exactly one file.
-pub async fn file_in(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), Problem> {
+pub async fn extract_file(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), Problem> {
     if !is_form(request) {
         return Ok((None, body));
     }
@@ -36,7 +36,7 @@ pub async fn file_in(request: &HttpRequest, body: Vec<u8>) -> Result<(Option<Str
         if part.index() >= PARTS_MAX || head_bytes > HEAD_BYTES_MAX {
             return Err(Problem::bad_request("a form can have at most 64 parts, each with a header of at most 8 KiB"));
         }
-        let name = part.headers().get("content-disposition").and_then(|value| file_name_in(value.as_bytes()));
+        let name = part.headers().get("content-disposition").and_then(|value| parse_file_name(value.as_bytes()));
         // A form with a field for a file that nobody chose sends an empty name.
         let Some(name) = name.filter(|name| !name.is_empty()) else { continue };
         if found.is_some() {
@@ -58,7 +58,7 @@ fn boundary_of(request: &HttpRequest) -> Result<String, Problem> {
 }
 
 /// The file name in a `Content-Disposition` header. `multer` does not decode `filename*`.
-fn file_name_in(header: &[u8]) -> Option<String> {
+fn parse_file_name(header: &[u8]) -> Option<String> {
     let disposition =
         ContentDisposition::from_raw(&HeaderValue::from_str(&String::from_utf8_lossy(header)).ok()?).ok()?;
     match disposition.get_filename_ext() {
@@ -85,7 +85,7 @@ mod tests {
 
     fn read(kind: &str, body: Vec<u8>) -> Result<(Option<String>, Vec<u8>), String> {
         let request = TestRequest::post().insert_header(("content-type", kind)).to_http_request();
-        file_in(&request, body).now_or_never().unwrap().map_err(|problem| problem.detail)
+        extract_file(&request, body).now_or_never().unwrap().map_err(|problem| problem.detail)
     }
 
     #[test]
@@ -123,7 +123,7 @@ mod tests {
             ("filename=\"__.pdf\"; filename*=UTF-8''%E9%80%80.pdf", "退.pdf"),
         ] {
             let head = format!("form-data; name=\"f\"; {written}");
-            assert_eq!(file_name_in(head.as_bytes()).as_deref(), Some(name), "{written}");
+            assert_eq!(parse_file_name(head.as_bytes()).as_deref(), Some(name), "{written}");
         }
     }
 

@@ -7,9 +7,9 @@ mod color;
 mod form;
 mod name;
 mod picture;
-mod place;
 mod portrait;
 mod shrink;
+mod strip_gps;
 mod upload;
 
 /// From the shard to the reader.
@@ -18,9 +18,9 @@ mod serve;
 
 pub use address::{for_client, for_email};
 pub use admission::{Sender, Uploads};
-pub use form::{file_in, is_form};
+pub use form::{extract_file, is_form};
 pub use portrait::{UPLOAD_BYTES_MAX as PORTRAIT_UPLOAD_BYTES_MAX, portrait};
-pub use upload::{UploadQuery, Uploaded, check_visitor, of_agent, of_channel};
+pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, of_channel};
 
 use crate::api::conversations::done;
 use crate::app::App;
@@ -52,7 +52,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
             Open::Visitors,
             "attachments upload",
             "Upload an attachment as a visitor",
-            || web::post().to(upload::of_visitor),
+            || web::post().to(upload::from_visitor),
         )
         .query::<UploadQuery>()
         .takes_file()
@@ -113,7 +113,7 @@ fn unknown() -> Problem {
 /// Asks the session's leader for a finished attachment. `None`: there is none. If a token is given, it must be the visitor's.
 /// # Errors
 /// The token is not the visitor's, or the leader cannot be asked.
-pub(crate) async fn look(
+pub(crate) async fn find_attachment(
     app: &App,
     session: SessionId,
     attachment: AttachmentId,

@@ -10,9 +10,9 @@ use unicode_segmentation::UnicodeSegmentation;
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// The name of a file that was uploaded without one.
-const NAMELESS: &str = "file";
+const DEFAULT_NAME: &str = "file";
 /// Longest part after the last dot that counts as the ending of a file's name, in bytes.
-const ENDING_BYTES_MAX: usize = 16;
+const EXTENSION_BYTES_MAX: usize = 16;
 
 /// Whether a character is invisible or reverses the text around it. With one of them, `exe.gpj` looks like `jpg.exe`.
 fn is_hidden(c: char) -> bool {
@@ -43,14 +43,14 @@ fn visible(text: &str) -> String {
 /// The part of a name after its last dot, if it says what kind of file it is: `pdf`, but not the end of `Offer of 23.12`.
 fn ending(name: &str) -> Option<&str> {
     let (stem, ending) = name.rsplit_once('.')?;
-    let is_ending = (1..=ENDING_BYTES_MAX).contains(&ending.len())
+    let is_ending = (1..=EXTENSION_BYTES_MAX).contains(&ending.len())
         && ending.bytes().all(|byte| byte.is_ascii_alphanumeric())
         && ending.bytes().any(|byte| byte.is_ascii_alphabetic());
     (is_ending && !stem.is_empty()).then_some(ending)
 }
 
 /// The longest beginning of a text with at most this many bytes that splits no character, however many parts the character has.
-fn beginning(text: &str, bytes_max: usize) -> &str {
+fn truncated(text: &str, bytes_max: usize) -> &str {
     let ends = text.grapheme_indices(true).map(|(at, character)| at + character.len());
     // A character with hundreds of accents is split all the same.
     let end = ends.take_while(|end| *end <= bytes_max).last().unwrap_or_else(|| text.floor_char_boundary(bytes_max));
@@ -64,26 +64,26 @@ pub fn clean(given: &str) -> String {
     let is_edge = |c: char| c.is_whitespace() || c == '.';
     let name = name.trim_matches(is_edge);
     if name.is_empty() {
-        return NAMELESS.to_owned();
+        return DEFAULT_NAME.to_owned();
     }
     if name.len() <= ATTACHMENT_NAME_BYTES_MAX {
         return name.to_owned();
     }
     match ending(name) {
         Some(ending) => joined(&name[..name.len() - ending.len() - 1], ending),
-        None => beginning(name, ATTACHMENT_NAME_BYTES_MAX).to_owned(),
+        None => truncated(name, ATTACHMENT_NAME_BYTES_MAX).to_owned(),
     }
 }
 
 /// The name with another ending, for a file that was converted to another format.
-pub fn with_ending(name: &str, new: &str) -> String {
+pub fn with_extension(name: &str, new: &str) -> String {
     let Some(old) = ending(name) else { return joined(name, new) };
     let is_same = old.eq_ignore_ascii_case(new) || new == "jpg" && old.eq_ignore_ascii_case("jpeg");
     if is_same { name.to_owned() } else { joined(&name[..name.len() - old.len() - 1], new) }
 }
 
 fn joined(stem: &str, ending: &str) -> String {
-    format!("{}.{ending}", beginning(stem, ATTACHMENT_NAME_BYTES_MAX - ending.len() - 1))
+    format!("{}.{ending}", truncated(stem, ATTACHMENT_NAME_BYTES_MAX - ending.len() - 1))
 }
 
 /// The value of a `Content-Disposition` header. `how`: `inline` or `attachment`.
@@ -122,7 +122,7 @@ mod tests {
         }
         let long = clean(&"你".repeat(200));
         assert!(long.len() <= ATTACHMENT_NAME_BYTES_MAX && long.chars().all(|c| c == '你'));
-        let long = with_ending(&"n".repeat(255), "jpg");
+        let long = with_extension(&"n".repeat(255), "jpg");
         assert!(long.len() == ATTACHMENT_NAME_BYTES_MAX && long.ends_with("n.jpg"));
     }
 
@@ -150,7 +150,7 @@ mod tests {
             ("photo", "jpg", "photo.jpg"),
             ("Screenshot 23.12.2026 at 10.14", "png", "Screenshot 23.12.2026 at 10.14.png"),
         ] {
-            assert_eq!(with_ending(name, ending), kept, "{name}");
+            assert_eq!(with_extension(name, ending), kept, "{name}");
         }
     }
 

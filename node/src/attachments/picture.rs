@@ -2,7 +2,7 @@
 //! Invariant: a re-encoded image contains only pixels: no location, no camera, no second file hidden in it. No file makes this node use more
 //! memory than the limits here.
 
-use super::{color, name, place, shrink};
+use super::{color, name, shrink, strip_gps};
 use image::codecs::gif::{GifDecoder, GifEncoder, Repeat};
 use image::codecs::jpeg::JpegEncoder;
 use image::{AnimationDecoder, DynamicImage, ExtendedColorType, ImageDecoder, ImageFormat, ImageReader, Limits};
@@ -31,7 +31,7 @@ const GIF_SPEED: i32 = 30;
 /// The media type of a file of unknown type.
 const OCTETS: &str = "application/octet-stream";
 /// Bytes of a text that are read to detect its type.
-const TEXT_LOOK_BYTES: usize = 4 << 10;
+const TEXT_SNIFF_BYTES: usize = 4 << 10;
 
 /// A file in the form in which it is stored.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ pub struct Prepared {
 }
 
 /// The format of an image that can be re-encoded.
-fn form_of(bytes: &[u8]) -> Option<ImageFormat> {
+fn format_of(bytes: &[u8]) -> Option<ImageFormat> {
     match infer::get(bytes)?.mime_type() {
         "image/png" => Some(ImageFormat::Png),
         "image/jpeg" => Some(ImageFormat::Jpeg),
@@ -58,19 +58,19 @@ fn form_of(bytes: &[u8]) -> Option<ImageFormat> {
 }
 
 pub fn is_picture(bytes: &[u8]) -> bool {
-    form_of(bytes).is_some()
+    format_of(bytes).is_some()
 }
 
 /// Prepares a file that is not re-encoded: it is stored unchanged, but for the place where a photo was taken.
 pub fn as_file(name: String, mut bytes: Vec<u8>) -> Prepared {
-    let media = sniffed(&bytes).to_owned();
-    place::erase(&media, &mut bytes);
+    let media = sniff_media_type(&bytes).to_owned();
+    strip_gps::erase(&media, &mut bytes);
     Prepared { name, media, bytes, width: 0, height: 0, thumbnail: Vec::new() }
 }
 
 /// The media type, as the bytes show it.
-fn sniffed(bytes: &[u8]) -> &'static str {
-    let start = &bytes[..bytes.len().min(TEXT_LOOK_BYTES)];
+fn sniff_media_type(bytes: &[u8]) -> &'static str {
+    let start = &bytes[..bytes.len().min(TEXT_SNIFF_BYTES)];
     // The last character may be incomplete.
     let is_text = match std::str::from_utf8(start) {
         Ok(_) => true,
@@ -93,7 +93,7 @@ fn sniffed(bytes: &[u8]) -> &'static str {
 /// This takes long: never call it on an async thread.
 pub fn reencode(name: String, bytes: Vec<u8>) -> Prepared {
     // If a decoder panics, the image is treated as one that cannot be decoded.
-    let made = std::panic::catch_unwind(|| remade(&name, &bytes)).ok().flatten();
+    let made = std::panic::catch_unwind(|| try_reencode(&name, &bytes)).ok().flatten();
     match made {
         Some(made) if made.bytes.len() <= ATTACHMENT_BYTES_MAX => made,
         _ => Prepared { media: OCTETS.into(), ..as_file(name, bytes) },
@@ -111,7 +111,7 @@ fn limits() -> Limits {
 /// Decodes an image, turned upright, in sRGB and not too large to be stored, and returns its format. `None`: it is not an image, or too large
 /// to be decoded.
 pub(super) fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
-    let form = form_of(bytes)?;
+    let form = format_of(bytes)?;
     let mut reader = ImageReader::with_format(Cursor::new(bytes), form);
     reader.limits(limits());
     let mut decoder = reader.into_decoder().ok()?;
@@ -131,13 +131,13 @@ pub(super) fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
     Some((image, form))
 }
 
-fn remade(name: &str, bytes: &[u8]) -> Option<Prepared> {
+fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
     let (mut image, form) = decoded(bytes)?;
     let moving = if form == ImageFormat::Gif { moving(bytes, image.width(), image.height()) } else { None };
     let (kept, ending, media) = match moving {
         Some(frames) => (frames, "gif", "image/gif"),
         None => loop {
-            let encoded = still(&image, form)?;
+            let encoded = encode_still(&image, form)?;
             if encoded.0.len() <= ATTACHMENT_BYTES_MAX {
                 break encoded;
             }
@@ -148,14 +148,14 @@ fn remade(name: &str, bytes: &[u8]) -> Option<Prepared> {
     let (width, height) = (image.width(), image.height());
     let is_large = width.max(height) > THUMBNAIL_PIXELS_MAX;
     let thumbnail = if is_large { thumbnail(&image, media)? } else { Vec::new() };
-    let name = name::with_ending(name, ending);
+    let name = name::with_extension(name, ending);
     Some(Prepared { name, media: media.into(), bytes: kept, width, height, thumbnail })
 }
 
 type Encoded = (Vec<u8>, &'static str, &'static str);
 
 /// Encodes a still image. PNG, GIF and images with transparency become PNG, others JPEG.
-fn still(image: &DynamicImage, form: ImageFormat) -> Option<Encoded> {
+fn encode_still(image: &DynamicImage, form: ImageFormat) -> Option<Encoded> {
     let is_exact = matches!(form, ImageFormat::Png | ImageFormat::Gif) || image.color().has_alpha();
     if is_exact && let Some(bytes) = png(image).filter(|bytes| bytes.len() <= ATTACHMENT_BYTES_MAX) {
         return Some((bytes, "png", "image/png"));

@@ -207,7 +207,7 @@ fn the_type_is_what_the_bytes_say() {
         assert_eq!(kept.bytes, bytes);
     }
     // The last character that is checked is incomplete.
-    let long = "ü".repeat(TEXT_LOOK_BYTES);
+    let long = "ü".repeat(TEXT_SNIFF_BYTES);
     assert_eq!(as_file("a".into(), format!("x{long}").into_bytes()).media, "text/plain");
 }
 

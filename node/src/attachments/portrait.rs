@@ -1,7 +1,7 @@
 //! Turns an uploaded image into an agent's picture: a square of 256 pixels.
 //! Invariant: the result contains only pixels, and is small enough to be stored with the site's resources.
 
-use super::admission::Room;
+use super::admission::UploadPermit;
 use super::picture::{decoded, jpeg};
 use crate::http::problem::Problem;
 use actix_web::web::Bytes;
@@ -21,8 +21,8 @@ const BYTES_MAX: usize = RESOURCE_PICTURE_BYTES_MAX / 4 * 3;
 
 /// # Errors
 /// The upload is not an image, or is too large to be decoded.
-pub async fn portrait(room: &mut Room<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
-    room.take_bytes(bytes.len() as u32)?;
+pub async fn portrait(room: &mut UploadPermit<'_>, site: SiteId, bytes: Bytes) -> Result<Vec<u8>, Problem> {
+    room.reserve_bytes(bytes.len() as u32)?;
     // If a decoder panics, the image is treated as one that cannot be decoded.
     let made = room.encode(site, move || std::panic::catch_unwind(|| made(&bytes)).ok().flatten()).await?;
     made.ok_or_else(|| Problem::refused("the picture must be a PNG, JPEG, WebP or GIF image of at most 52 megapixels"))

@@ -2,7 +2,7 @@
 //! Invariant: nothing is said about an attachment before a token or a signature was checked. A file that was not re-encoded is never shown,
 //! only downloaded.
 
-use super::{address, bearer, look, name, picture, unauthorized, unknown};
+use super::{address, bearer, find_attachment, name, picture, unauthorized, unknown};
 use crate::api::{Access, Scope, caller_of};
 use crate::app::App;
 use crate::archive::ArchiveError;
@@ -26,7 +26,7 @@ const TRIES_MAX: u32 = 5;
 
 /// The parameters in the path.
 #[derive(Debug, Deserialize)]
-pub struct OfAttachment {
+pub struct AttachmentPath {
     session: String,
     attachment: String,
 }
@@ -43,7 +43,7 @@ pub struct Signed {
 }
 
 /// The attachment that a request asks for.
-struct Wanted {
+struct AttachmentRequest {
     session: SessionId,
     id: AttachmentId,
     /// True if it is to be shown, false if it is to be downloaded.
@@ -51,11 +51,11 @@ struct Wanted {
     variant: Variant,
 }
 
-impl Wanted {
-    fn of(path: &OfAttachment, as_image: bool, variant: Variant) -> Result<Wanted, Problem> {
+impl AttachmentRequest {
+    fn of(path: &AttachmentPath, as_image: bool, variant: Variant) -> Result<AttachmentRequest, Problem> {
         let session = path.session.parse().map_err(|_| unknown())?;
         let id = path.attachment.parse().map_err(|_| unknown())?;
-        Ok(Wanted { session, id, as_image, variant })
+        Ok(AttachmentRequest { session, id, as_image, variant })
     }
 }
 
@@ -63,10 +63,10 @@ impl Wanted {
 pub async fn image(
     app: Data<App>,
     request: HttpRequest,
-    path: Path<OfAttachment>,
+    path: Path<AttachmentPath>,
     signed: Query<Signed>,
 ) -> Result<HttpResponse, Problem> {
-    let wanted = Wanted::of(&path, true, Variant::Whole)?;
+    let wanted = AttachmentRequest::of(&path, true, Variant::Whole)?;
     serve(app, &request, wanted, signed.into_inner()).await
 }
 
@@ -74,10 +74,10 @@ pub async fn image(
 pub async fn thumbnail(
     app: Data<App>,
     request: HttpRequest,
-    path: Path<OfAttachment>,
+    path: Path<AttachmentPath>,
     signed: Query<Signed>,
 ) -> Result<HttpResponse, Problem> {
-    let wanted = Wanted::of(&path, true, Variant::Thumbnail)?;
+    let wanted = AttachmentRequest::of(&path, true, Variant::Thumbnail)?;
     serve(app, &request, wanted, signed.into_inner()).await
 }
 
@@ -85,15 +85,20 @@ pub async fn thumbnail(
 pub async fn file(
     app: Data<App>,
     request: HttpRequest,
-    path: Path<OfAttachment>,
+    path: Path<AttachmentPath>,
     signed: Query<Signed>,
 ) -> Result<HttpResponse, Problem> {
-    let wanted = Wanted::of(&path, false, Variant::Whole)?;
+    let wanted = AttachmentRequest::of(&path, false, Variant::Whole)?;
     serve(app, &request, wanted, signed.into_inner()).await
 }
 
-async fn serve(app: Data<App>, request: &HttpRequest, wanted: Wanted, signed: Signed) -> Result<HttpResponse, Problem> {
-    let state = allowed(&app, request, &wanted, signed).await?;
+async fn serve(
+    app: Data<App>,
+    request: &HttpRequest,
+    wanted: AttachmentRequest,
+    signed: Signed,
+) -> Result<HttpResponse, Problem> {
+    let state = authorize(&app, request, &wanted, signed).await?;
     let bytes = match wanted.variant {
         Variant::Whole => state.attachment.bytes,
         Variant::Thumbnail => u64::from(state.attachment.thumbnail),
@@ -112,25 +117,25 @@ async fn serve(app: Data<App>, request: &HttpRequest, wanted: Wanted, signed: Si
 }
 
 /// Returns the attachment if the caller may read it.
-async fn allowed(
+async fn authorize(
     app: &Data<App>,
     request: &HttpRequest,
-    wanted: &Wanted,
+    wanted: &AttachmentRequest,
     signed: Signed,
 ) -> Result<AttachmentState, Problem> {
-    let Wanted { session, id, as_image, variant } = wanted;
+    let AttachmentRequest { session, id, as_image, variant } = wanted;
     if let Signed { until: Some(until_s), sign: Some(sign) } = signed {
         let path = address::path(*session, *id, *as_image, *variant);
-        let is_good = |state: &AttachmentState| {
+        let is_valid = |state: &AttachmentState| {
             let now_ms = cluster::shard::now_ms();
-            address::is_good(state.attachment.secret, &path, (until_s, &sign), now_ms)
+            address::is_valid(state.attachment.secret, &path, (until_s, &sign), now_ms)
         };
         // Without a valid signature, a caller must not learn whether the attachment exists.
-        return look(app, *session, *id, None).await?.filter(is_good).ok_or_else(unauthorized);
+        return find_attachment(app, *session, *id, None).await?.filter(is_valid).ok_or_else(unauthorized);
     }
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     if let Some((own, hash)) = visitor_login::of_token(app, token).await? {
-        let found = look(app, own, *id, Some(hash)).await?.filter(|_| own == *session);
+        let found = find_attachment(app, own, *id, Some(hash)).await?.filter(|_| own == *session);
         return found.filter(|state| state.seq.is_some() || state.by == Party::Visitor).ok_or_else(unknown);
     }
     let caller = caller_of(app, token).await?;
@@ -138,11 +143,11 @@ async fn allowed(
         let detail = "this API key is missing the required scope conversations:read";
         return Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, detail));
     }
-    look(app, *session, *id, None).await?.filter(|state| state.site == caller.site).ok_or_else(unknown)
+    find_attachment(app, *session, *id, None).await?.filter(|state| state.site == caller.site).ok_or_else(unknown)
 }
 
 /// Sets the headers of the response.
-fn head(response: &mut HttpResponseBuilder, wanted: &Wanted, state: &AttachmentState) {
+fn head(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &AttachmentState) {
     let (how, media, policy) = match wanted.as_image {
         true => {
             let media = state.attachment.media.as_str();
@@ -176,7 +181,7 @@ fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Byte
 /// The position up to which a form of an attachment was read.
 struct Reader {
     app: Data<App>,
-    wanted: Wanted,
+    wanted: AttachmentRequest,
     bytes: u64,
     at: u64,
     /// The archive object with the bytes, if they are no longer in the shard.
@@ -196,8 +201,9 @@ impl Reader {
                 Some(bytes) => bytes,
                 // The file was moved to the archive while it was read, or was deleted.
                 None => {
-                    let state =
-                        look(&self.app, self.wanted.session, self.wanted.id, None).await?.ok_or_else(unknown)?;
+                    let state = find_attachment(&self.app, self.wanted.session, self.wanted.id, None)
+                        .await?
+                        .ok_or_else(unknown)?;
                     let object = self.object_of(state).ok_or_else(unknown)?;
                     self.object = Some(object.clone());
                     self.part(object).await?
@@ -226,10 +232,10 @@ impl Reader {
 
     /// The error for a missing archive object: either the file was deleted in the meantime, or the object is lost.
     async fn missing(&self, object: &str) -> Problem {
-        match look(&self.app, self.wanted.session, self.wanted.id, None).await {
+        match find_attachment(&self.app, self.wanted.session, self.wanted.id, None).await {
             Ok(state) => match state.and_then(|state| self.object_of(state)) {
                 Some(now) if now.name == object => {
-                    self.app.archive.tell_lost(object);
+                    self.app.archive.report_lost(object);
                     Problem::unavailable(Refused::ArchiveAway.told().2)
                 }
                 _ => unknown(),
@@ -240,7 +246,7 @@ impl Reader {
 
     /// Reads from the shard. `None`: the file is no longer there.
     async fn piece(&self) -> Result<Option<Bytes>, Problem> {
-        let Wanted { session, id, variant, .. } = self.wanted;
+        let AttachmentRequest { session, id, variant, .. } = self.wanted;
         let number = (self.at / CHUNK_BYTES_MAX as u64) as u32;
         let shard = self.app.cluster.router.shard_of(Target::Session(session));
         let call = ShardCall::AttachmentChunk { session, attachment: id, variant, number };

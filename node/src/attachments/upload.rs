@@ -1,16 +1,16 @@
 //! Takes an upload: reads it up to the size limit, re-encodes it if it is an image, and stores it in the session's shard piece by piece.
 //! Invariant: a file whose upload was answered is complete and on the disks of a quorum. With the same idempotency key it is stored once.
 
-use super::admission::{Room, Sender};
+use super::admission::{Sender, UploadPermit};
 use super::picture::{self, Prepared};
-use super::{address, bearer, form, look, name, unauthorized};
+use super::{address, bearer, find_attachment, form, name, unauthorized};
 use crate::api::Caller;
-use crate::api::conversations::{OfSession, done, own};
+use crate::api::conversations::{SessionPath, done, own};
 use crate::app::App;
 use crate::auth::visitor_login;
 use crate::calls::sessions::of;
 use crate::calls::shards::call_shard;
-use crate::connection::is_heard;
+use crate::connection::passes_moderation;
 use crate::http::extractors::{Answer, content_length, read_body};
 use crate::http::problem::Problem;
 use crate::http::{body_budget, idempotency};
@@ -110,7 +110,7 @@ struct Upload<'a> {
 }
 
 /// `POST /v1/attachments`: an upload of a visitor.
-pub async fn of_visitor(
+pub async fn from_visitor(
     app: Data<App>,
     request: HttpRequest,
     query: Query<UploadQuery>,
@@ -119,7 +119,7 @@ pub async fn of_visitor(
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = visitor_login::of_token(&app, token).await?.ok_or_else(unauthorized)?;
     let id = id_of(&request, session, Party::Visitor, &hash)?;
-    let known = look(&app, session, id, Some(hash)).await?;
+    let known = find_attachment(&app, session, id, Some(hash)).await?;
     let name = query.into_inner().name();
     let address = client_address::of(&request, &app.trusted_proxies);
     let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
@@ -171,7 +171,7 @@ pub async fn check_visitor(
     // This node may not have the site's blocklist yet, if the visitor's socket is at another node.
     app.on_raft(async move { drop(hub.blocklists.ensure(&router, site).await) }).await;
     let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
-    if is_blocked || !is_heard(&app.hub, site, view.identified, address, name) {
+    if is_blocked || !passes_moderation(&app.hub, site, view.identified, address, name) {
         let why = "the visitor is blocked or not verified, or the text contains a blocked word";
         return Err(Problem::new(StatusCode::FORBIDDEN, why));
     }
@@ -179,17 +179,17 @@ pub async fn check_visitor(
 }
 
 /// `POST /v1/conversations/{session}/attachments`: an upload of an agent or an API key.
-pub async fn of_agent(
+pub async fn from_agent(
     app: Data<App>,
     caller: ReqData<Caller>,
-    path: Path<OfSession>,
+    path: Path<SessionPath>,
     request: HttpRequest,
     query: Query<UploadQuery>,
     body: web::Payload,
 ) -> Answer<Uploaded> {
     let session = own(&app, caller.site, &path.session).await?.session;
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
-    let known = look(&app, session, id, None).await?;
+    let known = find_attachment(&app, session, id, None).await?;
     if known.is_none() {
         storage_quota::check_room(&app, caller.site)?;
     }
@@ -214,15 +214,15 @@ pub async fn of_channel(
     check_size(&bytes)?;
     // The prefix is part of stored ids, so it stays the same for every channel.
     let id = hashed(Sha256::new_with_prefix(b"email\n").chain_update(session.0.to_be_bytes()).chain_update(key));
-    if look(app, session, id, None).await?.is_some() {
+    if find_attachment(app, session, id, None).await?.is_some() {
         return Ok(id);
     }
     let sender = Sender::Visitor { session, address: None };
     let mut room = app.uploads.begin(sender)?;
-    room.take_bytes(bytes.len() as u32)?;
+    room.reserve_bytes(bytes.len() as u32)?;
     let (source, bytes) = source_hash(&room, bytes).await?;
     let upload = Upload { app, site, session, by: Party::Visitor, sender, id, name: Some(name::clean(name)) };
-    upload.keep(&mut room, bytes, source).await?;
+    upload.process_and_store(&mut room, bytes, source).await?;
     Ok(id)
 }
 
@@ -234,7 +234,7 @@ fn id_of(
     credential: &TokenHash,
 ) -> Result<AttachmentId, Problem> {
     let Some(key) = idempotency::key_of(request.headers())? else {
-        return drawn().map(|bytes| AttachmentId(u128::from_be_bytes(bytes)));
+        return random_id().map(|bytes| AttachmentId(u128::from_be_bytes(bytes)));
     };
     let mut hash = Sha256::new_with_prefix(b"attachment\n");
     hash.update(session.0.to_be_bytes());
@@ -249,7 +249,7 @@ fn hashed(what: Sha256) -> AttachmentId {
     AttachmentId(hash.first_chunk().map_or(0, |bytes| u128::from_be_bytes(*bytes)))
 }
 
-fn drawn() -> Result<[u8; 16], Problem> {
+fn random_id() -> Result<[u8; 16], Problem> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     Ok(bytes)
@@ -263,7 +263,7 @@ impl Upload<'_> {
         body: web::Payload,
     ) -> Answer<Uploaded> {
         let mut room = self.app.uploads.begin(self.sender)?;
-        let (named, bytes) = form::file_in(request, read(request, body, &mut room).await?).await?;
+        let (named, bytes) = form::extract_file(request, read(request, body, &mut room).await?).await?;
         check_size(&bytes)?;
         if self.name.is_none()
             && let Some(named) = named
@@ -277,7 +277,7 @@ impl Upload<'_> {
         let (source, bytes) = source_hash(&room, bytes).await?;
         let state = match known {
             Some(state) => state,
-            None => self.keep(&mut room, bytes, source).await?,
+            None => self.process_and_store(&mut room, bytes, source).await?,
         };
         if state.source != source || state.by != self.by {
             return Err(Problem::refused("the key was used for another file").of_kind("key-reused"));
@@ -286,7 +286,12 @@ impl Upload<'_> {
     }
 
     /// Processes the file and stores it in the shard. Returns its state there.
-    async fn keep(&self, room: &mut Room<'_>, bytes: Vec<u8>, source: TokenHash) -> Result<AttachmentState, Problem> {
+    async fn process_and_store(
+        &self,
+        room: &mut UploadPermit<'_>,
+        bytes: Vec<u8>,
+        source: TokenHash,
+    ) -> Result<AttachmentState, Problem> {
         let started = Instant::now();
         let (prepared, _turn) = self.prepare(room, bytes).await?;
         let Prepared { name, media, bytes, width, height, thumbnail } = prepared;
@@ -301,14 +306,14 @@ impl Upload<'_> {
             width,
             height,
             thumbnail: thumbnail.len() as u32,
-            secret: UrlSecret(drawn()?),
+            secret: UrlSecret(random_id()?),
         };
         let (session, by) = (self.session, self.by);
         self.propose(Command::AttachmentDone { session, by, attachment, source, sha256 }).await?;
         metrics::counter!("chat_attachments_kept_total").increment(1);
         metrics::histogram!("chat_attachment_keep_seconds").record(started.elapsed().as_secs_f64());
         // If the upload was repeated in the meantime, this is the attachment that was finished first.
-        look(self.app, session, self.id, None)
+        find_attachment(self.app, session, self.id, None)
             .await?
             .ok_or_else(|| Problem::conflict("the upload was deleted before it finished"))
     }
@@ -316,7 +321,7 @@ impl Upload<'_> {
     /// Returns the file in its stored form, and the permit to store it. An image holds no permit while it waits for the encoder.
     async fn prepare<'r>(
         &self,
-        room: &mut Room<'r>,
+        room: &mut UploadPermit<'r>,
         bytes: Vec<u8>,
     ) -> Result<(Prepared, SemaphorePermit<'r>), Problem> {
         let name = self.name.clone().unwrap_or_else(|| name::clean(""));
@@ -370,15 +375,15 @@ fn check_size(file: &[u8]) -> Result<(), Problem> {
 }
 
 /// Reads the whole body, but never more than a file and its form may have.
-async fn read(request: &HttpRequest, body: web::Payload, room: &mut Room<'_>) -> Result<Vec<u8>, Problem> {
+async fn read(request: &HttpRequest, body: web::Payload, room: &mut UploadPermit<'_>) -> Result<Vec<u8>, Problem> {
     let bytes_max = ATTACHMENT_BYTES_MAX + if form::is_form(request) { form::FORM_BYTES_MAX } else { 0 };
-    let reading = read_body(request, body, bytes_max, |bytes| room.take_bytes(bytes as u32));
+    let reading = read_body(request, body, bytes_max, |bytes| room.reserve_bytes(bytes as u32));
     let late = |_| Problem::bad_request(format!("the upload took longer than {} s", BODY_WITHIN.as_secs()));
     tokio::time::timeout(BODY_WITHIN, reading).await.map_err(late)??.ok_or_else(too_large)
 }
 
 /// Hashes a file as it was uploaded. The permit limits the number of threads.
-async fn source_hash(room: &Room<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
+async fn source_hash(room: &UploadPermit<'_>, bytes: Vec<u8>) -> Result<(TokenHash, Vec<u8>), Problem> {
     let _turn = room.turn().await?;
     with_hash(bytes).await
 }

@@ -9,7 +9,7 @@ pub use refusals::Refusals;
 
 use crate::admin;
 use crate::app::App;
-use crate::http::body::{clean_json, put_back};
+use crate::http::body::{clean_json, restore_body};
 use crate::http::idempotency;
 use crate::http::problem::{Problem, too_large};
 use crate::http::route::Route;
@@ -32,11 +32,11 @@ use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
 /// How long an answer waits until the result of the act is in the audit log. The attempts go on after that.
-const END_WITHIN: Duration = Duration::from_secs(2);
+const RESULT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a node tries to write the result of an act.
-const END_OVER: Duration = Duration::from_secs(60);
+const RESULT_RETRY_PERIOD: Duration = Duration::from_secs(60);
 /// Time between two attempts.
-const END_EVERY: Duration = Duration::from_millis(200);
+const RESULT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// Results and refusals that may wait on one node to be written. Further ones are not logged.
 const WAITING_MAX: usize = 256;
 
@@ -71,7 +71,7 @@ impl Actor {
 /// A random number for an act.
 /// # Errors
 /// The system gives no random bytes.
-pub fn draw_act() -> Result<u128, getrandom::Error> {
+pub fn new_action_id() -> Result<u128, getrandom::Error> {
     let mut act = [0; 16];
     getrandom::fill(&mut act).map(|()| u128::from_le_bytes(act))
 }
@@ -94,9 +94,9 @@ fn bounded(target: &str) -> String {
     format!("{}{hash}", &target[..end])
 }
 
-fn act_of<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceRequest) -> Result<AuditAct, Problem> {
+fn build_entry<A>(app: &App, actor: &Actor, route: &Route<A>, request: &ServiceRequest) -> Result<AuditAct, Problem> {
     Ok(AuditAct {
-        act: draw_act().map_err(|_| Problem::fault("cannot generate random numbers"))?,
+        act: new_action_id().map_err(|_| Problem::fault("cannot generate random numbers"))?,
         phase: AuditPhase::Begun,
         who: actor.who.clone(),
         role: actor.role.to_owned(),
@@ -155,9 +155,9 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
         Err(error) => error.as_response_error().status_code(),
     };
     let ended = AuditAct { phase: AuditPhase::Done { begun, status: status.as_u16() }, ..act };
-    if let Some(told) = tell(app, actor.chain, ended) {
+    if let Some(told) = write_in_background(app, actor.chain, ended) {
         // With this wait, a caller who reads the log after the answer usually finds the result there.
-        let _ = tokio::time::timeout(END_WITHIN, told).await;
+        let _ = tokio::time::timeout(RESULT_TIMEOUT, told).await;
     }
     answered
 }
@@ -169,16 +169,16 @@ async fn begin<A>(
     actor: &Actor,
     request: &mut ServiceRequest,
 ) -> Result<(AuditAct, u64), Problem> {
-    let mut act = act_of(app, actor, route, request)?;
+    let mut act = build_entry(app, actor, route, request)?;
     let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
     // No hash of a body with a password: with it, readers of the log could test passwords.
     act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
-    put_back(request, body);
+    restore_body(request, body);
     let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
     match app.on_raft(async move { write(&cluster, chain, first).await }).await {
         Some(Ok(seq)) => Ok((act, seq)),
-        Some(Err(Unwritten::Refused)) => Err(Problem::fault("the audit log rejected the entry")),
-        Some(Err(Unwritten::Unavailable)) | None => {
+        Some(Err(AuditWriteError::Refused)) => Err(Problem::fault("the audit log rejected the entry")),
+        Some(Err(AuditWriteError::Unavailable)) | None => {
             Err(Problem::unavailable("the audit log is temporarily unavailable, so nothing was changed: try again"))
         }
     }
@@ -186,7 +186,7 @@ async fn begin<A>(
 
 /// Why an entry was not written. After `Unavailable` it may have been written all the same.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Unwritten {
+pub enum AuditWriteError {
     Refused,
     Unavailable,
 }
@@ -194,29 +194,31 @@ pub enum Unwritten {
 /// Writes an entry and returns its seq.
 /// # Errors
 /// The chain's shard cannot write now, or refuses the entry.
-pub async fn write(cluster: &ClusterNode, chain: SiteId, act: AuditAct) -> Result<u64, Unwritten> {
+pub async fn write(cluster: &ClusterNode, chain: SiteId, act: AuditAct) -> Result<u64, AuditWriteError> {
     let shard = cluster.router.shard_of(Target::Desk(chain));
     let command = Command::Audit { site: chain, act: Box::new(act) };
     match cluster.router.call(shard, ShardCall::Propose(command)).await {
         ShardReply::Audited { seq } => Ok(seq),
-        ShardReply::Refused(_) => Err(Unwritten::Refused),
-        _ => Err(Unwritten::Unavailable),
+        ShardReply::Refused(_) => Err(AuditWriteError::Refused),
+        _ => Err(AuditWriteError::Unavailable),
     }
 }
 
-/// Writes an entry in the background, with repeated attempts for up to [`END_OVER`]. `None`: too many entries wait.
-fn tell(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<tokio::task::JoinHandle<()>> {
+/// Writes an entry in the background, with repeated attempts for up to [`RESULT_RETRY_PERIOD`]. `None`: too many entries wait.
+fn write_in_background(app: &Data<App>, chain: SiteId, act: AuditAct) -> Option<tokio::task::JoinHandle<()>> {
     let Ok(place) = app.audit.waiting.clone().try_acquire_owned() else {
         metrics::counter!("chat_audit_untold_total").increment(1);
         return None;
     };
     let cluster = app.cluster.clone();
     Some(app.runtime.spawn(async move {
-        let until = Instant::now() + END_OVER;
+        let until = Instant::now() + RESULT_RETRY_PERIOD;
         loop {
             match write(&cluster, chain, act.clone()).await {
                 Ok(_) => break,
-                Err(Unwritten::Unavailable) if Instant::now() < until => tokio::time::sleep(END_EVERY).await,
+                Err(AuditWriteError::Unavailable) if Instant::now() < until => {
+                    tokio::time::sleep(RESULT_RETRY_INTERVAL).await
+                }
                 Err(error) => {
                     tracing::warn!(%chain, ?error, "cannot record the result of an action in the audit log");
                     metrics::counter!("chat_audit_untold_total").increment(1);
@@ -234,9 +236,9 @@ pub fn refused<A>(app: &Data<App>, route: &Route<A>, actor: &Actor, request: &Se
         metrics::counter!("chat_audit_refusals_passed_over_total").increment(1);
         return;
     }
-    if let Ok(act) = act_of(app, actor, route, request) {
+    if let Ok(act) = build_entry(app, actor, route, request) {
         // Nobody waits for this task. It ends by itself.
-        drop(tell(app, actor.chain, AuditAct { phase: AuditPhase::Refused { status }, ..act }));
+        drop(write_in_background(app, actor.chain, AuditAct { phase: AuditPhase::Refused { status }, ..act }));
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// Refusals that may be logged at once.
 const BURST: u32 = 60;
 /// After each such time one more may be logged. At this rate, one node needs more than a year to fill a chain.
-const EVERY: Duration = Duration::from_secs(60);
+const REFILL_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Counts refusals of operators, of sites' agents and keys, and of callers without a credential separately, so that the last cannot use up
 /// the places of the others.
@@ -27,10 +27,10 @@ struct Bucket {
 
 impl Bucket {
     fn take(&mut self, now: Instant) -> bool {
-        let back = now.saturating_duration_since(self.since).as_secs() / EVERY.as_secs();
+        let back = now.saturating_duration_since(self.since).as_secs() / REFILL_INTERVAL.as_secs();
         if back > 0 {
             self.places = BURST.min(self.places.saturating_add(u32::try_from(back).unwrap_or(BURST)));
-            self.since += EVERY * u32::try_from(back).unwrap_or(0);
+            self.since += REFILL_INTERVAL * u32::try_from(back).unwrap_or(0);
         }
         let is_free = self.places > 0;
         self.places -= u32::from(is_free);

@@ -134,7 +134,7 @@ impl Verifier {
             return Err(Broken { seq: cut.seq, why });
         }
         let mut verifier = Verifier { chain: chain.to_owned(), at: cut, ts_ms: 0, kept, found: false };
-        verifier.look()?;
+        verifier.check_saved_head()?;
         Ok(verifier)
     }
 
@@ -143,7 +143,7 @@ impl Verifier {
         &self.at
     }
 
-    fn look(&mut self) -> Result<(), Broken> {
+    fn check_saved_head(&mut self) -> Result<(), Broken> {
         match &self.kept {
             Some(kept) if kept.seq == self.at.seq => {
                 self.found = kept.hash == self.at.hash;
@@ -177,7 +177,7 @@ impl Verifier {
         }
         self.ts_ms = entry.ts_ms;
         self.at = PointView { seq, hash: entry.hash.clone() };
-        self.look()
+        self.check_saved_head()
     }
 
     /// Ends the check. `head`: the last position according to the log.

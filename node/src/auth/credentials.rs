@@ -30,26 +30,26 @@ pub enum Credential {
 
 /// What the caller's route requires.
 #[derive(Debug, Clone, Copy)]
-enum Needs {
+enum Requirement {
     OfSite(Access),
     OfOperators(Role),
 }
 
-/// The right of a caller to stay connected, as long as `holds` says so.
+/// The right of a caller to stay connected, as long as `is_still_valid` says so.
 #[derive(Debug, Clone, Copy)]
 pub struct Permit {
     credential: Credential,
-    needs: Needs,
+    needs: Requirement,
     looked: Instant,
 }
 
 impl Permit {
     pub fn of_site(credential: Credential, access: Access) -> Permit {
-        Permit { credential, needs: Needs::OfSite(access), looked: Instant::now() }
+        Permit { credential, needs: Requirement::OfSite(access), looked: Instant::now() }
     }
 
     pub fn of_operators(credential: Credential, role: Role) -> Permit {
-        Permit { credential, needs: Needs::OfOperators(role), looked: Instant::now() }
+        Permit { credential, needs: Requirement::OfOperators(role), looked: Instant::now() }
     }
 
     pub fn credential(&self) -> Credential {
@@ -57,9 +57,9 @@ impl Permit {
     }
 
     /// Whether the caller would be let in again. Cheap: call it each time before you send something.
-    pub async fn holds(&mut self, app: &App) -> bool {
+    pub async fn is_still_valid(&mut self, app: &App) -> bool {
         let local_token = *app.local_token.lock();
-        if !app.cluster.with_meta(|state| self.is_good_in(state, &local_token)).unwrap_or(false) {
+        if !app.cluster.with_meta(|state| self.is_valid_in(state, &local_token)).unwrap_or(false) {
             return false;
         }
         let Credential::Login { agent, token, .. } = self.credential else { return true };
@@ -73,25 +73,25 @@ impl Permit {
         !matches!(asked, ShardReply::Refused(Refused::BadToken | Refused::UnknownAgent))
     }
 
-    fn is_good_in(&self, state: &MetaState, local_token: &TokenHash) -> bool {
+    fn is_valid_in(&self, state: &MetaState, local_token: &TokenHash) -> bool {
         let now_ms = now_ms();
         let is_timely = |expires_ms: Option<u64>| expires_ms.is_none_or(|expires_ms| now_ms < expires_ms);
         match (self.credential, self.needs) {
-            (Credential::Login { agent, generation, .. }, Needs::OfSite(access)) => state
+            (Credential::Login { agent, generation, .. }, Requirement::OfSite(access)) => state
                 .logged_in(agent, generation)
                 .is_some_and(|row| access.allows(&crate::api::Who::Agent { agent, role: row.role })),
-            (Credential::Key(key), Needs::OfSite(access)) => state.api_key(&key).is_some_and(|row| {
+            (Credential::Key(key), Requirement::OfSite(access)) => state.api_key(&key).is_some_and(|row| {
                 let who = crate::api::Who::Key { name: row.name.clone(), scopes: row.scopes.clone() };
                 is_timely(row.expires_ms) && access.allows(&who)
             }),
-            (Credential::Operator(token), Needs::OfOperators(least)) => {
+            (Credential::Operator(token), Requirement::OfOperators(least)) => {
                 let is_founders = state.cluster.as_ref().is_some_and(|row| same_hash(&row.admin_token, &token));
-                let made = state.api_tokens.get(&token).filter(|_| !state.is_void(&token));
+                let made = state.api_tokens.get(&token).filter(|_| !state.is_revoked_founder_token(&token));
                 is_founders
                     || same_hash(local_token, &token)
                     || made.is_some_and(|row| is_timely(row.expires_ms) && row.role >= least)
             }
-            (Credential::Password(stored), Needs::OfOperators(_)) => {
+            (Credential::Password(stored), Requirement::OfOperators(_)) => {
                 let now = state.cluster.as_ref().map(|row| crate::util::secrets::hash_token(&row.admin_password));
                 now.is_some_and(|now| same_hash(&now, &stored))
             }
@@ -101,13 +101,13 @@ impl Permit {
 }
 
 /// Longest life of a token that expires, in seconds: ten years.
-const LIFE_S_MAX: u64 = 10 * 365 * 24 * 60 * 60;
+const LIFETIME_S_MAX: u64 = 10 * 365 * 24 * 60 * 60;
 
 /// When a token that is created now expires, in milliseconds since 1970.
 /// # Errors
 /// The time is out of range.
 pub fn expires_ms(expires_in_s: Option<u64>) -> Result<Option<u64>, Problem> {
-    if expires_in_s.is_some_and(|life| !(1..=LIFE_S_MAX).contains(&life)) {
+    if expires_in_s.is_some_and(|life| !(1..=LIFETIME_S_MAX).contains(&life)) {
         return Err(Problem::refused("expires_in_s must be 1 to 315360000 (ten years)"));
     }
     Ok(expires_in_s.map(|life| now_ms() + life * 1_000))

@@ -32,7 +32,7 @@ pub enum Given {
 
 /// A visitor whose identity was proved.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Proven {
+pub struct VerifiedIdentity {
     /// The site's own name for the user.
     pub user: String,
     pub name: Option<String>,
@@ -74,13 +74,18 @@ pub fn shown(secret: &SecretBytes) -> String {
 /// Checks a proof that a page of the site named `site` has sent.
 /// # Errors
 /// The proof is refused.
-pub fn verify(keys: &[(String, SecretBytes)], site: &str, given: &Given, now_ms: u64) -> Result<Proven, IdentityError> {
+pub fn verify(
+    keys: &[(String, SecretBytes)],
+    site: &str,
+    given: &Given,
+    now_ms: u64,
+) -> Result<VerifiedIdentity, IdentityError> {
     if keys.is_empty() {
         return Err(IdentityError::NoKey);
     }
     match given {
-        Given::Token(token) => of_token(keys, site, token, now_ms),
-        Given::Hmac { user, hash } => of_hmac(keys, user, hash, now_ms),
+        Given::Token(token) => verify_token(keys, site, token, now_ms),
+        Given::Hmac { user, hash } => verify_hmac(keys, user, hash, now_ms),
     }
 }
 
@@ -95,7 +100,12 @@ fn is_value(text: &str) -> bool {
     text.len() <= ATTRIBUTE_BYTES_MAX && !text.trim().is_empty() && !text.chars().any(char::is_control)
 }
 
-fn of_hmac(keys: &[(String, SecretBytes)], user: &str, hash: &str, now_ms: u64) -> Result<Proven, IdentityError> {
+fn verify_hmac(
+    keys: &[(String, SecretBytes)],
+    user: &str,
+    hash: &str,
+    now_ms: u64,
+) -> Result<VerifiedIdentity, IdentityError> {
     if !is_value(user) {
         return Err(IdentityError::Unsigned("user must be 1 to 256 bytes long, with no control characters"));
     }
@@ -112,7 +122,7 @@ fn of_hmac(keys: &[(String, SecretBytes)], user: &str, hash: &str, now_ms: u64) 
     getrandom::fill(&mut drawn)
         .map_err(|_| IdentityError::Unsigned("the node failed to generate random bytes: try again"))?;
     let proof = hash_token(&format!("hmac {drawn:?}"));
-    Ok(Proven {
+    Ok(VerifiedIdentity {
         user: user.to_owned(),
         name: None,
         email: None,
@@ -122,7 +132,12 @@ fn of_hmac(keys: &[(String, SecretBytes)], user: &str, hash: &str, now_ms: u64) 
     })
 }
 
-fn of_token(keys: &[(String, SecretBytes)], site: &str, token: &str, now_ms: u64) -> Result<Proven, IdentityError> {
+fn verify_token(
+    keys: &[(String, SecretBytes)],
+    site: &str,
+    token: &str,
+    now_ms: u64,
+) -> Result<VerifiedIdentity, IdentityError> {
     let no_token = || IdentityError::Unsigned("the token must be a JSON Web Token of at most 4096 bytes");
     if token.len() > TOKEN_BYTES_MAX {
         return Err(no_token());
@@ -148,8 +163,8 @@ fn of_token(keys: &[(String, SecretBytes)], site: &str, token: &str, now_ms: u64
     let signed_by = signed_by.ok_or(IdentityError::Unsigned(no_signature))?.1.clone();
     let claims: Map<String, Value> = serde_json::from_slice(&decoded(claims)?).map_err(|_| no_token())?;
     let until_s = valid_until_s(&claims, site, now_ms as f64 / 1_000.0)?;
-    let (user, jti) = (needed(&claims, "sub")?, needed(&claims, "jti")?);
-    Ok(Proven {
+    let (user, jti) = (required_claim(&claims, "sub")?, required_claim(&claims, "jti")?);
+    Ok(VerifiedIdentity {
         proof: hash_token(&format!("jti {jti}")),
         until_ms: (until_s * 1_000.0) as u64,
         user: value(user, "sub")?,
@@ -205,7 +220,7 @@ fn text<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<Optio
     }
 }
 
-fn needed<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<&'a str, IdentityError> {
+fn required_claim<'a>(claims: &'a Map<String, Value>, claim: &'static str) -> Result<&'a str, IdentityError> {
     text(claims, claim)?.ok_or_else(|| wrong(claim, "is missing or empty"))
 }
 
@@ -251,7 +266,7 @@ mod tests {
         claims
     }
 
-    fn check(token: String) -> Result<Proven, IdentityError> {
+    fn check(token: String) -> Result<VerifiedIdentity, IdentityError> {
         verify(&keys(), "shop", &Given::Token(token), NOW_MS)
     }
 

@@ -16,15 +16,15 @@ const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
 
 /// Whether a login is valid, as far as the site's keys tell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
-    Good,
+pub enum LoginStatus {
+    Valid,
     Ended,
     /// This node is behind, and cannot reach a majority.
     Unknown,
 }
 
 /// Whether the site still has the key that proved the visitor. Always true for visitors without a proof.
-pub fn is_still_proven(state: &MetaState, proven_by: Option<IdentityKey>) -> bool {
+pub fn is_still_verified(state: &MetaState, proven_by: Option<IdentityKey>) -> bool {
     let Some(key) = proven_by else { return true };
     let keeps_logins = state.site_rules.get(&key.site).is_some_and(|rules| rules.keeps_logins);
     let keys = state.identity_keys.get(&key.site).map_or(&[][..], |row| &row.keys);
@@ -32,15 +32,15 @@ pub fn is_still_proven(state: &MetaState, proven_by: Option<IdentityKey>) -> boo
 }
 
 /// The same. A node that may be behind first catches up with the others before it refuses anybody.
-pub async fn standing(node: &ClusterNode, proven_by: Option<IdentityKey>) -> Standing {
-    let look = || node.with_meta(|state| is_still_proven(state, proven_by)) == Some(true);
+pub async fn login_status(node: &ClusterNode, proven_by: Option<IdentityKey>) -> LoginStatus {
+    let look = || node.with_meta(|state| is_still_verified(state, proven_by)) == Some(true);
     if look() {
-        return Standing::Good;
+        return LoginStatus::Valid;
     }
     match node.meta_catch_up(CATCH_UP_WITHIN).await {
-        false => Standing::Unknown,
-        true if look() => Standing::Good,
-        true => Standing::Ended,
+        false => LoginStatus::Unknown,
+        true if look() => LoginStatus::Valid,
+        true => LoginStatus::Ended,
     }
 }
 
@@ -51,10 +51,10 @@ pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, Token
     let Some((Bearer::Visitor { session, proven_by }, hash)) = secrets::parse_token(token) else { return Ok(None) };
     if proven_by.is_some() {
         let node = app.cluster.clone();
-        match app.on_raft(async move { standing(&node, proven_by).await }).await {
-            Some(Standing::Good) => {}
-            Some(Standing::Ended) => return Err(crate::attachments::unauthorized()),
-            Some(Standing::Unknown) | None => {
+        match app.on_raft(async move { login_status(&node, proven_by).await }).await {
+            Some(LoginStatus::Valid) => {}
+            Some(LoginStatus::Ended) => return Err(crate::attachments::unauthorized()),
+            Some(LoginStatus::Unknown) | None => {
                 return Err(Problem::unavailable("this node cannot verify your token right now: try again"));
             }
         }

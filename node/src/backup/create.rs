@@ -20,15 +20,15 @@ use tokio::time::Instant;
 /// Chunks that are stored at the same time.
 const UPLOADS_MAX: usize = 4;
 /// How often a group is read again from the beginning after its leader went away.
-const TRIES_MAX: u32 = 5;
+const ATTEMPTS_MAX: u32 = 5;
 /// Pause before each of these attempts.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// Time limit for a backup. After a day, its mark would no longer keep others from deleting chunks.
-const WITHIN: Duration = Duration::from_secs(12 * 3600);
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(12 * 3600);
 
 /// The options of a backup.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Order {
+pub struct BackupOptions {
     /// Store every chunk, also those that seem to be there. This repairs a damaged place.
     pub full: bool,
     /// Limit for reading rows, in bytes per second.
@@ -41,13 +41,13 @@ pub struct Order {
 pub async fn create(
     node: Arc<ClusterNode>,
     place: Place,
-    order: Order,
+    order: BackupOptions,
     job: Arc<Job>,
 ) -> Result<Manifest, BackupError> {
     let started_ms = now_ms();
     mark(&place, Work::Backup, &job.id, started_ms).await?;
     let work = Box::pin(run(&node, &place, order, &job, started_ms));
-    let done = tokio::time::timeout(WITHIN, work).await;
+    let done = tokio::time::timeout(BACKUP_TIMEOUT, work).await;
     let unmarked = unmark(&place, Work::Backup, &job.id).await;
     let manifest = done.map_err(|_| BackupError::Busy("the backup did not finish within 12 hours".into()))??;
     unmarked.map(|()| manifest)
@@ -56,7 +56,7 @@ pub async fn create(
 async fn run(
     node: &Arc<ClusterNode>,
     place: &Place,
-    order: Order,
+    order: BackupOptions,
     job: &Arc<Job>,
     started_ms: u64,
 ) -> Result<Manifest, BackupError> {
@@ -68,7 +68,7 @@ async fn run(
     if !order.full {
         known.extend(referenced(place).await?);
     }
-    let maker = Maker {
+    let maker = BackupWriter {
         node: node.clone(),
         place: place.clone(),
         known: Arc::new(Mutex::new(known)),
@@ -111,19 +111,19 @@ async fn referenced(place: &Place) -> Result<HashSet<String>, BackupError> {
     Ok(found)
 }
 
-struct Maker {
+struct BackupWriter {
     node: Arc<ClusterNode>,
     place: Place,
     /// The names of chunks that are stored already.
     known: Arc<Mutex<HashSet<String>>>,
     job: Arc<Job>,
-    order: Order,
+    order: BackupOptions,
     begun: Instant,
 }
 
 type Upload = BoxFuture<'static, Result<(), BackupError>>;
 
-impl Maker {
+impl BackupWriter {
     async fn group(&self, shard: ShardId) -> Result<Group, BackupError> {
         let mut tries = 0;
         loop {
@@ -132,7 +132,7 @@ impl Maker {
             self.node.close_cut(cut).await;
             tries += 1;
             match read {
-                Err(BackupError::Cut(error)) if tries < TRIES_MAX => {
+                Err(BackupError::Cut(error)) if tries < ATTEMPTS_MAX => {
                     tracing::warn!(%shard, %error, "retrying with a new snapshot of the shard");
                     tokio::time::sleep(RETRY_AFTER).await;
                 }

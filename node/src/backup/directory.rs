@@ -14,7 +14,7 @@ use std::time::Duration;
 const INCOMING: &str = ".incoming";
 /// Files there that are older than this are left over from a process that ended. Several nodes may share the directory, and none writes one
 /// file for that long.
-const LEFT_OVER_AFTER: Duration = Duration::from_secs(86_400);
+const STALE_AFTER: Duration = Duration::from_secs(86_400);
 /// Directories that are remembered as synced. Above it, the list is emptied and they are synced again.
 const KNOWN_MAX: usize = 16_384;
 
@@ -44,7 +44,7 @@ impl Directory {
         self.make_dir(&incoming)?;
         for entry in std::fs::read_dir(&incoming)?.flatten() {
             let modified = entry.metadata().and_then(|about| about.modified()).ok();
-            if modified.and_then(|at| at.elapsed().ok()).is_some_and(|age| age > LEFT_OVER_AFTER) {
+            if modified.and_then(|at| at.elapsed().ok()).is_some_and(|age| age > STALE_AFTER) {
                 // An error may mean that another node has removed it.
                 let _ = std::fs::remove_file(entry.path());
             }
@@ -65,7 +65,7 @@ impl Directory {
         self.make_dir(parent)?;
         let incoming = self.root.join(INCOMING);
         self.make_dir(&incoming)?;
-        let fresh = incoming.join(drawn_name()?);
+        let fresh = incoming.join(random_name()?);
         let written = write(&fresh, bytes).and_then(|()| std::fs::rename(&fresh, &target));
         if written.is_err() {
             // If this fails, the file does no harm, and is removed after a day.
@@ -126,7 +126,7 @@ fn sync_dir(dir: &Path) -> io::Result<()> {
     }
 }
 
-fn drawn_name() -> io::Result<String> {
+fn random_name() -> io::Result<String> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes).map_err(|error| io::Error::other(error.to_string()))?;
     Ok(format!("{:032x}", u128::from_be_bytes(bytes)))
@@ -176,7 +176,7 @@ mod tests {
         let place = Directory::at(dir.path());
         place.make().unwrap();
         let (old, young) = (dir.path().join(INCOMING).join("old"), dir.path().join(INCOMING).join("young"));
-        for (path, age) in [(&old, LEFT_OVER_AFTER * 2), (&young, LEFT_OVER_AFTER / 2)] {
+        for (path, age) in [(&old, STALE_AFTER * 2), (&young, STALE_AFTER / 2)] {
             let file = File::create(path).unwrap();
             file.set_modified(std::time::SystemTime::now() - age).unwrap();
         }

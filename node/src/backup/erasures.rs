@@ -21,7 +21,7 @@ const PLACES_FILE: &str = "backup-places";
 /// The most places that are remembered. The oldest is dropped first.
 const PLACES_MAX: usize = 16;
 /// Time between two checks for new erasures.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Longest list, in bytes. This is enough for half a million people.
 const BYTES_MAX: u64 = 64 << 20;
 /// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not know.
@@ -36,12 +36,12 @@ struct Erasures {
     erased_ms: BTreeMap<SessionId, u64>,
     /// `None`: written by a build that did not list agents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    agents: Option<AgentsOut>,
+    agents: Option<AgentAccess>,
 }
 
 /// The agents' access at some moment.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AgentsOut {
+pub struct AgentAccess {
     /// That moment, in milliseconds since 1970.
     at_ms: u64,
     pub removed: BTreeSet<AgentId>,
@@ -51,29 +51,29 @@ pub struct AgentsOut {
     pub roles: BTreeMap<AgentId, Role>,
 }
 
-impl AgentsOut {
-    fn of(state: &MetaState) -> AgentsOut {
+impl AgentAccess {
+    fn of(state: &MetaState) -> AgentAccess {
         let which = |is_so: fn(&AccountRow) -> bool| {
             state.accounts.iter().filter(|(_, account)| is_so(account)).map(|(agent, _)| *agent).collect()
         };
         let suspended = which(|account| account.suspended && !account.removed);
         let current = state.agents.iter().filter(|(agent, _)| !state.is_removed(**agent));
         let roles = current.map(|(agent, row)| (*agent, row.role.into())).collect();
-        AgentsOut { at_ms: 0, removed: which(|account| account.removed), suspended, roles }
+        AgentAccess { at_ms: 0, removed: which(|account| account.removed), suspended, roles }
     }
 
-    fn is_same(&self, other: &AgentsOut) -> bool {
+    fn is_same(&self, other: &AgentAccess) -> bool {
         self.removed == other.removed && self.suspended == other.suspended && self.roles == other.roles
     }
 }
 
 /// What happened after a backup was made, as far as its place knows.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Since {
+pub struct ChangesSinceBackup {
     /// The erased sessions, each with the time of its last erasure if a list has it.
     pub erased: BTreeMap<SessionId, Option<u64>>,
     /// The newest list of agents, if it is from after the backup.
-    pub agents: AgentsOut,
+    pub agents: AgentAccess,
 }
 
 /// Places an erasure relative to a backup. `listed_ms` is its time in the lists, and `state` is the meta group of the backup.
@@ -106,8 +106,8 @@ async fn read(place: &Place, path: &str) -> Result<Erasures, BackupError> {
 /// Reads who was erased from a cluster of that name, and the newest list of agents, if it is from after the backup.
 /// # Errors
 /// `Place`, `Damaged`.
-pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Since, BackupError> {
-    let (mut since, mut lists) = (Since::default(), Vec::new());
+pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<ChangesSinceBackup, BackupError> {
+    let (mut since, mut lists) = (ChangesSinceBackup::default(), Vec::new());
     for object in place.list("erasures/").await? {
         if object.starts_with(&name.to_string()) && object.ends_with(".json") {
             let told = read(place, &format!("erasures/{object}")).await?;
@@ -121,12 +121,12 @@ pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Sin
     lists.sort_by_key(|agents| agents.at_ms);
     // The newest list has no roles if an older build wrote it.
     let roles = lists.iter().flat_map(|agents| agents.roles.clone()).collect();
-    since.agents = AgentsOut { roles, ..lists.pop().unwrap_or_default() };
+    since.agents = AgentAccess { roles, ..lists.pop().unwrap_or_default() };
     Ok(since)
 }
 
 /// Updates this node's list at a place.
-async fn write(node: &ClusterNode, place: &Place, now: &Now) -> Result<(), BackupError> {
+async fn write(node: &ClusterNode, place: &Place, now: &CurrentState) -> Result<(), BackupError> {
     let Some(name) = node.with_meta(|state| state.name()).flatten() else { return Ok(()) };
     let path = folder_path(name, &node.me.to_string());
     let Erasures { mut sessions, mut erased_ms, agents, .. } = read(place, &path).await?;
@@ -136,22 +136,22 @@ async fn write(node: &ClusterNode, place: &Place, now: &Now) -> Result<(), Backu
     }
     sessions.extend(now.erased.keys());
     erased_ms.extend(&now.erased);
-    let agents = Some(AgentsOut { at_ms: now_ms(), ..now.agents.clone() });
+    let agents = Some(AgentAccess { at_ms: now_ms(), ..now.agents.clone() });
     let told = Erasures { format: FORMAT, sessions, erased_ms, agents };
     place.put(&path, serde_json::to_vec(&told).expect("ids become JSON")).await
 }
 
 /// The state that this node knows.
 #[derive(PartialEq, Eq)]
-struct Now {
+struct CurrentState {
     erased: BTreeMap<SessionId, u64>,
-    agents: AgentsOut,
+    agents: AgentAccess,
 }
 
-impl Now {
-    fn of(state: &MetaState) -> Now {
+impl CurrentState {
+    fn of(state: &MetaState) -> CurrentState {
         let erased = state.erasures.iter().map(|(session, row)| (*session, row.at_ms)).collect();
-        Now { erased, agents: AgentsOut::of(state) }
+        CurrentState { erased, agents: AgentAccess::of(state) }
     }
 }
 
@@ -174,12 +174,12 @@ pub fn remember(node: &ClusterNode, place: &str) {
 
 /// Keeps the lists at all places of this node up to date, until the node stops.
 pub async fn watch(node: Weak<ClusterNode>) {
-    let mut written: Option<(Now, Vec<String>)> = None;
+    let mut written: Option<(CurrentState, Vec<String>)> = None;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Some(node) = node.upgrade() else { return };
         let places = places(&node);
-        let Some(now) = (!places.is_empty()).then(|| node.with_meta(Now::of)).flatten() else { continue };
+        let Some(now) = (!places.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else { continue };
         if written.as_ref().is_some_and(|(known, there)| *known == now && *there == places) {
             continue;
         }
@@ -212,7 +212,7 @@ mod tests {
             let roles = (id == 1).then_some((AgentId(5), Role::Viewer)).into_iter().collect();
             let erased_ms = (id == 1).then_some((SessionId(1), 9)).into_iter().collect();
             let agents =
-                AgentsOut { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
+                AgentAccess { at_ms: id as u64, removed: [AgentId(id as u64)].into(), suspended: [].into(), roles };
             let sessions = [SessionId(1), SessionId(id)].into();
             let told = Erasures { format: FORMAT, sessions, erased_ms, agents: Some(agents) };
             place.put(&folder_path(cluster, node), serde_json::to_vec(&told).unwrap()).await.unwrap();
@@ -224,7 +224,7 @@ mod tests {
             ([AgentId(2)].into(), [(AgentId(5), Role::Viewer)].into())
         );
         let told = since(&place, mine, 2).await.unwrap();
-        assert_eq!((told.erased.len(), told.agents), (2, AgentsOut::default()), "the backup knows the agents better");
+        assert_eq!((told.erased.len(), told.agents), (2, AgentAccess::default()), "the backup knows the agents better");
         place.put(&folder_path(mine, "n3"), b"{".to_vec()).await.unwrap();
         assert!(matches!(since(&place, mine, 0).await, Err(BackupError::Damaged(_))), "nobody comes back by damage");
     }

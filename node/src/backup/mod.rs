@@ -16,7 +16,7 @@ mod restore;
 mod verify;
 mod work;
 
-pub use create::{Order, create};
+pub use create::{BackupOptions, create};
 pub use erasures::{remember, since, watch};
 pub use manifest::{Group, Manifest, ids, new_id};
 pub use place::Place;

@@ -16,11 +16,11 @@ const PLACE_BYTES_MAX: usize = 1024;
 /// How often a failed request is repeated.
 const RETRIES_MAX: usize = 4;
 /// Time limit for one request to a store, and for one read or write of a part.
-const REQUEST_WITHIN: Duration = Duration::from_secs(60);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The region for stores that have none.
 const REGION_DEFAULT: &str = "us-east-1";
 /// A hint for errors. Without `s3:ListBucket`, a store answers "access denied" for an object that does not exist.
-const KEY_NEEDS: &str =
+const PERMISSIONS_HINT: &str =
     "; the access key needs s3:GetObject, s3:PutObject and s3:DeleteObject, and s3:ListBucket for the bucket";
 /// The variable that chooses whether the bucket's name is in the path or in the host name.
 const STYLE: &str = "EVERDESK_S3_STYLE";
@@ -56,7 +56,7 @@ impl Place {
             }
         }?;
         let retry = RetryLayer::new().with_jitter().with_max_times(RETRIES_MAX);
-        let timeout = TimeoutLayer::new().with_timeout(REQUEST_WITHIN).with_io_timeout(REQUEST_WITHIN);
+        let timeout = TimeoutLayer::new().with_timeout(REQUEST_TIMEOUT).with_io_timeout(REQUEST_TIMEOUT);
         Ok(Place { store: store.layer(timeout).layer(retry), directory, text: text.to_owned() })
     }
 
@@ -74,12 +74,12 @@ impl Place {
         };
         let name = path.to_owned();
         let writing = tokio::task::spawn_blocking(move || directory.put(&name, &bytes));
-        let written = match tokio::time::timeout(REQUEST_WITHIN, writing).await {
+        let written = match tokio::time::timeout(REQUEST_TIMEOUT, writing).await {
             Ok(Ok(written)) => written,
             Ok(Err(ended)) => Err(ended.into()),
             Err(late) => Err(late.into()),
         };
-        written.map_err(|cause| self.failed("write", path, of_system(cause)))
+        written.map_err(|cause| self.failed("write", path, from_io_error(cause)))
     }
 
     /// Reads an object; `None` if it does not exist.
@@ -133,7 +133,7 @@ impl Place {
 
     fn failed(&self, what: &'static str, path: &str, cause: opendal::Error) -> BackupError {
         let is_refused = self.directory.is_none() && cause.kind() == ErrorKind::PermissionDenied;
-        let hint = if is_refused { KEY_NEEDS } else { "" };
+        let hint = if is_refused { PERMISSIONS_HINT } else { "" };
         BackupError::Place { what, path: path.to_owned(), cause: Box::new(cause), hint }
     }
 
@@ -142,11 +142,11 @@ impl Place {
     /// `Place`: the first failure.
     pub async fn delete(&self, paths: impl Iterator<Item = String>) -> Result<(), BackupError> {
         /// Requests at the same time.
-        const AT_ONCE: usize = 8;
+        const CONCURRENCY: usize = 8;
         let delete = |path: String| async move {
             self.store.delete(&path).await.map_err(|cause| self.failed("delete", &path, cause))
         };
-        futures_util::stream::iter(paths.map(delete)).buffer_unordered(AT_ONCE).try_collect().await
+        futures_util::stream::iter(paths.map(delete)).buffer_unordered(CONCURRENCY).try_collect().await
     }
 }
 
@@ -155,7 +155,7 @@ fn failed(what: &'static str, path: &str, cause: opendal::Error) -> BackupError 
 }
 
 /// Turns an error of the file system into the form that stores report.
-fn of_system(cause: std::io::Error) -> opendal::Error {
+fn from_io_error(cause: std::io::Error) -> opendal::Error {
     let kind = match cause.kind() {
         std::io::ErrorKind::PermissionDenied => ErrorKind::PermissionDenied,
         _ => ErrorKind::Unexpected,
@@ -173,7 +173,7 @@ fn directory(path: &str, make: bool) -> Result<(Operator, Option<Arc<Directory>>
     }
     let writer = Directory::at(dir);
     if make {
-        writer.make().map_err(|cause| failed("open", path, of_system(cause)))?;
+        writer.make().map_err(|cause| failed("open", path, from_io_error(cause)))?;
     }
     let reader = Operator::new(services::Fs::default().root(path)).map_err(|cause| failed("open", path, cause))?;
     Ok((reader, Some(Arc::new(writer))))

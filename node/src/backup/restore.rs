@@ -6,8 +6,8 @@ use super::manifest::{self, Group, Manifest};
 use super::verify::{READS_MAX, fetch};
 use super::{BackupError, Place, since};
 use crate::startup::setup_link;
-use cluster::meta::{Fresh, MetaState};
-use cluster::offline::{Draft, Drafted, ErasureOutcome, OfflineError};
+use cluster::meta::{MetaState, NewClusterParams};
+use cluster::offline::{Draft, ErasureOutcome, OfflineError, RestoreSummary};
 use futures_util::StreamExt;
 use proto::ids::{META_SHARD, SessionId};
 use proto::log::command::Target;
@@ -17,7 +17,7 @@ use std::path::Path;
 /// The result of a restore.
 pub struct Restored {
     pub manifest: Manifest,
-    pub drafted: Drafted,
+    pub drafted: RestoreSummary,
     /// Sessions in the backup that had been erased after it was made. They were erased again.
     pub erased: u64,
     /// Sessions that keep events from after an erasure, although their list has no time: they may have been erased again after the backup.
@@ -34,7 +34,12 @@ pub struct Restored {
 /// node's own runtime.
 /// # Errors
 /// `Damaged`: names the first damaged chunk. The incomplete directory cannot be used by a node. `Place`, `Offline`.
-pub async fn restore(place: &Place, id: Option<&str>, dir: &Path, fresh: &Fresh) -> Result<Restored, BackupError> {
+pub async fn restore(
+    place: &Place,
+    id: Option<&str>,
+    dir: &Path,
+    fresh: &NewClusterParams,
+) -> Result<Restored, BackupError> {
     let id = match id {
         Some(id) => id.to_owned(),
         None => manifest::ids(place)
@@ -51,7 +56,7 @@ pub async fn restore(place: &Place, id: Option<&str>, dir: &Path, fresh: &Fresh)
     };
     rows(place, of_meta, load).await?;
     let since = since(place, manifest.name, manifest.started_ms).await?;
-    let agents_out = state.keep_out(&since.agents.removed, &since.agents.suspended);
+    let agents_out = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
     let agents_demoted =
         state.lower_roles(&since.agents.roles.iter().map(|(id, role)| (*id, (*role).into())).collect());
     // A link works once, and any of them may have been used since. So they end even if other credentials are kept.

@@ -35,14 +35,14 @@ impl Work {
 pub async fn mark(place: &Place, work: Work, id: &str, now_ms: u64) -> Result<(), BackupError> {
     let path = format!("running/{}-{id}", work.name());
     place.put(&path, now_ms.to_string().into_bytes()).await?;
-    let free = look_around(place, work, &path, now_ms).await;
+    let free = check_for_conflicts(place, work, &path, now_ms).await;
     if free.is_err() {
         let _ = unmark(place, work, id).await;
     }
     free
 }
 
-async fn look_around(place: &Place, work: Work, path: &str, now_ms: u64) -> Result<(), BackupError> {
+async fn check_for_conflicts(place: &Place, work: Work, path: &str, now_ms: u64) -> Result<(), BackupError> {
     for other in place.list("running/").await? {
         // Backups do not disturb each other.
         let disturbs = other.starts_with(Work::Prune.name()) || work == Work::Prune;

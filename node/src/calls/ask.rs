@@ -1,12 +1,12 @@
 //! Lets a node ask another one what only that node knows, and answers such questions. They go over the link between the nodes, as JSON.
 //! Invariant: an answer has a limited size, and a node that does not know a question says so.
 
-use super::session_list::SessionsAsk;
+use super::session_list::SessionsRequest;
 use crate::admin::drills::Fault;
-use crate::api::{DryRunBody, OnlineAsk};
+use crate::api::{DryRunBody, OnlineRequest};
 use crate::app::App;
 use crate::http::problem::Problem;
-use crate::shard_calls::inbox::{ChangesAsk, InboxAsk};
+use crate::shard_calls::inbox::{ChangesRequest, InboxRequest};
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, WebhookId};
 use serde::de::DeserializeOwned;
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 /// Longest wait for another node's answer.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A question to one node. It is JSON, so that a node of another version can say that it does not know the question.
 #[derive(Debug, Serialize, Deserialize)]
@@ -39,7 +39,7 @@ pub enum Ask {
         shard: ShardId,
         to: NodeId,
     },
-    Sessions(SessionsAsk),
+    Sessions(SessionsRequest),
     Session {
         session: SessionId,
     },
@@ -89,7 +89,7 @@ pub enum Ask {
         limit: usize,
     },
     /// A part of a site's lists of conversations.
-    Inbox(InboxAsk),
+    Inbox(InboxRequest),
     InboxCounts {
         site: SiteId,
     },
@@ -98,9 +98,9 @@ pub enum Ask {
         site: SiteId,
         sessions: Vec<SessionId>,
     },
-    InboxChanges(ChangesAsk),
+    InboxChanges(ChangesRequest),
     /// The visitors of a site who have a page open.
-    Online(OnlineAsk),
+    Online(OnlineRequest),
     /// Those of these sessions whose visitor is blocked, in the shards that the node leads.
     Blocked {
         sessions: Vec<SessionId>,
@@ -137,31 +137,31 @@ pub enum Ask {
     Fault(Fault),
 }
 
-pub type Told = Result<serde_json::Value, Problem>;
+pub type PeerResponse = Result<serde_json::Value, Problem>;
 
 /// Asks one node.
 /// # Errors
 /// The node refuses, or does not answer.
 pub async fn ask<T: DeserializeOwned>(app: &App, to: NodeId, ask: &Ask) -> Result<T, Problem> {
-    ask_within(app, to, ask, ANSWER_WITHIN).await
+    ask_within(app, to, ask, RESPONSE_TIMEOUT).await
 }
 
 async fn ask_within<T: DeserializeOwned>(app: &App, to: NodeId, ask: &Ask, within: Duration) -> Result<T, Problem> {
-    let question = written(ask)?;
+    let question = encode_request(ask)?;
     let cluster = app.cluster.clone();
     let answer = app.on_raft(async move { cluster.ask_node(to, question, within).await }).await;
     let Some(Ok(bytes)) = answer else {
         return Err(Problem::unavailable(format!("{to} is not responding: check that it is running, or try again")));
     };
-    understood(to, &bytes)
+    decode_response(to, &bytes)
 }
 
-fn written(ask: &Ask) -> Result<Vec<u8>, Problem> {
+fn encode_request(ask: &Ask) -> Result<Vec<u8>, Problem> {
     serde_json::to_vec(ask).map_err(|_| Problem::fault("failed to encode the request to the other node"))
 }
 
-fn understood<T: DeserializeOwned>(to: NodeId, bytes: &[u8]) -> Result<T, Problem> {
-    let told: Told = serde_json::from_slice(bytes).map_err(|_| {
+fn decode_response<T: DeserializeOwned>(to: NodeId, bytes: &[u8]) -> Result<T, Problem> {
+    let told: PeerResponse = serde_json::from_slice(bytes).map_err(|_| {
         Problem::unavailable(format!(
             "the response from {to} could not be decoded: it may be running a different version"
         ))
@@ -176,8 +176,8 @@ fn understood<T: DeserializeOwned>(to: NodeId, bytes: &[u8]) -> Result<T, Proble
 /// Like `ask`, for callers on the cluster's own runtime. `None` when the node does not answer or does not know the question.
 pub async fn ask_node<T: DeserializeOwned>(cluster: &ClusterNode, to: NodeId, ask: &Ask) -> Option<T> {
     let question = serde_json::to_vec(ask).ok()?;
-    let bytes = cluster.ask_node(to, question, ANSWER_WITHIN).await.ok()?;
-    let told: Told = serde_json::from_slice(&bytes).ok()?;
+    let bytes = cluster.ask_node(to, question, RESPONSE_TIMEOUT).await.ok()?;
+    let told: PeerResponse = serde_json::from_slice(&bytes).ok()?;
     serde_json::from_value(told.ok()?).ok()
 }
 
@@ -193,20 +193,20 @@ pub async fn clock_of(cluster: &ClusterNode, node: NodeId) -> Option<u64> {
 
 /// Asks all nodes at the same time. Nodes that do not answer are left out.
 pub async fn ask_all<T: DeserializeOwned>(app: &App, question: impl Fn() -> Ask) -> Vec<(NodeId, T)> {
-    ask_these(app, members(&app.cluster), question, ANSWER_WITHIN).await
+    ask_nodes(app, members(&app.cluster), question, RESPONSE_TIMEOUT).await
 }
 
 /// Like `ask_all`, but it leaves out nodes that hang, and waits at most `within` for the others.
-pub async fn ask_heard<T: DeserializeOwned>(
+pub async fn ask_responsive<T: DeserializeOwned>(
     app: &App,
     question: impl Fn() -> Ask,
     within: Duration,
 ) -> Vec<(NodeId, T)> {
-    let heard = members(&app.cluster).into_iter().filter(|node| app.cluster.hears(*node)).collect();
-    ask_these(app, heard, question, within).await
+    let heard = members(&app.cluster).into_iter().filter(|node| app.cluster.is_reachable(*node)).collect();
+    ask_nodes(app, heard, question, within).await
 }
 
-async fn ask_these<T: DeserializeOwned>(
+async fn ask_nodes<T: DeserializeOwned>(
     app: &App,
     nodes: Vec<NodeId>,
     question: impl Fn() -> Ask,

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Longest wait until this node knows an agent who was just added.
-const KNOWN_WITHIN: Duration = Duration::from_secs(3);
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// The first and the longest pause until desk and session agree who has a conversation. Each is twice as long as the one before: 2.5 s in all.
 const TAKEN_PAUSES: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(2));
 
@@ -52,7 +52,7 @@ pub async fn transfer(
     to: Recipient,
     seen: u64,
 ) -> Result<(), ShardReply> {
-    let state = look(node, hub, session, seen).await?;
+    let state = read_state(node, hub, session, seen).await?;
     if state.site != actor.site {
         return Err(ShardReply::Refused(Refused::NotYours));
     }
@@ -99,7 +99,7 @@ pub async fn transfer(
             propose(node, desk, hand).await
         }
         _ => {
-            sees_it(node, to).await?;
+            check_available(node, to).await?;
             to_session(node, session, Command::ReassignSeen { session, agent: to, seen }).await
         }
     }
@@ -139,14 +139,14 @@ pub async fn take(
 
 /// Whether the agent works for the site. A node that does not know the agent first catches up with the meta group.
 async fn is_of_site(node: &ClusterNode, agent: AgentId, site: SiteId) -> Result<bool, ShardReply> {
-    let look = || node.with_meta(|state| state.active_agent(agent).map(|row| row.site)).flatten() == Some(site);
-    if look() {
+    let read_state = || node.with_meta(|state| state.active_agent(agent).map(|row| row.site)).flatten() == Some(site);
+    if read_state() {
         return Ok(true);
     }
-    if !node.meta_catch_up(KNOWN_WITHIN).await {
+    if !node.meta_catch_up(LOOKUP_TIMEOUT).await {
         return Err(ShardReply::Unknown);
     }
-    Ok(look())
+    Ok(read_state())
 }
 
 /// Closes the conversation that was open at event `seen`, never a later one. Agents close their own; with `may_all`, those of others are closed in
@@ -160,7 +160,7 @@ pub async fn close(
     seen: u64,
     reason: String,
 ) -> Result<(), ShardReply> {
-    let state = look(node, hub, session, seen).await?;
+    let state = read_state(node, hub, session, seen).await?;
     if state.site != actor.site {
         return Err(ShardReply::Refused(Refused::NotYours));
     }
@@ -175,7 +175,7 @@ pub fn closed_by(me: Party, holder: Option<AgentId>, may_all: bool) -> Party {
 }
 
 /// The state of a session, with what happened after event `seen`.
-async fn look(
+async fn read_state(
     node: &Arc<ClusterNode>,
     hub: &Arc<Hub>,
     session: SessionId,
@@ -205,7 +205,7 @@ async fn propose(node: &Arc<ClusterNode>, shard: ShardId, command: Command) -> R
 }
 
 /// Refuses agents who are offline, because they would not see the conversation, and agents whose seat is full.
-async fn sees_it(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), ShardReply> {
+async fn check_available(node: &Arc<ClusterNode>, agent: AgentId) -> Result<(), ShardReply> {
     let seat = ask_leader(node, node.router.shard_of(Target::Agent(agent)), &Ask::Seat { agent }).await;
     let seat: Seat = seat.ok_or(ShardReply::Unknown)?;
     match () {

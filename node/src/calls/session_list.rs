@@ -21,7 +21,7 @@ const SLICE: usize = 100;
 
 /// A search that is sent to each node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct SessionsAsk {
+pub struct SessionsRequest {
     pub site: Option<SiteId>,
     pub state: Option<SessionState>,
     pub agent: Option<AgentId>,
@@ -51,7 +51,7 @@ pub struct SessionLine {
 
 /// What one node found in the shards that it leads.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct SessionsFound {
+pub struct SessionsResponse {
     shards: Vec<ShardId>,
     lines: Vec<SessionLine>,
     /// The lowest id at which the search of a shard stopped.
@@ -71,9 +71,9 @@ pub struct Sessions {
 }
 
 /// Searches all nodes that lead a shard.
-pub async fn found_in(app: &App, asked: SessionsAsk) -> Sessions {
+pub async fn find_in_shard(app: &App, asked: SessionsRequest) -> Sessions {
     let limit = asked.limit;
-    let found: Vec<(NodeId, SessionsFound)> = ask_all(app, || Ask::Sessions(asked.clone())).await;
+    let found: Vec<(NodeId, SessionsResponse)> = ask_all(app, || Ask::Sessions(asked.clone())).await;
     let mut missing: BTreeSet<ShardId> = (1..=app.cluster.shards).map(ShardId).collect();
     let (mut sessions, mut next) = (Vec::new(), None::<SessionId>);
     for (_, found) in found {
@@ -96,8 +96,8 @@ pub async fn found_in(app: &App, asked: SessionsAsk) -> Sessions {
 /// Searches the shards that this node leads.
 /// # Errors
 /// Rows of a shard cannot be read.
-pub fn find(node: &ClusterNode, ask: &SessionsAsk) -> Result<SessionsFound, Problem> {
-    let mut found = SessionsFound { shards: Vec::new(), lines: Vec::new(), next: None };
+pub fn find(node: &ClusterNode, ask: &SessionsRequest) -> Result<SessionsResponse, Problem> {
+    let mut found = SessionsResponse { shards: Vec::new(), lines: Vec::new(), next: None };
     for shard in node.router.locals().into_iter().filter(|shard| shard.serving().is_some()) {
         let wanted = |brief: &SessionBrief| {
             ask.site.is_none_or(|site| brief.site == site)

@@ -4,7 +4,7 @@
 use crate::api::desk::ChannelName;
 use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
-use crate::calls::shards::{led, read_led};
+use crate::calls::shards::{led, read_as_leader};
 use crate::http::problem::Problem;
 use crate::shard_calls::Local;
 use cluster::node::ClusterNode;
@@ -209,7 +209,8 @@ impl Deref for SessionView {
 /// This node does not lead its shard, or there is no such session.
 pub async fn inspect(local: &Local, node: &Arc<ClusterNode>, session: SessionId) -> Result<SessionView, Problem> {
     let shard = led(node, Target::Session(session), "session")?;
-    let view = read_led(&shard, "session", |state, rows| state.session(rows, session)).await?.ok_or_else(no_session)?;
+    let view =
+        read_as_leader(&shard, "session", |state, rows| state.session(rows, session)).await?.ok_or_else(no_session)?;
     Ok(SessionView {
         shard: shard.id,
         leader: node.me,

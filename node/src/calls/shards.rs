@@ -26,7 +26,7 @@ pub fn led(node: &ClusterNode, target: Target, kind: &str) -> Result<Arc<Shard>,
 /// Reads a shard's state with everything that was acknowledged before.
 /// # Errors
 /// This node no longer leads the shard, or the rows cannot be read.
-pub async fn read_led<T>(
+pub async fn read_as_leader<T>(
     shard: &Shard,
     kind: &str,
     read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> Result<T, chat::ApplyError>,

@@ -2,7 +2,7 @@
 //! Invariant: each route has its command, with every parameter and field.
 
 use super::call::{self, Target};
-use super::show::shown;
+use super::show::render;
 use crate::admin::table;
 use crate::http::openapi;
 use crate::http::route::{Method, Route};
@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// Seconds between two requests when `--watch` is given without a number.
-const WATCH_S: &str = "2";
+const WATCH_INTERVAL_S: &str = "2";
 
 /// A parameter of the query or a field of the body. It becomes a flag.
 struct Field {
@@ -44,7 +44,7 @@ pub fn commands() -> Vec<Command> {
     let mut nouns: Vec<Command> = Vec::new();
     for route in table() {
         let (noun, verb) = route.words.split_once(' ').expect("a test says that each route has two words");
-        let command = command_of(&route, verb, &document);
+        let command = route_command(&route, verb, &document);
         match nouns.iter().position(|known| known.get_name() == noun) {
             Some(at) => nouns[at] = nouns[at].clone().subcommand(command),
             None => {
@@ -67,7 +67,7 @@ fn document() -> Value {
     serde_json::to_value(openapi::document()).expect("a document is plain data")
 }
 
-fn command_of(route: &Route, verb: &'static str, document: &Value) -> Command {
+fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command {
     let mut command = Command::new(verb).about(route.about);
     for (at, name) in route.path_parameters().enumerate() {
         command = command.arg(Arg::new(name).required(true).index(at + 1).help(format!("The {name}")));
@@ -97,8 +97,11 @@ fn command_of(route: &Route, verb: &'static str, document: &Value) -> Command {
         command = command
             .arg(key.help("Idempotency key. If you repeat the command with the same key, it takes effect only once"));
     } else {
-        let watch =
-            Arg::new("watch").long("watch").value_name("SECONDS").num_args(0..=1).default_missing_value(WATCH_S);
+        let watch = Arg::new("watch")
+            .long("watch")
+            .value_name("SECONDS")
+            .num_args(0..=1)
+            .default_missing_value(WATCH_INTERVAL_S);
         command = command.arg(
             watch
                 .value_parser(clap::value_parser!(u64).range(1..=3600))
@@ -207,7 +210,7 @@ pub fn run(matches: &ArgMatches) -> anyhow::Result<bool> {
             // Moves the cursor to the top left and clears the screen.
             print!("\x1b[H\x1b[2J");
         }
-        put(&told, given)?;
+        print_response(&told, given)?;
         match watch {
             Some(seconds) => pause(Duration::from_secs(*seconds)),
             None => return Ok(true),
@@ -220,13 +223,13 @@ fn pause(pause: Duration) {
     std::thread::park_timeout(pause);
 }
 
-fn put(told: &call::Told, given: &ArgMatches) -> anyhow::Result<()> {
+fn print_response(told: &call::AdminResponse, given: &ArgMatches) -> anyhow::Result<()> {
     let is_json = told.kind.starts_with("application/json") || told.body.is_empty();
     let bytes = match (is_json, given.get_flag("json")) {
         (true, true) if told.body.is_empty() => Vec::new(),
         (true, true) => [told.body.as_slice(), b"\n"].concat(),
         (true, false) if told.body.is_empty() => b"done\n".to_vec(),
-        (true, false) => shown(&told.json()?).into_bytes(),
+        (true, false) => render(&told.json()?).into_bytes(),
         (false, _) => told.body.clone(),
     };
     if let Some(file) = given.get_one::<PathBuf>("output") {
@@ -272,7 +275,7 @@ pub fn secret_from_stdin() -> anyhow::Result<String> {
     let mut bytes = Vec::new();
     std::io::stdin().take(4096).read_to_end(&mut bytes)?;
     let password = saved_text::secret(&bytes).map_err(|error| anyhow::anyhow!("the password {error}"))?;
-    if let Some(hint) = saved_text::hint_about(&password) {
+    if let Some(hint) = saved_text::password_hint(&password) {
         eprintln!("note: {hint}");
     }
     Ok(password)

@@ -23,7 +23,7 @@ const LINE_BYTES_MAX: usize = 64 << 10;
 
 /// Which audit log to read.
 #[derive(Debug, Clone, clap::Args)]
-pub struct Which {
+pub struct LogSelector {
     /// Read this site's audit log. Default: the operators' audit log.
     #[arg(long, value_name = "NAME")]
     site: Option<String>,
@@ -36,7 +36,7 @@ pub enum AuditCommand {
     /// Verify the hash of every entry and report the first modified one. Exits with status 3 if the log is broken.
     Verify {
         #[command(flatten)]
-        which: Which,
+        which: LogSelector,
         /// The last line printed by an earlier `verify`. Also checks that the log still contains that entry.
         #[arg(long, value_name = "SEQ:HASH")]
         head: Option<PointView>,
@@ -47,7 +47,7 @@ pub enum AuditCommand {
     /// Print the entries as a table, oldest first.
     List {
         #[command(flatten)]
-        which: Which,
+        which: LogSelector,
         /// Print only the entries after this one.
         #[arg(long, value_name = "SEQ", default_value_t = 0)]
         after: u64,
@@ -58,7 +58,7 @@ pub enum AuditCommand {
     /// Export the log as JSON, one entry per line, for `verify --file` and other tools.
     Export {
         #[command(flatten)]
-        which: Which,
+        which: LogSelector,
         /// Write to this file instead of standard output.
         #[arg(long, short, value_name = "FILE")]
         output: Option<PathBuf>,
@@ -68,7 +68,7 @@ pub enum AuditCommand {
 /// The first line of an exported file.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Top {
+struct ExportHeader {
     everdesk_audit: u32,
     chain: String,
     cut: PointView,
@@ -77,7 +77,7 @@ struct Top {
 /// The last line of an exported file.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Bottom {
+struct ExportFooter {
     head: PointView,
 }
 
@@ -95,7 +95,7 @@ pub fn main(command: AuditCommand) -> anyhow::Result<()> {
     }
 }
 
-fn page(which: &Which, after: u64, limit: u32) -> anyhow::Result<AuditView> {
+fn page(which: &LogSelector, after: u64, limit: u32) -> anyhow::Result<AuditView> {
     let base = match &which.site {
         Some(site) => format!("/admin/v1/sites/{}/audit", escaped(site)),
         None => "/admin/v1/audit".to_owned(),
@@ -107,7 +107,7 @@ fn page(which: &Which, after: u64, limit: u32) -> anyhow::Result<AuditView> {
 
 /// Reads an audit log. `begin` gets the first page and says after which entry to start; `each` gets every entry up to the head of the last page.
 fn read(
-    which: &Which,
+    which: &LogSelector,
     begin: impl FnOnce(&AuditView) -> anyhow::Result<u64>,
     mut each: impl FnMut(EntryView) -> anyhow::Result<()>,
 ) -> anyhow::Result<PointView> {
@@ -133,7 +133,7 @@ fn read(
     }
 }
 
-fn verify(which: &Which, kept: Option<PointView>) -> anyhow::Result<()> {
+fn verify(which: &LogSelector, kept: Option<PointView>) -> anyhow::Result<()> {
     let verifier = std::cell::RefCell::new(None::<Verifier>);
     let mut entries = 0_u64;
     let begin = |first: &AuditView| {
@@ -149,10 +149,10 @@ fn verify(which: &Which, kept: Option<PointView>) -> anyhow::Result<()> {
         Ok(())
     })?;
     let verifier = verifier.into_inner().context("nothing was read")?;
-    said(entries, verifier.end(&head)?, kept.is_some())
+    print_result(entries, verifier.end(&head)?, kept.is_some())
 }
 
-fn said(entries: u64, head: PointView, is_kept: bool) -> anyhow::Result<()> {
+fn print_result(entries: u64, head: PointView, is_kept: bool) -> anyhow::Result<()> {
     let kept = if is_kept { "; the log matches --head" } else { "" };
     println!("{entries} entries, none modified{kept}");
     println!("{head}");
@@ -170,7 +170,7 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
             line => return line.map_err(|error| anyhow!("{}: {error}", path.display())),
         }
     };
-    let top: Top = serde_json::from_str(&next()?.unwrap_or_default())
+    let top: ExportHeader = serde_json::from_str(&next()?.unwrap_or_default())
         .context("this file was not created by `everdesk audit export`")?;
     if top.everdesk_audit != FORM {
         bail!(
@@ -183,11 +183,11 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
     let mut entries = 0;
     while let Some(text) = next()? {
         let seq = verifier.at().seq + 1;
-        if let Ok(Bottom { head }) = serde_json::from_str(&text) {
+        if let Ok(ExportFooter { head }) = serde_json::from_str(&text) {
             if next()?.is_some() {
                 return Err(Broken { seq, why: "unexpected data after the end of the log".into() }.into());
             }
-            return said(entries, verifier.end(&head)?, is_kept);
+            return print_result(entries, verifier.end(&head)?, is_kept);
         }
         let unreadable = |error: serde_json::Error| Broken { seq, why: format!("the entry cannot be parsed: {error}") };
         let entry: EntryView = serde_json::from_str(&text).map_err(unreadable)?;
@@ -197,20 +197,20 @@ fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
     Err(Broken { seq: verifier.at().seq + 1, why: "the file is truncated".into() }.into())
 }
 
-fn export(which: &Which, out: &mut impl Write) -> anyhow::Result<()> {
+fn export(which: &LogSelector, out: &mut impl Write) -> anyhow::Result<()> {
     let out = std::cell::RefCell::new(out);
     let put = |text: serde_json::Result<String>| -> anyhow::Result<()> { Ok(writeln!(out.borrow_mut(), "{}", text?)?) };
     let begin = |first: &AuditView| {
         let (chain, cut) = (first.chain.clone(), first.cut.clone());
-        put(serde_json::to_string(&Top { everdesk_audit: FORM, chain, cut }))?;
+        put(serde_json::to_string(&ExportHeader { everdesk_audit: FORM, chain, cut }))?;
         Ok(first.cut.seq)
     };
     let head = read(which, begin, |entry| put(serde_json::to_string(&entry)))?;
-    put(serde_json::to_string(&Bottom { head }))?;
+    put(serde_json::to_string(&ExportFooter { head }))?;
     Ok(out.into_inner().flush()?)
 }
 
-fn list(which: &Which, after: u64, last: Option<u64>) -> anyhow::Result<()> {
+fn list(which: &LogSelector, after: u64, last: Option<u64>) -> anyhow::Result<()> {
     let begin = |first: &AuditView| {
         let newest = last.map_or(0, |count| first.head.seq.saturating_sub(count));
         Ok(after.max(newest).max(first.cut.seq))
@@ -243,7 +243,7 @@ mod tests {
     /// An exported log of some entries, and its head.
     fn exported(count: u64) -> (Vec<String>, PointView) {
         let (mut at, mut lines) = (PointView::origin(), Vec::new());
-        let top = Top { everdesk_audit: FORM, chain: "operators".into(), cut: at.clone() };
+        let top = ExportHeader { everdesk_audit: FORM, chain: "operators".into(), cut: at.clone() };
         lines.push(serde_json::to_string(&top).unwrap() + "\n");
         for seq in 1..=count {
             let text = |text: &str| text.to_owned();
@@ -268,7 +268,7 @@ mod tests {
             at = PointView { seq, hash: entry.hash.clone() };
             lines.push(serde_json::to_string(&entry).unwrap() + "\n");
         }
-        lines.push(serde_json::to_string(&Bottom { head: at.clone() }).unwrap() + "\n");
+        lines.push(serde_json::to_string(&ExportFooter { head: at.clone() }).unwrap() + "\n");
         (lines, at)
     }
 

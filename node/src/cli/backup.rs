@@ -6,7 +6,7 @@ use crate::backup::{self, Manifest, Place, Restored};
 use crate::startup::founding::password_line;
 use crate::util::secrets::{self, Secret};
 use anyhow::{Context, bail};
-use cluster::meta::{Ended, Fresh};
+use cluster::meta::{Ended, NewClusterParams};
 use cluster::shard::now_ms;
 use serde_json::{Value, json};
 use std::io::IsTerminal;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// How often to poll the node for the backup's status.
-const ASK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const MIB: f64 = (1 << 20) as f64;
 
 /// PLACE is the backup location: a directory (`/dir`, `file:///dir`) or `s3://BUCKET/PREFIX`. S3 requires the `AWS_…` environment variables.
@@ -78,7 +78,7 @@ async fn create(target: &Target, place: &str, full: bool, rate: Option<u32>) -> 
     let id =
         begun["id"].as_str().context("the response has no id: check that the node runs the same version")?.to_owned();
     loop {
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let body = call(target, "GET", "/admin/v1/backups", None)?;
         let job = &body["backup"];
         if job["id"] != id.as_str() {
@@ -173,15 +173,15 @@ async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials:
     let new = NewDirectory::make(&dir)?;
     let (restored, password) = new.finish(restore_into(&place, id, &dir, keeps_credentials).await)?;
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
-    super::print_drafted(&restored.drafted, &dir);
-    print_repeated(&restored);
+    super::print_new_cluster(&restored.drafted, &dir);
+    print_reapplied(&restored);
     for site in &restored.drafted.without_identity_keys {
         println!("{}", new_identity_key(site));
     }
     println!("A new admin token was saved in {}.", dir.join(crate::startup::CREDENTIAL).display());
     match password {
         Some(password) => {
-            print_ended(&restored.drafted.ended);
+            print_revoked(&restored.drafted.ended);
             println!("{}", password_line(&dir, &password, std::io::stdout().is_terminal())?);
         }
         None => println!(
@@ -192,7 +192,7 @@ async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials:
 }
 
 /// Prints the changes from after the backup that the restore applied again.
-fn print_repeated(restored: &Restored) {
+fn print_reapplied(restored: &Restored) {
     if restored.erased > 0 {
         println!("{} visitors who were erased after this backup were erased again", restored.erased);
     }
@@ -221,7 +221,7 @@ async fn restore_into(
 ) -> anyhow::Result<(Restored, Option<Secret>)> {
     let token = secrets::mint_plain_token("admin")?;
     let password = if keeps_credentials { None } else { Some(secrets::mint_password()?) };
-    let fresh = Fresh {
+    let fresh = NewClusterParams {
         cluster: super::random_u128()?,
         at_ms: now_ms(),
         restored: true,
@@ -245,7 +245,7 @@ fn new_identity_key(site: &str) -> String {
 }
 
 /// Prints the revoked credentials, so that their owners can get new ones.
-fn print_ended(ended: &Ended) {
+fn print_revoked(ended: &Ended) {
     let Ended { api_tokens, api_keys, agents } = ended;
     println!(
         "These credentials were revoked because the backup may predate their revocation (use --keep-credentials to keep them):"

@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Longest wait for an answer: a profile or a drill takes up to a minute.
-const ANSWER_WITHIN: Duration = Duration::from_secs(75);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(75);
 /// Longest answer, in bytes: a heap profile.
-const ANSWER_BYTES_MAX: u64 = 64 << 20;
+const RESPONSE_BYTES_MAX: u64 = 64 << 20;
 
 /// Which node to ask.
 #[derive(Debug, Clone, clap::Args)]
@@ -25,12 +25,12 @@ pub struct Target {
 }
 
 /// A node's response.
-pub struct Told {
+pub struct AdminResponse {
     pub kind: String,
     pub body: Vec<u8>,
 }
 
-impl Told {
+impl AdminResponse {
     /// # Errors
     /// The answer is not JSON.
     pub fn json(&self) -> anyhow::Result<Value> {
@@ -53,7 +53,7 @@ fn credential(dir: &Path) -> anyhow::Result<Value> {
 }
 
 /// The address to ask, and the token to send.
-fn where_to(target: &Target) -> anyhow::Result<(String, String)> {
+fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
     let (url, token) = match (&target.admin, &target.api_token) {
         (Some(url), Some(token)) => (url.clone(), token.clone()),
         (url, token) => {
@@ -65,7 +65,7 @@ fn where_to(target: &Target) -> anyhow::Result<(String, String)> {
     Ok((url.trim_end_matches('/').to_owned(), token))
 }
 
-fn sent(
+fn send_request(
     target: &Target,
     method: &str,
     path: &str,
@@ -73,7 +73,7 @@ fn sent(
     body: Option<&Value>,
     within: Option<Duration>,
 ) -> anyhow::Result<ureq::http::Response<ureq::Body>> {
-    let (base, token) = where_to(target)?;
+    let (base, token) = resolve_target(target)?;
     let agent: ureq::Agent =
         ureq::Agent::config_builder().http_status_as_error(false).timeout_global(within).build().into();
     let mut request = ureq::http::Request::builder()
@@ -98,25 +98,31 @@ fn sent(
 /// Sends a request to the node and reads the answer.
 /// # Errors
 /// The node does not answer, or it refuses.
-pub fn ask(target: &Target, method: &str, path: &str, key: Option<&str>, body: Option<&Value>) -> anyhow::Result<Told> {
-    let mut response = sent(target, method, path, key, body, Some(ANSWER_WITHIN))?;
+pub fn ask(
+    target: &Target,
+    method: &str,
+    path: &str,
+    key: Option<&str>,
+    body: Option<&Value>,
+) -> anyhow::Result<AdminResponse> {
+    let mut response = send_request(target, method, path, key, body, Some(RESPONSE_TIMEOUT))?;
     let status = response.status();
     let kind = response.headers().get("content-type").and_then(|kind| kind.to_str().ok()).unwrap_or("").to_owned();
-    let body = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec()?;
+    let body = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec()?;
     if !status.is_success() {
         let value: Value = serde_json::from_slice(&body).unwrap_or_default();
         // The clients' listener sends the second form.
         let told = value["detail"].as_str().or(value["error"]["message"].as_str());
         bail!("{}", told.map_or_else(|| String::from_utf8_lossy(&body).into_owned(), str::to_owned));
     }
-    Ok(Told { kind, body })
+    Ok(AdminResponse { kind, body })
 }
 
 /// Copies a stream to standard output until it ends.
 /// # Errors
 /// The node does not answer, or it refuses.
 pub fn follow(target: &Target, path: &str) -> anyhow::Result<()> {
-    let response = sent(target, "GET", path, None, None, None)?;
+    let response = send_request(target, "GET", path, None, None, None)?;
     let status = response.status();
     let mut body = response.into_body();
     if !status.is_success() {

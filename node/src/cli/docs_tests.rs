@@ -1,6 +1,6 @@
 //! Checks that every `everdesk` command in the guides exists.
 
-use super::line_of_all;
+use super::full_command;
 use std::path::Path;
 
 const GUIDES: [&str; 11] = [
@@ -45,7 +45,7 @@ fn every_command_of_the_guides_is_one() {
             let is_command = |words: &Vec<&str>| in_block && words.get(1) != Some(&"unix");
             let Some(words) = command_of(&line).filter(is_command) else { continue };
             checked += 1;
-            if let Err(error) = line_of_all().try_get_matches_from(words) {
+            if let Err(error) = full_command().try_get_matches_from(words) {
                 wrong.push(format!("{guide}:{number}: {line}\n{error}"));
             }
         }

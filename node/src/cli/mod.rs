@@ -18,7 +18,7 @@ use crate::startup::config::Config;
 use anyhow::Context;
 use call::{Target, call};
 use clap::{CommandFactory, FromArgMatches};
-use cluster::offline::Drafted;
+use cluster::offline::RestoreSummary;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -26,7 +26,7 @@ use std::process::ExitCode;
 /// Everdesk: self-hosted customer service chat.
 #[derive(Debug, clap::Parser)]
 #[command(name = "everdesk", version)]
-pub struct Line {
+pub struct Cli {
     #[command(subcommand)]
     command: Command,
 }
@@ -155,18 +155,18 @@ enum AdminCommand {
 }
 
 /// The whole command line, with a command below `admin` for each route of the admin API.
-fn line_of_all() -> clap::Command {
-    Line::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands()))
+fn full_command() -> clap::Command {
+    Cli::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands()))
 }
 
 /// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage (from clap), 3 a broken audit log, 75 a full disk.
 pub fn main() -> ExitCode {
-    output::end_with_the_reader();
-    let matches = line_of_all().get_matches();
+    output::install_broken_pipe_hook();
+    let matches = full_command().get_matches();
     let done = match matches.subcommand_matches("admin").map(admin::run) {
         Some(Ok(true)) => Ok(()),
         Some(Err(error)) => Err(error),
-        Some(Ok(false)) | None => match Line::from_arg_matches(&matches) {
+        Some(Ok(false)) | None => match Cli::from_arg_matches(&matches) {
             Ok(line) => run(line),
             Err(error) => error.exit(),
         },
@@ -175,7 +175,7 @@ pub fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error:#}");
-            status_of(&error)
+            exit_code(&error)
         }
     }
 }
@@ -189,11 +189,11 @@ struct DiskFull;
 const NO_SPACE: &str = "No space left on device";
 
 /// Marks an error that comes from a full disk.
-fn marked(error: anyhow::Error) -> anyhow::Error {
+fn mark_disk_full(error: anyhow::Error) -> anyhow::Error {
     if format!("{error:#}").contains(NO_SPACE) { error.context(DiskFull) } else { error }
 }
 
-fn status_of(error: &anyhow::Error) -> ExitCode {
+fn exit_code(error: &anyhow::Error) -> ExitCode {
     match () {
         () if error.is::<DiskFull>() => ExitCode::from(storage::EXIT_DISK),
         () if error.is::<Broken>() => ExitCode::from(audit::BROKEN),
@@ -201,9 +201,9 @@ fn status_of(error: &anyhow::Error) -> ExitCode {
     }
 }
 
-fn run(line: Line) -> anyhow::Result<()> {
+fn run(line: Cli) -> anyhow::Result<()> {
     match line.command {
-        Command::Start(config) => crate::startup::run(*config).map_err(marked),
+        Command::Start(config) => crate::startup::run(*config).map_err(mark_disk_full),
         Command::Token { command: TokenCommand::Create { target } } => create_token(&target),
         Command::Agent { command: AgentCommand::Add { site, name, target, .. } } => add_agent(&target, &site, &name),
         Command::Site { command: SiteCommand::Add { name, named, target } } => {
@@ -230,7 +230,7 @@ fn run(line: Line) -> anyhow::Result<()> {
             Ok(())
         }
         Command::Completions { shell } => {
-            clap_complete::generate(shell, &mut line_of_all(), "everdesk", &mut output::Output);
+            clap_complete::generate(shell, &mut full_command(), "everdesk", &mut output::Output);
             Ok(())
         }
     }
@@ -338,7 +338,7 @@ fn time_text(ms: Option<u64>) -> String {
 }
 
 /// Prints what was created, and what to do with it.
-fn print_drafted(drafted: &Drafted, dir: &Path) {
+fn print_new_cluster(drafted: &RestoreSummary, dir: &Path) {
     let told = drafted.told;
     println!(
         "single-node cluster {} on {}: {} sessions; {} conversations assigned, {} waiting; {} pending cross-shard messages reconciled",
@@ -358,7 +358,7 @@ mod tests {
     fn a_start_on_a_full_disk_is_told_from_other_failures() {
         let failed = |code: i32| {
             let cause = anyhow::Error::from(std::io::Error::from_raw_os_error(code));
-            marked(cause.context("data directory ./data"))
+            mark_disk_full(cause.context("data directory ./data"))
         };
         let (full, denied) = (failed(28), failed(13));
         assert!(
@@ -371,13 +371,13 @@ mod tests {
     #[test]
     fn a_site_is_added_by_its_name_with_or_without_a_flag() {
         for line in [&["everdesk", "site", "add", "shop"][..], &["everdesk", "site", "add", "--name", "shop"]] {
-            assert!(line_of_all().try_get_matches_from(line).is_ok(), "{line:?}");
+            assert!(full_command().try_get_matches_from(line).is_ok(), "{line:?}");
         }
     }
 
     #[test]
     fn help_tells_nobody_of_what_is_for_tests() {
-        let mut line = line_of_all();
+        let mut line = full_command();
         let start = line.find_subcommand_mut("start").unwrap();
         let help = start.render_long_help().to_string();
         assert!(help.contains("--archive") && !help.contains("For tests"), "{help}");

@@ -7,15 +7,15 @@ pub struct Output;
 
 impl Write for Output {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        unless_unread(io::stdout().write(bytes))
+        exit_on_broken_pipe(io::stdout().write(bytes))
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        unless_unread(io::stdout().flush())
+        exit_on_broken_pipe(io::stdout().flush())
     }
 }
 
-fn unless_unread<T>(written: io::Result<T>) -> io::Result<T> {
+fn exit_on_broken_pipe<T>(written: io::Result<T>) -> io::Result<T> {
     if written.as_ref().is_err_and(|error| error.kind() == ErrorKind::BrokenPipe) {
         std::process::exit(0);
     }
@@ -23,7 +23,7 @@ fn unless_unread<T>(written: io::Result<T>) -> io::Result<T> {
 }
 
 /// Does the same for `println!`, which panics when it cannot write.
-pub fn end_with_the_reader() {
+pub fn install_broken_pipe_hook() {
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         let is_unread = |text: &String| text.starts_with("failed printing to stdout") && text.contains("Broken pipe");

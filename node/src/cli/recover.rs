@@ -2,10 +2,10 @@
 //! Invariant: nothing is written before the name was given, and never into a directory that was read.
 
 use super::new_directory::NewDirectory;
-use super::{print_drafted, time_text};
+use super::{print_new_cluster, time_text};
 use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
-use cluster::meta::Fresh;
+use cluster::meta::NewClusterParams;
 use cluster::offline::{Accepted, Choice, Survivors};
 use cluster::shard::now_ms;
 use proto::ids::{META_SHARD, ShardId};
@@ -35,7 +35,7 @@ pub struct RecoverArgs {
 
 pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
     // No node may start from these directories while they are read.
-    let held = args.data_dirs.iter().map(|dir| DataDir::hold_still(dir)).collect::<Result<Vec<_>, _>>()?;
+    let held = args.data_dirs.iter().map(|dir| DataDir::lock_for_reading(dir)).collect::<Result<Vec<_>, _>>()?;
     let survivors = Survivors::read(&args.data_dirs)?;
     let accepted =
         Accepted { empty: args.accept_empty.into_iter().collect(), damaged: args.accept_damaged.into_iter().collect() };
@@ -43,7 +43,7 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
     survivors.check(&accepted)?;
     confirm(&survivors.name.to_string(), args.confirm.as_deref())?;
     let into = NewDirectory::make(&args.into)?;
-    let fresh = Fresh {
+    let fresh = NewClusterParams {
         cluster: super::random_u128()?,
         at_ms: now_ms(),
         restored: false,
@@ -56,7 +56,7 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
         into.finish(recovered.and_then(|drafted| Ok((drafted, copy_credential(&args.data_dirs, &args.into)?))))?;
     drop(held);
     println!("recovered into {}", args.into.display());
-    print_drafted(&drafted, &args.into);
+    print_new_cluster(&drafted, &args.into);
     if !credential {
         println!(
             "No admin.json was found in any directory. The node generates a token for local commands when it starts."

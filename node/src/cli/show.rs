@@ -4,7 +4,7 @@ use serde_json::{Map, Value};
 use std::fmt::Write;
 
 /// The answer as text that ends with a line break.
-pub fn shown(value: &Value) -> String {
+pub fn render(value: &Value) -> String {
     let mut out = String::new();
     match value {
         Value::Object(object) => facts(&mut out, object),
@@ -85,12 +85,12 @@ mod tests {
     #[test]
     fn a_list_is_a_table_and_facts_are_lines() {
         let value = json!({ "ready": true, "nodes": [{ "node": "n1", "up": true }, { "node": "n10", "zone": null }], "next": null });
-        assert_eq!(shown(&value), "ready  true\n\nnodes:\nnode  up    zone\nn1    true  -\nn10   -     -\n");
+        assert_eq!(render(&value), "ready  true\n\nnodes:\nnode  up    zone\nn1    true  -\nn10   -     -\n");
     }
 
     #[test]
     fn a_list_in_a_row_stays_in_its_cell() {
         let value = json!([{ "replicas": [{ "node": "n1", "lag": null }, { "node": "n2", "lag": 3 }] }]);
-        assert_eq!(shown(&value), "replicas\nnode=n1, node=n2 lag=3\n");
+        assert_eq!(render(&value), "replicas\nnode=n1, node=n2 lag=3\n");
     }
 }

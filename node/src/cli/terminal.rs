@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufReader, Write};
 use std::path::{Path, PathBuf};
 
-use crate::util::saved_text::{Lines, hint_about};
+use crate::util::saved_text::{Lines, password_hint};
 use anyhow::{Context, anyhow, bail};
 use proto::client::{Act, Event, EventKind, Party};
 use proto::ids::SessionId;
@@ -62,23 +62,23 @@ pub struct ChatArgs {
 /// # Errors
 /// No node answers, or the login is refused.
 pub async fn run(args: ChatArgs) -> anyhow::Result<()> {
-    let mut input = lines_of_stdin();
-    let (config, session) = enter(&args, &mut input).await?;
+    let mut input = stdin_lines();
+    let (config, session) = sign_in(&args, &mut input).await?;
     let me = config.me;
     let (client, items) = ChatClient::start(Config { raw: args.json, via: args.via, ..config });
     let (acks, acks_in) = mpsc::channel(LINES_MAX);
     let mut screen = Screen { json: args.json, me, session, stopped: false };
-    let talk = Talk { client, acks };
-    converse(talk, items, acks_in, &mut input, &mut screen).await
+    let talk = ChatHandle { client, acks };
+    chat_loop(talk, items, acks_in, &mut input, &mut screen).await
 }
 
-struct Talk {
+struct ChatHandle {
     client: ChatClient,
     acks: mpsc::Sender<PendingAck>,
 }
 
-async fn converse(
-    talk: Talk,
+async fn chat_loop(
+    talk: ChatHandle,
     mut items: mpsc::Receiver<Item>,
     mut acks: mpsc::Receiver<PendingAck>,
     input: &mut mpsc::Receiver<String>,
@@ -104,7 +104,7 @@ async fn converse(
             },
             line = input.recv(), if talk.is_some() => {
                 let goes_on = match (&talk, line) {
-                    (Some(talk), Some(line)) => say(talk, &line, screen).await?,
+                    (Some(talk), Some(line)) => handle_line(talk, &line, screen).await?,
                     _ => false,
                 };
                 if !goes_on {
@@ -126,7 +126,7 @@ async fn converse(
 }
 
 /// Does what a line says; false when the user wants to leave.
-async fn say(talk: &Talk, line: &str, screen: &mut Screen) -> anyhow::Result<bool> {
+async fn handle_line(talk: &ChatHandle, line: &str, screen: &mut Screen) -> anyhow::Result<bool> {
     if line == "/quit" {
         return Ok(false);
     }
@@ -155,7 +155,7 @@ async fn say(talk: &Talk, line: &str, screen: &mut Screen) -> anyhow::Result<boo
     Ok(true)
 }
 
-async fn enter(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow::Result<(Config, Option<SessionId>)> {
+async fn sign_in(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow::Result<(Config, Option<SessionId>)> {
     let password = match (args.side, &args.name, &args.password_file) {
         (Side::Visitor, ..) => String::new(),
         (Side::Agent, None, _) => bail!("--as agent requires --name"),
@@ -187,7 +187,7 @@ async fn enter(args: &ChatArgs, input: &mut mpsc::Receiver<String>) -> anyhow::R
 }
 
 /// Reads standard input in a thread of its own: a blocked read must not keep the runtime from ending.
-fn lines_of_stdin() -> mpsc::Receiver<String> {
+fn stdin_lines() -> mpsc::Receiver<String> {
     let (lines, lines_out) = mpsc::channel(LINES_MAX);
     std::thread::spawn(move || {
         let mut input = Lines::new(std::io::stdin().lock(), LINE_BYTES_MAX);
@@ -210,7 +210,7 @@ fn first_line(path: &Path) -> anyhow::Result<String> {
     let file = File::open(path).with_context(|| format!("cannot read {shown}"))?;
     let line = Lines::new(BufReader::new(file), LINE_BYTES_MAX).next_line();
     let line = line.map_err(|error| anyhow!("{shown}: {error}"))?.unwrap_or_default();
-    if let Some(hint) = hint_about(&line) {
+    if let Some(hint) = password_hint(&line) {
         eprintln!("note: {shown}: {hint}");
     }
     Ok(line)
@@ -253,7 +253,7 @@ impl Screen {
                 eprintln!("disconnected: {reason}");
                 return Ok(());
             }
-            Item::Event(event) if !self.json => human(&event),
+            Item::Event(event) if !self.json => format_event(&event),
             _ => return Ok(()),
         };
         let mut out = super::output::Output;
@@ -263,7 +263,7 @@ impl Screen {
     }
 }
 
-fn human(event: &Event<'_>) -> String {
+fn format_event(event: &Event<'_>) -> String {
     let place = format!("{} #{}", &event.session.to_string()[..8], event.seq);
     match &event.kind {
         EventKind::Message { from, text, attachments, .. } if text.is_empty() && attachments.is_empty() => {
@@ -282,14 +282,14 @@ fn human(event: &Event<'_>) -> String {
             format!("{place} -- closed by {}: {}", party(*by), clean(reason))
         }
         EventKind::Queued { by } => format!("{place} -- returned to the queue by {}", party(*by)),
-        EventKind::Act { from, act, .. } => format!("{place} -- {} {}", party(*from), done(act)),
+        EventKind::Act { from, act, .. } => format!("{place} -- {} {}", party(*from), describe_action(act)),
         EventKind::Gone => format!("{place} -- (erased)"),
         EventKind::Erased { upto } => format!("{place} -- erased up to #{upto}"),
         EventKind::Hidden => format!("{place} -- (agents only)"),
     }
 }
 
-fn done(act: &Act) -> String {
+fn describe_action(act: &Act) -> String {
     match act {
         Act::Note { text, .. } => format!("adds a private note: {}", clean(text)),
         Act::Edit { seq, text } => format!("edits #{seq}: {}", clean(text)),

@@ -25,7 +25,7 @@ use std::time::{Duration, Instant};
 const CREDIT_BYTES: usize = 128 << 10;
 
 /// A client that was silent for this long gets a ping. Browsers answer pings by themselves, also for a tab whose timers are suspended.
-const QUIET: Duration = Duration::from_secs(10);
+const IDLE_BEFORE_PING: Duration = Duration::from_secs(10);
 
 /// Characters of the `User-Agent` header that are kept. A header that is not ASCII is ignored.
 const USER_AGENT_CHARS_MAX: usize = 256;
@@ -108,7 +108,7 @@ impl Actor for Connection {
                 // The client does not read, so nobody would receive the frames that wait.
                 actor.socket.with(|state| state.frames.clear());
                 actor.socket.close(CloseCode::Policy);
-            } else if silence >= QUIET {
+            } else if silence >= IDLE_BEFORE_PING {
                 actor.ping(ctx);
             }
         });

@@ -28,7 +28,7 @@ pub fn client_event(
         EventBody::Message { from, cid, text, reply_to, attachments, .. } => EventKind::Message {
             from: client_party(*from, visitor),
             text: Cow::Borrowed(text),
-            attachments: told(session, attachments),
+            attachments: client_attachments(session, attachments),
             reply_to: *reply_to,
             cid: (!cid.is_empty()).then_some(Cow::Borrowed(cid.as_str())),
         },
@@ -60,7 +60,7 @@ fn display_name(hub: &Hub, agent: AgentId) -> Option<String> {
 }
 
 /// Attachments with download addresses whose validity starts now.
-fn told(session: SessionId, attachments: &[Attachment]) -> Vec<proto::client::Attachment<'_>> {
+fn client_attachments(session: SessionId, attachments: &[Attachment]) -> Vec<proto::client::Attachment<'_>> {
     if attachments.is_empty() {
         return Vec::new();
     }

@@ -145,7 +145,7 @@ impl Subscription {
     }
 
     /// Takes over the state that the leader reports for the session.
-    pub fn begins(&mut self, head: u64, open_from: u64, agent: Option<AgentId>) {
+    pub fn set_initial_state(&mut self, head: u64, open_from: u64, agent: Option<AgentId>) {
         let stands = match agent {
             _ if open_from > head => ConversationState::Closed,
             Some(_) => ConversationState::Assigned,
@@ -154,11 +154,11 @@ impl Subscription {
         if head >= self.stands_at {
             self.agent = agent;
         }
-        self.stands_as(head, stands);
+        self.set_state(head, stands);
     }
 
     /// Updates the state from an event of the session.
-    pub fn heard(&mut self, seq: u64, body: &EventBody) {
+    pub fn on_event(&mut self, seq: u64, body: &EventBody) {
         if seq > self.stands_at {
             match body {
                 EventBody::Assigned { agent, .. } => self.agent = Some(*agent),
@@ -167,28 +167,28 @@ impl Subscription {
             }
         }
         match body {
-            EventBody::Message { .. } => self.heard_own(seq),
+            EventBody::Message { .. } => self.on_own_message(seq),
             EventBody::Act { act: Act::Reopen { .. }, .. } => {
-                self.stands_as(seq, ConversationState::Waits { told: None })
+                self.set_state(seq, ConversationState::Waits { told: None })
             }
             EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } => {}
-            EventBody::Assigned { .. } => self.stands_as(seq, ConversationState::Assigned),
-            EventBody::Closed { .. } => self.stands_as(seq, ConversationState::Closed),
-            EventBody::Queued { .. } => self.stands_as(seq, ConversationState::Waits { told: None }),
+            EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
+            EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
+            EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waits { told: None }),
         }
     }
 
     /// Updates the state from a message of the session. It opened a conversation if none was open.
-    pub fn heard_own(&mut self, seq: u64) {
+    pub fn on_own_message(&mut self, seq: u64) {
         let stands = if self.stands == ConversationState::Closed {
             ConversationState::Waits { told: None }
         } else {
             self.stands
         };
-        self.stands_as(seq, stands);
+        self.set_state(seq, stands);
     }
 
-    fn stands_as(&mut self, seq: u64, stands: ConversationState) {
+    fn set_state(&mut self, seq: u64, stands: ConversationState) {
         if seq > self.stands_at {
             (self.stands_at, self.stands) = (seq, stands);
         }
@@ -199,7 +199,7 @@ impl Subscription {
     }
 
     /// Stores the place in the queue. True if it changed and the visitor still waits.
-    pub fn moves_to(&mut self, place: Told) -> bool {
+    pub fn set_position(&mut self, place: Told) -> bool {
         let ConversationState::Waits { told } = &mut self.stands else { return false };
         told.replace(place) != Some(place)
     }

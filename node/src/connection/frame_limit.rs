@@ -17,14 +17,14 @@ const MASK_BYTES: u64 = 4;
 /// The bytes of a socket up to the first frame above the limit. Everything after that is read and dropped until the socket is closed.
 pub struct Checked {
     inner: Payload,
-    heads: Heads,
+    heads: HeaderScanner,
     over: bool,
     socket: Arc<Socket>,
 }
 
 impl Checked {
     pub fn new(inner: Payload, socket: Arc<Socket>) -> Self {
-        Checked { inner, heads: Heads::default(), over: false, socket }
+        Checked { inner, heads: HeaderScanner::default(), over: false, socket }
     }
 }
 
@@ -48,14 +48,14 @@ impl Stream for Checked {
 
 /// The position of the next byte in the stream of frames.
 #[derive(Default)]
-pub(crate) struct Heads {
+pub(crate) struct HeaderScanner {
     head: [u8; HEAD_BYTES_MAX],
     have: usize,
     /// Bytes of mask and payload that are still to come in this frame.
     left: u64,
 }
 
-impl Heads {
+impl HeaderScanner {
     /// Reads the next bytes. `Some(n)`: `n` of them may pass, and then a frame above the limit begins.
     pub(crate) fn take(&mut self, bytes: &[u8]) -> Option<usize> {
         let mut at = 0;
@@ -117,7 +117,7 @@ mod tests {
     fn frames_within_the_limit_pass_however_they_are_cut() {
         let bytes: Vec<u8> = [0, 125, 126, 3, FRAME_BYTES_MAX, 0, 200].into_iter().flat_map(frame).collect();
         for step in [1, 2, 3, 7, 1_000, bytes.len()] {
-            let mut heads = Heads::default();
+            let mut heads = HeaderScanner::default();
             assert!(bytes.chunks(step).all(|chunk| heads.take(chunk).is_none()), "in steps of {step}");
             assert_eq!((heads.have, heads.left), (0, 0));
         }
@@ -128,8 +128,8 @@ mod tests {
         for payload in [FRAME_BYTES_MAX + 1, 1 << 30] {
             let good = frame(5);
             let bytes = [&good[..], &frame(0)[..1], &[0xff], &(payload as u64).to_be_bytes()].concat();
-            assert_eq!(Heads::default().take(&bytes), Some(bytes.len()), "{payload}");
-            let mut heads = Heads::default();
+            assert_eq!(HeaderScanner::default().take(&bytes), Some(bytes.len()), "{payload}");
+            let mut heads = HeaderScanner::default();
             let (last, rest) = bytes.split_last().expect("not empty");
             assert_eq!(heads.take(rest), None);
             assert_eq!(heads.take(&[*last]), Some(1));

@@ -2,7 +2,7 @@
 //! Invariant: the welcome is written before any event of its sessions.
 
 use super::socket::{Socket, Who, error_of};
-use crate::auth::visitor_login::{self, Standing};
+use crate::auth::visitor_login::{self, LoginStatus};
 use crate::connection::delivery::Subscription;
 use crate::connection::watch;
 use crate::push::Hub;
@@ -21,7 +21,7 @@ use std::time::Duration;
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(3);
 
 /// The contents of a hello.
-pub struct HelloAsk {
+pub struct HelloRequest {
     pub id: u64,
     pub bearer: Bearer,
     pub token: TokenHash,
@@ -30,24 +30,24 @@ pub struct HelloAsk {
 }
 
 /// Handles a hello. Runs on the cluster's runtime.
-pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloAsk) {
+pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloRequest) {
     let id = ask.id;
     let done = match ask.bearer {
         Bearer::Visitor { session, proven_by } => visitor(&hub, &socket, (session, proven_by), &ask).await,
         Bearer::Agent { agent, generation } => self::agent(&hub, &socket, (agent, generation), &ask).await,
     };
-    match done.and_then(|found| hub.introduced(&socket, &ask.token).map(|()| found)) {
+    match done.and_then(|found| hub.on_hello(&socket, &ask.token).map(|()| found)) {
         Ok(found) => {
             welcome(&hub, &socket, id, found);
             if let Bearer::Agent { agent, .. } = ask.bearer {
-                hub.tell_seat(&socket, agent);
+                hub.send_seat(&socket, agent);
                 hub.follow_open(&socket, agent);
                 hub.attach_agent_missed(agent);
             }
             // The account, the site or the login may have changed during the hello.
             match (hub.node(), ask.bearer) {
-                (Some(node), Bearer::Agent { agent, .. }) => hub.judge_socket(&node, agent, &socket),
-                (Some(node), Bearer::Visitor { .. }) => hub.judge_visitor(&node, &socket),
+                (Some(node), Bearer::Agent { agent, .. }) => hub.check_socket(&node, agent, &socket),
+                (Some(node), Bearer::Visitor { .. }) => hub.check_visitor_socket(&node, &socket),
                 (None, _) => {}
             }
         }
@@ -67,7 +67,7 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloAsk) {
     }
 }
 
-type Found = Vec<(SessionId, SessionState)>;
+type Authenticated = Vec<(SessionId, SessionState)>;
 
 fn refused(reply: &ShardReply) -> ErrorInfo<'static> {
     match reply {
@@ -82,14 +82,14 @@ async fn visitor(
     hub: &Arc<Hub>,
     socket: &Arc<Socket>,
     (session, proven_by): (SessionId, Option<IdentityKey>),
-    ask: &HelloAsk,
-) -> Result<Found, ErrorInfo<'static>> {
+    ask: &HelloRequest,
+) -> Result<Authenticated, ErrorInfo<'static>> {
     if proven_by.is_some() {
         let Some(node) = hub.node() else { return Err(error_of(&ShardReply::Unknown)) };
-        match visitor_login::standing(&node, proven_by).await {
-            Standing::Good => {}
-            Standing::Ended => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
-            Standing::Unknown => return Err(error_of(&ShardReply::Unknown)),
+        match visitor_login::login_status(&node, proven_by).await {
+            LoginStatus::Valid => {}
+            LoginStatus::Ended => return Err(ErrorInfo::new(ErrorCode::Unauthorized, "the token is not valid")),
+            LoginStatus::Unknown => return Err(error_of(&ShardReply::Unknown)),
         }
     }
     let skipped = u64::from(Mutant::CursorSkips.is_on());
@@ -121,8 +121,8 @@ async fn agent(
     hub: &Arc<Hub>,
     socket: &Arc<Socket>,
     (agent, generation): (AgentId, u32),
-    ask: &HelloAsk,
-) -> Result<Found, ErrorInfo<'static>> {
+    ask: &HelloRequest,
+) -> Result<Authenticated, ErrorInfo<'static>> {
     let (Some(router), Some(node)) = (hub.router(), hub.node()) else { return Err(error_of(&ShardReply::Unknown)) };
     let look = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
     if look().is_none() {
@@ -183,7 +183,7 @@ async fn agent(
     Ok(found)
 }
 
-fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Found) {
+fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Authenticated) {
     let node = hub.node().map(|node| node.me.to_string()).unwrap_or_default();
     let sessions = found.iter().map(|(session, state)| SessionHead { session: *session, head: state.head }).collect();
     let welcome = Welcome { node: node.into(), ping_s: PING_EVERY.as_secs(), sessions };

@@ -25,7 +25,7 @@ const LAST_POLL_WITHIN: Duration = Duration::from_millis(500);
 
 /// How frames reach the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Transport {
     /// In one response that does not end. The client counts as connected while it reads.
     Stream,
     /// In answers to polls. The client counts as connected while it polls.
@@ -34,7 +34,7 @@ pub enum Way {
 
 /// The last answer to a poll, kept until the client confirms it.
 #[derive(Default)]
-struct Told {
+struct LastPoll {
     number: u64,
     frames: Vec<String>,
     closed: Option<CloseCode>,
@@ -43,8 +43,8 @@ struct Told {
 /// A socket whose frames go over HTTP.
 pub struct HttpConnection {
     pub socket: Arc<Socket>,
-    way: Way,
-    told: Mutex<Told>,
+    way: Transport,
+    told: Mutex<LastPoll>,
     /// Counts the polls: a newer poll ends the one before it.
     turn: AtomicU64,
     polling: tokio::sync::Mutex<()>,
@@ -56,7 +56,7 @@ pub struct HttpConnection {
 /// What happened to the frames of a client's request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Taken {
+pub enum ReceiveOutcome {
     Done,
     /// An earlier request is missing.
     Gap {
@@ -86,7 +86,7 @@ pub fn node_of(name: &str) -> Option<NodeId> {
 
 impl HttpConnections {
     /// Opens a connection on a socket that the hub has admitted. It ends by itself when its client is silent.
-    pub fn open(&self, name: String, socket: Arc<Socket>, way: Way) -> Arc<HttpConnection> {
+    pub fn open(&self, name: String, socket: Arc<Socket>, way: Transport) -> Arc<HttpConnection> {
         let connection = Arc::new(HttpConnection {
             socket: socket.clone(),
             way,
@@ -114,14 +114,14 @@ impl HttpConnections {
     }
 
     /// Handles frames of a client, one per line. The client counts its requests from 1 in `number`; a repeated request is ignored.
-    pub fn take(&self, name: &str, number: Option<u64>, frames: &[u8]) -> Taken {
-        let Some(connection) = self.get(name) else { return Taken::Unknown };
+    pub fn take(&self, name: &str, number: Option<u64>, frames: &[u8]) -> ReceiveOutcome {
+        let Some(connection) = self.get(name) else { return ReceiveOutcome::Unknown };
         *connection.heard.lock() = Instant::now();
         // Held until all frames are handled, so that the next request waits.
         let mut taken = connection.taken.lock();
         match number {
-            Some(number) if number <= *taken => return Taken::Done,
-            Some(number) if number > *taken + 1 => return Taken::Gap { expected: *taken + 1 },
+            Some(number) if number <= *taken => return ReceiveOutcome::Done,
+            Some(number) if number > *taken + 1 => return ReceiveOutcome::Gap { expected: *taken + 1 },
             Some(number) => *taken = number,
             None => {}
         }
@@ -135,13 +135,13 @@ impl HttpConnections {
             }
             requests::take(&connection.socket, frame, Instant::now());
         }
-        Taken::Done
+        ReceiveOutcome::Done
     }
 
     /// The frames after answer `after`, as JSON. Waits up to `within` for the first frame, and then answers without any.
     /// `None`: the connection does not exist here.
     pub async fn poll(&self, name: &str, after: u64, within: Duration) -> Option<String> {
-        let connection = self.get(name).filter(|connection| connection.way == Way::Polls)?;
+        let connection = self.get(name).filter(|connection| connection.way == Transport::Polls)?;
         *connection.heard.lock() = Instant::now();
         let turn = connection.turn.fetch_add(1, Ordering::AcqRel) + 1;
         connection.socket.waker.wake();
@@ -155,7 +155,7 @@ impl HttpConnections {
         });
         let answer = tokio::time::timeout(within, answer).await.ok().flatten();
         *connection.heard.lock() = Instant::now();
-        let (text, is_over) = answer.unwrap_or_else(|| (nothing_after(after), false));
+        let (text, is_over) = answer.unwrap_or_else(|| (empty_poll(after), false));
         if is_over {
             self.close(name);
         }
@@ -164,7 +164,7 @@ impl HttpConnections {
 }
 
 /// An answer to a poll without frames.
-fn nothing_after(after: u64) -> String {
+fn empty_poll(after: u64) -> String {
     format!("{{\"next\":{after},\"frames\":[]}}")
 }
 
@@ -193,7 +193,7 @@ impl HttpConnection {
             if frames.is_empty() && closed.is_none() {
                 return None;
             }
-            *told = Told { number: told.number + 1, frames, closed };
+            *told = LastPoll { number: told.number + 1, frames, closed };
         }
         let (next, frames) = (told.number, told.frames.join(","));
         Some(match told.closed {
@@ -222,7 +222,7 @@ async fn supervise(name: String, connection: Weak<HttpConnection>) {
         let is_silent = connection.heard.lock().elapsed() > PING_EVERY * SILENT_PINGS_MAX;
         // A client that still polls has got the close code by now.
         let is_over = connection.socket.with(|state| state.close.is_some());
-        if connection.way == Way::Polls && (is_silent || is_over) {
+        if connection.way == Transport::Polls && (is_silent || is_over) {
             return connection.socket.hub.http_connections.close(&name);
         }
     }

@@ -3,7 +3,7 @@
 //! Invariant: a request whose connection cannot be reached gets 404. Clients then open a new connection and resume from their cursors.
 
 use super::actor::admit;
-use super::http_connection::{HttpConnection, Taken, Way, new_name, node_of};
+use super::http_connection::{HttpConnection, ReceiveOutcome, Transport, new_name, node_of};
 use crate::app::App;
 use crate::calls::ask::{Ask, ask};
 use crate::gateway::{allow_origins, refuse, refuse_with};
@@ -28,7 +28,7 @@ const BODY_BYTES_MAX: usize = 4 * FRAME_BYTES_MAX;
 /// The longest time that a poll waits for frames: shorter than the timeouts of usual proxies.
 const POLL_WITHIN: Duration = Duration::from_secs(25);
 /// The same for a poll that another node passed on, because that node waits only this long for an answer.
-const PASSED_ON_WITHIN: Duration = Duration::from_secs(4);
+const FORWARD_TIMEOUT: Duration = Duration::from_secs(4);
 /// Some proxies hold back the first bytes of a response until there are this many.
 const PADDING_BYTES: usize = 2 << 10;
 
@@ -41,7 +41,8 @@ pub fn configure(config: &mut ServiceConfig) {
     let sse_send = web::resource("/v1/sse/{connection}").app_data(limit()).app_data(query.clone());
     let sse_send = sse_send.route(web::post().to(send));
     let poll = web::resource("/v1/poll").app_data(limit()).route(web::post().to(open_polls));
-    let polls = web::resource("/v1/poll/{connection}").app_data(limit()).app_data(query).route(web::get().to(poll_on));
+    let polls =
+        web::resource("/v1/poll/{connection}").app_data(limit()).app_data(query).route(web::get().to(continue_poll));
     let polls = polls.route(web::post().to(send)).default_service(only("GET, POST"));
     for resource in [sse, sse_send.default_service(only("POST")), poll.default_service(only("POST")), polls] {
         register_public(config, resource.wrap(from_fn(allow_origins)));
@@ -64,7 +65,7 @@ fn unknown() -> HttpResponse {
 fn opened(
     app: &Data<App>,
     request: &HttpRequest,
-    way: Way,
+    way: Transport,
 ) -> Result<(String, Arc<HttpConnection>), ErrorInfo<'static>> {
     let name = new_name(&app.cluster).map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let socket = admit(request, app)?;
@@ -74,7 +75,7 @@ fn opened(
 
 /// `GET /v1/sse`: the first event names the connection, each further event is a frame.
 async fn open_stream(app: Data<App>, request: HttpRequest) -> HttpResponse {
-    let (name, connection) = match opened(&app, &request, Way::Stream) {
+    let (name, connection) = match opened(&app, &request, Transport::Stream) {
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
@@ -135,7 +136,7 @@ impl Drop for Events {
 /// `POST /v1/poll`: opens a connection and names it. The body may hold its first frames.
 async fn open_polls(app: Data<App>, request: HttpRequest, body: Body) -> HttpResponse {
     let Ok(body) = body else { return too_large() };
-    let (name, _) = match opened(&app, &request, Way::Polls) {
+    let (name, _) = match opened(&app, &request, Transport::Polls) {
         Ok(opened) => opened,
         Err(refused) => return refuse_with(refused),
     };
@@ -155,7 +156,7 @@ struct PollQuery {
 }
 
 /// `GET /v1/poll/{connection}?after=N`: waits for the next frames.
-async fn poll_on(app: Data<App>, name: Path<String>, query: Query<PollQuery>) -> HttpResponse {
+async fn continue_poll(app: Data<App>, name: Path<String>, query: Query<PollQuery>) -> HttpResponse {
     let (name, after) = (name.into_inner(), query.after);
     let answer = match node_of(&name) {
         Some(node) if node == app.cluster.me => app.hub.http_connections.poll(&name, after, POLL_WITHIN).await,
@@ -182,21 +183,21 @@ async fn send(app: Data<App>, name: Path<String>, query: Query<SendQuery>, body:
             let frames = String::from_utf8_lossy(&body).into_owned();
             let passed_on = Ask::Frames { connection: name, n: query.n, frames };
             // Without an answer, nobody knows whether the frames were handled. The client sends them again over its next connection.
-            ask(&app, node, &passed_on).await.unwrap_or(Taken::Unknown)
+            ask(&app, node, &passed_on).await.unwrap_or(ReceiveOutcome::Unknown)
         }
-        None => Taken::Unknown,
+        None => ReceiveOutcome::Unknown,
     };
     match taken {
-        Taken::Done => HttpResponse::NoContent().finish(),
-        Taken::Gap { expected } => {
+        ReceiveOutcome::Done => HttpResponse::NoContent().finish(),
+        ReceiveOutcome::Gap { expected } => {
             let message = format!("n: expected {expected}; send the missing requests first");
             refuse_with(ErrorInfo { message: message.into(), ..ErrorInfo::cid_gap(expected) })
         }
-        Taken::Unknown => unknown(),
+        ReceiveOutcome::Unknown => unknown(),
     }
 }
 
 /// Answers a poll that another node passed on.
-pub async fn poll_passed_on(hub: &crate::push::Hub, name: &str, after: u64) -> Option<String> {
-    hub.http_connections.poll(name, after, PASSED_ON_WITHIN).await
+pub async fn forwarded_poll(hub: &crate::push::Hub, name: &str, after: u64) -> Option<String> {
+    hub.http_connections.poll(name, after, FORWARD_TIMEOUT).await
 }

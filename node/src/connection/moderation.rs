@@ -7,8 +7,8 @@ use proto::log::command::IdentityMode;
 use std::net::IpAddr;
 
 /// Whether a visitor's text is accepted: a site may require a proof of identity, and block networks and words.
-pub fn is_heard(hub: &Hub, site: SiteId, is_identified: bool, address: Option<IpAddr>, text: &str) -> bool {
-    !is_blocked(hub, site, address, text) && (is_identified || !wants_proof(hub, site))
+pub fn passes_moderation(hub: &Hub, site: SiteId, is_identified: bool, address: Option<IpAddr>, text: &str) -> bool {
+    !is_blocked(hub, site, address, text) && (is_identified || !requires_verification(hub, site))
 }
 
 /// Whether the visitor's network or a word of the text is on the site's blocklist.
@@ -17,7 +17,7 @@ fn is_blocked(hub: &Hub, site: SiteId, address: Option<IpAddr>, text: &str) -> b
     address.is_some_and(|address| list.has_address(address)) || list.has_word_of(text)
 }
 
-fn wants_proof(hub: &Hub, site: SiteId) -> bool {
+fn requires_verification(hub: &Hub, site: SiteId) -> bool {
     let wants = |state: &cluster::meta::MetaState| {
         state.site_configs.get(&site).is_some_and(|row| row.identity == IdentityMode::Required)
     };

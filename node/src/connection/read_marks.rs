@@ -19,7 +19,7 @@ pub struct ReadMarks([Side; 2]);
 
 impl ReadMarks {
     /// Stores a party's cursors. The leader's answer and later pushes may come in any order.
-    pub fn hear(&mut self, party: Party, (received, read): Cursor) {
+    pub fn update(&mut self, party: Party, (received, read): Cursor) {
         let side = self.side(party);
         side.known = if Mutant::StaleLeaderPushes.is_on() {
             (received, read)
@@ -29,7 +29,7 @@ impl ReadMarks {
     }
 
     /// What the client must be told of the party now, if it does not know it yet.
-    pub fn tell(&mut self, party: Party) -> Option<Cursor> {
+    pub fn take_unsent(&mut self, party: Party) -> Option<Cursor> {
         let side = self.side(party);
         let is_news = side.told != side.known;
         side.told = side.known;
@@ -50,28 +50,28 @@ mod tests {
     #[test]
     fn a_late_push_lowers_neither_what_was_told_nor_what_the_leader_answered() {
         let mut marks = ReadMarks::default();
-        marks.hear(Party::Visitor, (16, 16));
-        marks.hear(Party::Visitor, (15, 13));
-        assert_eq!(marks.tell(Party::Visitor), Some((16, 16)), "the leader's answer, told late");
-        marks.hear(Party::Visitor, (15, 13));
-        assert_eq!(marks.tell(Party::Visitor), None, "told before");
+        marks.update(Party::Visitor, (16, 16));
+        marks.update(Party::Visitor, (15, 13));
+        assert_eq!(marks.take_unsent(Party::Visitor), Some((16, 16)), "the leader's answer, told late");
+        marks.update(Party::Visitor, (15, 13));
+        assert_eq!(marks.take_unsent(Party::Visitor), None, "told before");
     }
 
     #[test]
     fn two_halves_from_two_pushes_are_told_together() {
         let mut marks = ReadMarks::default();
-        marks.hear(Party::Visitor, (16, 13));
-        marks.tell(Party::Visitor);
-        marks.hear(Party::Visitor, (15, 15));
-        assert_eq!(marks.tell(Party::Visitor), Some((16, 15)));
+        marks.update(Party::Visitor, (16, 13));
+        marks.take_unsent(Party::Visitor);
+        marks.update(Party::Visitor, (15, 15));
+        assert_eq!(marks.take_unsent(Party::Visitor), Some((16, 15)));
     }
 
     #[test]
     fn each_side_has_its_own() {
         let mut marks = ReadMarks::default();
-        marks.hear(Party::Visitor, (9, 9));
-        marks.hear(AGENT, (1, 0));
-        assert_eq!(marks.tell(AGENT), Some((1, 0)));
-        assert_eq!(marks.tell(Party::Visitor), Some((9, 9)));
+        marks.update(Party::Visitor, (9, 9));
+        marks.update(AGENT, (1, 0));
+        assert_eq!(marks.take_unsent(AGENT), Some((1, 0)));
+        assert_eq!(marks.take_unsent(Party::Visitor), Some((9, 9)));
     }
 }

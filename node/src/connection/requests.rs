@@ -6,7 +6,7 @@ mod limits;
 /// Which page a visitor is on, and the triggers that fire there.
 mod visitor;
 
-use super::hello::{HelloAsk, hello};
+use super::hello::{HelloRequest, hello};
 use super::sent::Sent;
 use super::socket::{REQUESTS_MAX, Socket, Who, error_of};
 use crate::calls::ask::{Ask, ask_node};
@@ -36,12 +36,12 @@ pub fn take(socket: &Arc<Socket>, text: &[u8], now: Instant) {
     let parsed_at = Instant::now();
     socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
     match parsed {
-        Ok(frame) => carry_out(socket, frame, parsed_at),
-        Err(error) => fault(socket, error),
+        Ok(frame) => dispatch(socket, frame, parsed_at),
+        Err(error) => send_frame_error(socket, error),
     }
 }
 
-fn fault(socket: &Socket, error: FrameError) {
+fn send_frame_error(socket: &Socket, error: FrameError) {
     let faults = socket.with(|state| {
         state.faults_in_a_row += 1;
         state.faults_in_a_row
@@ -52,14 +52,14 @@ fn fault(socket: &Socket, error: FrameError) {
     }
 }
 
-fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
+fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
     let id = frame.id;
     let (who, hello_said) = socket.with(|state| {
         state.faults_in_a_row = 0;
         (state.who, state.hello_said)
     });
     if let Verb::Hello(ask) = frame.verb {
-        return say_hello(socket, id, ask, hello_said);
+        return handle_hello(socket, id, ask, hello_said);
     }
     if !hello_said {
         return socket.error(Some(id), ErrorInfo::new(ErrorCode::HelloExpected, "the first frame must be hello"));
@@ -94,7 +94,7 @@ fn carry_out(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         Verb::Close(ask) => close(socket, who, id, ask),
         Verb::Ping(ask) => ping(socket, id, &ask),
         Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Seat(_) | Verb::Queue(_) | Verb::Dismiss(_) => {
-            agent::carry_out(socket, who, id, &frame.verb);
+            agent::dispatch(socket, who, id, &frame.verb);
         }
         Verb::About(ask) => agent::about(socket, who, id, ask),
         Verb::Visit(ask) => visitor::visit(socket, who, id, ask),
@@ -137,7 +137,7 @@ fn close(socket: &Arc<Socket>, who: Who, id: u64, ask: Close<'_>) {
     ask_shard(socket, who, id, session, ShardCall::Propose(close), |_| Reply::Ok);
 }
 
-fn say_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
+fn handle_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
     if hello_said {
         return socket
             .error(Some(id), ErrorInfo::new(ErrorCode::AlreadyHello, "hello was already sent on this connection"));
@@ -152,11 +152,11 @@ fn say_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {
     let resume = ask.resume.iter().map(|entry| (entry.session, (entry.seq, entry.watch))).collect();
     let hub = socket.hub.clone();
     let socket = socket.clone();
-    socket.hub.clone().spawn(async move { hello(hub, socket, HelloAsk { id, bearer, token, resume }).await });
+    socket.hub.clone().spawn(async move { hello(hub, socket, HelloRequest { id, bearer, token, resume }).await });
 }
 
 /// A visitor may ask only about their own session. An agent's rights are checked by the session's leader.
-fn may_ask(who: Who, session: SessionId) -> bool {
+fn may_access(who: Who, session: SessionId) -> bool {
     match who {
         Who::Visitor { session: own, .. } => own == session,
         Who::Agent { .. } => true,
@@ -168,7 +168,7 @@ pub(super) fn forbidden() -> ErrorInfo<'static> {
 }
 
 fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant) {
-    if !may_ask(who, ask.session) {
+    if !may_access(who, ask.session) {
         return socket.error(Some(id), forbidden());
     }
     let Some(router) = socket.hub.router() else {
@@ -178,13 +178,13 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
     let (session, from, n, cid) = (ask.session, who.party(), ask.n.unwrap_or(0), ask.cid.into());
     let is_message = matches!(ask.content, Content::Text { .. });
     let command = match ask.content {
-        ref content if !is_heard(socket, who, content) => Command::Bar { session, from, device, n, cid },
+        ref content if !passes_moderation(socket, who, content) => Command::Bar { session, from, device, n, cid },
         Content::Text { text, reply_to, attachments } => {
             Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
         }
         Content::Act(act) => {
             let (site, act) = match who {
-                Who::Agent { site, .. } => (Some(site), label_names::as_the_site(&socket.hub, site, act)),
+                Who::Agent { site, .. } => (Some(site), label_names::with_site_spelling(&socket.hub, site, act)),
                 Who::Visitor { .. } => (None, act),
             };
             Command::Act { session, site, from, device, n, cid, act }
@@ -205,16 +205,17 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
 }
 
 /// Whether what the visitor sends is accepted.
-fn is_heard(socket: &Socket, who: Who, content: &Content<'_>) -> bool {
+fn passes_moderation(socket: &Socket, who: Who, content: &Content<'_>) -> bool {
     let Who::Visitor { site, is_identified, .. } = who else { return true };
-    moderation::is_heard(&socket.hub, site, is_identified, socket.address, limits::text_of(content))
+    moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, limits::text_of(content))
 }
 
 /// The text that a visitor is typing, for the agents. Empty if it would not be accepted as a message.
 fn draft_of(socket: &Socket, who: Who, draft: Option<Cow<'_, str>>) -> String {
     let Who::Visitor { site, is_identified, .. } = who else { return String::new() };
-    let is_heard = |draft: &Cow<'_, str>| moderation::is_heard(&socket.hub, site, is_identified, socket.address, draft);
-    draft.filter(is_heard).unwrap_or_default().into_owned()
+    let passes_moderation =
+        |draft: &Cow<'_, str>| moderation::passes_moderation(&socket.hub, site, is_identified, socket.address, draft);
+    draft.filter(passes_moderation).unwrap_or_default().into_owned()
 }
 
 /// Answers a request with the result of the future that `work` returns, within the socket's limit of requests.
@@ -223,7 +224,7 @@ fn ask<F>(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, work: imp
 where
     F: Future<Output = Result<Reply<'static>, ShardReply>> + std::marker::Send + 'static,
 {
-    if !may_ask(who, session) {
+    if !may_access(who, session) {
         return socket.error(Some(id), forbidden());
     }
     ask_target(socket, id, Target::Session(session), work);
@@ -328,7 +329,7 @@ fn history(socket: &Arc<Socket>, who: Who, id: u64, ask: History) {
         Some(visitor) => {
             ask_shard(socket, who, id, session, call, move |reply| history_page(&hub, session, visitor, reply, true));
         }
-        None => foreign_history(socket, who, id, session, call),
+        None => unfollowed_history(socket, who, id, session, call),
     }
 }
 
@@ -362,7 +363,7 @@ fn earlier_history(socket: &Arc<Socket>, id: u64, own: SessionId, earlier: Sessi
 }
 
 /// History of a session that this socket does not follow: a second call tells who its visitor is.
-fn foreign_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, call: ShardCall) {
+fn unfollowed_history(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId, call: ShardCall) {
     let hub = socket.hub.clone();
     ask(socket, who, id, session, |router, shard| {
         let page = router.call(shard, call);

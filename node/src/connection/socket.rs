@@ -9,7 +9,7 @@ use crate::gateway::ForeignPage;
 use crate::push::Hub;
 use crate::site::site_lists::Hold;
 use crate::telemetry::message_trace::Step;
-use crate::triggers::Told;
+use crate::triggers::PageTriggers;
 use crate::util::geo::Place;
 use crate::util::secrets::IdentityKey;
 use cluster::router::{Pending, ReplySink};
@@ -78,7 +78,7 @@ pub struct State {
     pub asking: usize,
     /// The pages of the visitor's visit, as the page reports them.
     pub visit: Option<Box<Visited>>,
-    pub triggers: Told,
+    pub triggers: PageTriggers,
     /// The hub keeps this visitor informed of their place in the queue.
     pub place_watched: bool,
 }
@@ -155,50 +155,52 @@ impl Socket {
     }
 
     /// Takes a party's cursors in a session, and sends them if they are news to the client.
-    pub fn hear_cursor(&self, session: SessionId, party: Party, received: u64, read: u64) {
+    pub fn update_cursor(&self, session: SessionId, party: Party, received: u64, read: u64) {
         // Stored before the session is settled, too: the leader's answer may be older than this push.
         self.with(|state| {
-            state.subscription(session).into_iter().for_each(|sub| sub.marks.hear(party, (received, read)));
+            state.subscription(session).into_iter().for_each(|sub| sub.marks.update(party, (received, read)));
         });
-        self.tell_cursor(session, party);
+        self.send_cursor(session, party);
     }
 
     /// Takes both sides' cursors from the leader's answer to an attach.
-    pub fn hear_cursors(&self, session: SessionId, found: &SessionState) {
-        self.hear_cursor(session, Party::Visitor, found.visitor_cursor.0, found.visitor_cursor.1);
+    pub fn update_cursors(&self, session: SessionId, found: &SessionState) {
+        self.update_cursor(session, Party::Visitor, found.visitor_cursor.0, found.visitor_cursor.1);
         if let Some(agent) = found.agent {
-            self.hear_cursor(session, Party::Agent(agent), found.agent_cursor.0, found.agent_cursor.1);
+            self.update_cursor(session, Party::Agent(agent), found.agent_cursor.0, found.agent_cursor.1);
         }
     }
 
     /// Sends the other side's cursors in a session, unless the client knows them already.
-    pub fn tell_other_cursor(&self, session: SessionId) {
+    pub fn send_other_cursor(&self, session: SessionId) {
         let other = self.with(|state| match state.who? {
             Who::Visitor { .. } => state.subscription(session)?.agent.map(Party::Agent),
             Who::Agent { .. } => Some(Party::Visitor),
         });
-        other.into_iter().for_each(|party| self.tell_cursor(session, party));
+        other.into_iter().for_each(|party| self.send_cursor(session, party));
     }
 
-    fn tell_cursor(&self, session: SessionId, party: Party) {
-        self.tell_other(session, party, |sub, from| {
-            let (received, read) = sub.marks.tell(party)?;
+    fn send_cursor(&self, session: SessionId, party: Party) {
+        self.send_from_other_party(session, party, |sub, from| {
+            let (received, read) = sub.marks.take_unsent(party)?;
             Some(Reply::Cursor(CursorState { session, from, received, read }))
         });
     }
 
     /// Tells that a party is typing. Only the agent who has the conversation, and those who watch it, get the text.
-    pub fn tell_typing(&self, session: SessionId, party: Party, on: bool, draft: &str) {
+    pub fn send_typing(&self, session: SessionId, party: Party, on: bool, draft: &str) {
         let sees_draft = self.with(|state| {
             let Some(Who::Agent { agent, .. }) = state.who else { return false };
             state.subscription(session).is_some_and(|sub| sub.watching || sub.agent == Some(agent))
         });
         let draft = (sees_draft && !draft.is_empty()).then(|| draft.to_owned());
-        self.tell_other(session, party, |_, from| Some(Reply::Typing(TypingNotice { session, from, on, draft })));
+        self.send_from_other_party(session, party, |_, from| {
+            Some(Reply::Typing(TypingNotice { session, from, on, draft }))
+        });
     }
 
     /// Writes a frame without a seq about a session that is attached, unless the party is the socket's own.
-    pub fn tell_other(
+    pub fn send_from_other_party(
         &self,
         session: SessionId,
         party: Party,
@@ -246,7 +248,7 @@ impl Socket {
 
     /// Registers a send. `None`: too many requests are under way.
     pub fn start_send(&self, sent: Sent) -> Option<u64> {
-        self.with(|state| (state.under_way() < REQUESTS_MAX).then(|| state.sends.push(sent)))
+        self.with(|state| (state.in_flight() < REQUESTS_MAX).then(|| state.sends.push(sent)))
     }
 
     /// Queues an event of a session for this client.
@@ -265,7 +267,7 @@ impl Socket {
                 self.hub.trace.note(session, event.seq, Step::Delivered { to: who.party() });
             }
             let ends = !sub.watching && ends_for(who, &event.body);
-            sub.heard(event.seq, &event.body);
+            sub.on_event(event.seq, &event.body);
             let mut frame = Vec::with_capacity(256);
             let for_agents = matches!(who, Some(Who::Agent { .. }));
             encode_event(&with_names(&self.hub, client_event(session, visitor, event, for_agents)), &mut frame);
@@ -273,7 +275,7 @@ impl Socket {
             Some(state.put(index, event.seq, Item::Event { frame, own, ends }))
         });
         self.after(session, pumped.unwrap_or_default());
-        self.hub.watch_place(self, session);
+        self.hub.watch_position(self, session);
     }
 
     /// Acts on the result of writing events: a slow client, an ended subscription or a gap. Then wakes the actor.
@@ -309,7 +311,7 @@ impl Socket {
                 Some(index) => {
                     // What an act changed is told by the event itself, or by the next one.
                     if sent.is_message {
-                        state.sessions[index].heard_own(seq);
+                        state.sessions[index].on_own_message(seq);
                     }
                     state.put(index, seq, Item::Ack { frame, again: Vec::new() })
                 }
@@ -321,7 +323,7 @@ impl Socket {
         let Some((sent, pumped)) = acked else { return };
         let session = sent.session;
         self.after(session, pumped);
-        self.hub.watch_place(self, session);
+        self.hub.watch_position(self, session);
         FailPoint::AfterAck.pass();
         let took = sent.started.elapsed();
         self.hub.metrics.process.record(took.as_secs_f64());
@@ -335,7 +337,7 @@ impl Socket {
             Some(event) => others.iter().for_each(|socket| socket.deliver(session, &event)),
             // For a repeated send, the first answer may have been lost, and with it the event for the others. Or only the history has the
             // whole event. So the other sockets read the history.
-            None => self.hub.heard_of(self, session, seq),
+            None => self.hub.catch_up_others(self, session, seq),
         }
     }
 }
@@ -358,7 +360,7 @@ impl ReplySink for Socket {
 
 impl State {
     /// The number of requests that have no answer yet.
-    pub fn under_way(&self) -> usize {
+    pub fn in_flight(&self) -> usize {
         self.sends.len() + self.asking
     }
 

@@ -44,10 +44,10 @@ async fn an_agent_who_comes_back_to_a_session_is_not_told_the_cursor_of_a_late_p
         sub.visitor = Some(VisitorId(2));
         sub.start_after(16);
     });
-    socket.hear_cursor(session, Party::Visitor, 16, 16);
+    socket.update_cursor(session, Party::Visitor, 16, 16);
     socket.with(|state| state.subscription(session).expect("it is still here").settle());
-    socket.hear_cursor(session, Party::Visitor, 15, 13);
-    socket.tell_other_cursor(session);
+    socket.update_cursor(session, Party::Visitor, 15, 13);
+    socket.send_other_cursor(session);
     let frames: Vec<String> = socket.with(|state| std::iter::from_fn(|| state.frames.pop()).collect());
     assert_eq!(frames.len(), 1, "{frames:?}");
     assert!(frames[0].contains(r#""received":16,"read":16"#), "{frames:?}");

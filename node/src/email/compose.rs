@@ -51,7 +51,7 @@ impl Facts {
     }
 
     /// Whether agents or the site have set the visitor's address. One that only the page reported is not proved.
-    fn is_proved(&self) -> bool {
+    fn is_verified(&self) -> bool {
         self.attribute("email").and_then(address).is_some()
     }
 
@@ -219,7 +219,7 @@ pub fn page(lang: &str, body: &str) -> String {
 }
 
 /// The messages as plain text and as HTML, newest last. If there are too many, the oldest are left out.
-fn said(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
+fn render_messages(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
     let files = |line: &Line| facts.files(site, email.session, line.seq);
     let mut room = CHARS_MAX;
     let mut kept = 0;
@@ -270,7 +270,7 @@ fn messages(email: &Email, facts: &Facts, of_agents: bool, name: impl Fn(Party) 
 /// because anybody can be a visitor. It contains none of the messages.
 /// `None`: the address is proved already, or there is nothing to send.
 pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
-    let missed = missed(site, email, facts).filter(|_| !facts.is_proved())?;
+    let missed = missed(site, email, facts).filter(|_| !facts.is_verified())?;
     let texts = texts::of(language_of(facts.fact("language"), site.rules.language));
     let address = missed.to.email.to_string();
     let key = facts.key.as_ref()?;
@@ -303,7 +303,7 @@ fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
         Some(_) => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
         None => (String::new(), String::new()),
     };
-    let (said_text, said_html) = said(&messages, texts, site, email, facts);
+    let (said_text, said_html) = render_messages(&messages, texts, site, email, facts);
     let text = format!("{}\n\n{said_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
     let stop_html = link(texts.unsubscribe, &unsubscribe);
     let body = format!("{}{said_html}{answer_html}{stop_html}", paragraph(texts.missed_about));
@@ -320,7 +320,7 @@ fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     if messages.is_empty() {
         return None;
     }
-    let (said_text, said_html) = said(&messages, texts, site, email, facts);
+    let (said_text, said_html) = render_messages(&messages, texts, site, email, facts);
     let own = facts.attributes.iter().map(|(_, name, value)| (name, value));
     let known = own.chain(facts.facts.iter().map(|(name, value)| (name, value)));
     let known: Vec<String> = known.map(|(name, value)| format!("{}: {}", one_line(name), one_line(value))).collect();
@@ -344,7 +344,7 @@ fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let sender = site.sender();
     let all = lines(&facts.events, false, names(&sender, texts.visitor));
     let whole: Vec<Line> = all.into_iter().filter(|line| line.seq <= email.upto).collect();
-    let (text, body) = said(&whole, texts, site, email, facts);
+    let (text, body) = render_messages(&whole, texts, site, email, facts);
     let subject = format!("{} {sender}", texts.transcript);
     // Anybody else who gets a transcript must not be able to write as the visitor.
     let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));

@@ -2,10 +2,10 @@
 //! Invariant: the contents of an email are fixed in the log before it is sent, and the log drops it only after the server has accepted it.
 
 use super::compose::{self, Facts, MESSAGES_MAX, Site};
-use super::present;
+use super::in_flight::InFlight;
+use super::presence;
 use super::refusals::Fault;
-use super::sender::{Mailer, NotSent};
-use super::under_way::UnderWay;
+use super::sender::{Mailer, SendError};
 use crate::push::Hub;
 use crate::site::site_clock::SiteClock;
 use crate::util::circuit_breaker::State;
@@ -17,7 +17,8 @@ use cluster::shard::{Shard, now_ms};
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
 use proto::model::email::{
-    ASKED_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailRules, EmailStage, EmailStep,
+    AWAITING_CONFIRMATION_TEXT, Email, EmailChange, EmailFound, EmailKind, EmailOutcome, EmailResult, EmailRules,
+    EmailStage, EmailStep,
 };
 use proto::peer::{ShardCall, ShardReply};
 use std::borrow::Cow;
@@ -27,28 +28,28 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 /// Time between two checks when there was nothing to do.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Messages are checked only when they are this old. Most have been read by then, and need no entry in the log.
-const LOOK_BEHIND_MS: u64 = 2_000;
+const LOOKBACK_MS: u64 = 2_000;
 /// Entries of the feed that are read at a time.
 const SCAN_MAX: usize = 1_000;
 /// Entries of the feed that may be read before the progress is logged.
-const QUIET_MAX: u64 = 10_000;
+const UNLOGGED_ENTRIES_MAX: u64 = 10_000;
 /// The longest time without logging the progress while a site sends emails. A new leader reads the entries since then again, and business
 /// hours may have changed.
-const QUIET_WITHIN: Duration = Duration::from_secs(30);
+const PROGRESS_LOG_INTERVAL: Duration = Duration::from_secs(30);
 /// Emails that are handled at the same time.
 const DUE_MAX: usize = 4;
 /// If the visitor has a page open, they are checked again after this time. Each check is an entry in the log.
-const PRESENT_AGAIN_MS: u64 = 30_000;
+const PRESENT_RETRY_MS: u64 = 30_000;
 /// Pause for a site that has reached its limit per hour.
-const ROOM_AGAIN_MS: u64 = 60_000;
+const RATE_LIMIT_RETRY_MS: u64 = 60_000;
 /// The first version in which receivers are asked to confirm an address.
-const ASKS_SINCE: u16 = 2;
+const CONFIRMATION_SINCE: u16 = 2;
 /// How long they may take to confirm it. Missed messages are collected until then, and they are not asked again.
-const ASKED_MS: u64 = 7 * 86_400_000;
+const CONFIRMATION_TIMEOUT_MS: u64 = 7 * 86_400_000;
 /// Pause after the server refused the account instead of the email. Other emails are tried first.
-const ACCOUNT_AGAIN_MS: u64 = 60_000;
+const ACCOUNT_RETRY_MS: u64 = 60_000;
 /// While the account is refused, an email that has been due for this long gets a new due time.
 const POSTPONE_MS: u64 = 3_600_000;
 /// Emails that get a new due time at once.
@@ -103,7 +104,7 @@ struct FeedProgress {
 /// Runs until it is dropped, or until this node no longer leads the shard.
 pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Mailer>) {
     let mut read = FeedProgress { version: 0, upto: 0, since: Instant::now() };
-    let mut under_way = UnderWay::default();
+    let mut under_way = InFlight::default();
     while shard.serving() == Some(epoch) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { return };
@@ -120,7 +121,7 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, hub: Weak<Hub>, mailer: Arc<Ma
         }
         drop(postman);
         if !goes_on {
-            under_way.wait(LOOK_EVERY).await;
+            under_way.wait(CHECK_INTERVAL).await;
         }
     }
 }
@@ -143,7 +144,7 @@ fn writes(state: &MetaState, site: SiteId) -> Option<Writes> {
 impl EmailWorker {
     /// Reads a part of the feed. True when there may be more.
     async fn find(&self, read: &mut FeedProgress) -> Result<bool, chat::ApplyError> {
-        let EmailProgress { stands, head, .. } = self.shard.peek(|state, rows| state.email_course(rows))?;
+        let EmailProgress { stands, head, .. } = self.shard.peek(|state, rows| state.email_progress(rows))?;
         let Some((version, after)) = stands else {
             // Start a little before the newest entry: a site may have switched emails on, and got messages, before this first check. Messages
             // from before it did so are left out by their time.
@@ -157,12 +158,12 @@ impl EmailWorker {
         }
         let (next, missed, found) = match self.sites.is_empty() {
             true => (head, 0, Vec::new()),
-            false => self.look_through(read.upto).await?,
+            false => self.scan_feed_page(read.upto).await?,
         };
         let next = next.max(read.upto);
         let is_behind = next >= read.upto + SCAN_MAX as u64 && next < head;
-        let is_late = !self.sites.is_empty() && next > after && read.since.elapsed() > QUIET_WITHIN;
-        if found.is_empty() && missed == 0 && next.saturating_sub(after) < QUIET_MAX && !is_late {
+        let is_late = !self.sites.is_empty() && next > after && read.since.elapsed() > PROGRESS_LOG_INTERVAL;
+        if found.is_empty() && missed == 0 && next.saturating_sub(after) < UNLOGGED_ENTRIES_MAX && !is_late {
             read.upto = next;
             return Ok(is_behind);
         }
@@ -172,13 +173,13 @@ impl EmailWorker {
     }
 
     /// Reads a page of the feed. Returns how far it was read, how many entries were already deleted, and the messages that need an email.
-    async fn look_through(&self, after: u64) -> Result<(u64, u64, Vec<EmailFound>), chat::ApplyError> {
+    async fn scan_feed_page(&self, after: u64) -> Result<(u64, u64, Vec<EmailFound>), chat::ApplyError> {
         let is_on = |site: SiteId| self.sites.contains_key(&site);
         let page = self.shard.peek_in_place(|state, rows| state.feed_of(rows, after, SCAN_MAX, is_on))?;
         let (missed, mut found) = (page.first.saturating_sub(after + 1), Vec::new());
         for item in page.events {
             let Some(event) = item.event else { continue };
-            if event.ts_ms + LOOK_BEHIND_MS > now_ms() {
+            if event.ts_ms + LOOKBACK_MS > now_ms() {
                 return Ok((item.number - 1, missed, found));
             }
             let Some((_, rules)) = self.sites.get(&item.site) else { continue };
@@ -191,7 +192,7 @@ impl EmailWorker {
                 Party::Agent(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
                     (EmailKind::Missed, rules.missed_after_s)
                 }
-                Party::Visitor if !rules.forms_to.is_empty() && has_nobody(&view) => {
+                Party::Visitor if !rules.forms_to.is_empty() && has_no_recipient(&view) => {
                     match self.is_closed(item.site).await {
                         Some(true) => (EmailKind::Form, rules.form_after_s),
                         Some(false) => continue,
@@ -218,16 +219,16 @@ impl EmailWorker {
     }
 
     /// Handles emails that are due. True when the log has stored a result. An email under way is not handled again before that.
-    async fn send_due(&self, under_way: &mut UnderWay) -> Result<bool, chat::ApplyError> {
+    async fn send_due(&self, under_way: &mut InFlight) -> Result<bool, chat::ApplyError> {
         let told = under_way.ended();
         if !told.is_empty() {
-            let is_taken = self.tell(told).await;
+            let is_taken = self.log_results(told).await;
             if is_taken {
-                under_way.forget_ended();
+                under_way.clear_finished();
             }
             return Ok(is_taken);
         }
-        self.revive().await;
+        self.requeue().await;
         if self.mailer.is_paused() && self.postpone().await? {
             return Ok(true);
         }
@@ -240,15 +241,15 @@ impl EmailWorker {
         let room = limit.saturating_sub(count);
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, room + count))?;
         let due: Vec<Email> = due.into_iter().filter(|email| !under_way.holds(email)).take(room).collect();
-        let seen_to = due.iter().map(|email| self.see_to(email, is_trial));
+        let seen_to = due.iter().map(|email| self.next_step(email, is_trial));
         let mut told = Vec::new();
         for (next, email) in futures_util::future::join_all(seen_to).await.into_iter().zip(due) {
             match next {
                 None => {}
-                Some(Next::Told(fate)) => told.push(told_of(&email, fate)),
+                Some(Next::Told(fate)) => told.push(result_of(&email, fate)),
                 Some(Next::Send(message)) => self.send(under_way, email, *message, (is_trial, EmailOutcome::Over)),
                 Some(Next::Ask(message)) => {
-                    let asked = EmailOutcome::Asked { due_ms: now_ms() + ASKED_MS };
+                    let asked = EmailOutcome::Asked { due_ms: now_ms() + CONFIRMATION_TIMEOUT_MS };
                     self.send(under_way, email, *message, (is_trial, asked));
                 }
             }
@@ -256,7 +257,7 @@ impl EmailWorker {
         if told.is_empty() {
             return Ok(false);
         }
-        let is_taken = self.tell(&told).await;
+        let is_taken = self.log_results(&told).await;
         if !is_taken {
             under_way.keep(told);
         }
@@ -266,7 +267,7 @@ impl EmailWorker {
     /// Sends an email in the background. `taken`: the result to log once the server has accepted it.
     fn send(
         &self,
-        under_way: &mut UnderWay,
+        under_way: &mut InFlight,
         email: Email,
         message: lettre::Message,
         (is_trial, taken): (bool, EmailOutcome),
@@ -274,11 +275,11 @@ impl EmailWorker {
         let sending = self.mailer.clone().send(message, Some((email.session, email.number)), is_trial);
         under_way.begin(email.clone(), async move {
             let sent = sending.await;
-            told_of(&email, if sent.is_ok() { taken } else { fate_of(&email, sent) })
+            result_of(&email, if sent.is_ok() { taken } else { outcome_of(&email, sent) })
         });
     }
 
-    async fn tell(&self, told: &[EmailResult]) -> bool {
+    async fn log_results(&self, told: &[EmailResult]) -> bool {
         let given_up = told.iter().filter(|told| matches!(told.fate, EmailOutcome::Dead { .. })).count();
         let is_taken = self.log(EmailChange::Told(told.to_vec())).await;
         if is_taken {
@@ -288,9 +289,9 @@ impl EmailWorker {
     }
 
     /// Sends emails again that were given up although only the account was refused.
-    async fn revive(&self) {
+    async fn requeue(&self) {
         let router = &self.node.router;
-        for (session, number) in self.mailer.take_revived() {
+        for (session, number) in self.mailer.take_requeued() {
             let again = Command::Email { change: EmailChange::Again { session, number } };
             let call = router.call(router.shard_of(Target::Session(session)), ShardCall::Propose(again));
             if !matches!(tokio::time::timeout(LOGGED_WITHIN, call).await, Ok(ShardReply::Done)) {
@@ -304,9 +305,9 @@ impl EmailWorker {
         let now = now_ms();
         let due = self.shard.peek(|state, rows| state.emails_due(rows, now, POSTPONED_MAX))?;
         let is_old = |email: &&Email| email.stage != EmailStage::Dead && email.due_ms + POSTPONE_MS < now;
-        let later = |email: &Email| told_of(email, EmailOutcome::Later { due_ms: now });
+        let later = |email: &Email| result_of(email, EmailOutcome::Later { due_ms: now });
         let told: Vec<EmailResult> = due.iter().filter(is_old).map(later).collect();
-        Ok(!told.is_empty() && self.tell(&told).await)
+        Ok(!told.is_empty() && self.log_results(&told).await)
     }
 
     /// The site's name and settings, if it sends emails. The outer `None`: this cannot be found out now.
@@ -320,12 +321,12 @@ impl EmailWorker {
     }
 
     /// Decides the next step for an email that is due. `None`: it must wait.
-    async fn see_to(&self, email: &Email, is_trial: bool) -> Option<Next> {
+    async fn next_step(&self, email: &Email, is_trial: bool) -> Option<Next> {
         let told = |fate| Some(Next::Told(fate));
         let mailer = &self.mailer;
         let session = email.session;
         let view = self.shard.peek(|state, rows| state.session(rows, session)).ok()?;
-        let stand = self.shard.peek(|state, rows| state.email_stand(rows, session)).ok()?;
+        let stand = self.shard.peek(|state, rows| state.email_preferences(rows, session)).ok()?;
         let Some(view) = view else { return told(EmailOutcome::Over) };
         let Some(writes) = self.site_of(email.site).await? else { return told(EmailOutcome::Over) };
         let (name, rules) = writes.as_ref();
@@ -342,15 +343,15 @@ impl EmailWorker {
             return told(EmailOutcome::Over);
         }
         // The address was not confirmed in time.
-        if email.why == ASKED_TEXT {
+        if email.why == AWAITING_CONFIRMATION_TEXT {
             return told(EmailOutcome::Over);
         }
         if email.stage == EmailStage::Gathers {
-            if email.kind == EmailKind::Form && !has_nobody(&view) {
+            if email.kind == EmailKind::Form && !has_no_recipient(&view) {
                 return told(EmailOutcome::Over);
             }
-            if is_missed && present::anywhere(&self.hub, &self.node, session).await {
-                return told(EmailOutcome::Later { due_ms: now_ms() + PRESENT_AGAIN_MS });
+            if is_missed && presence::anywhere(&self.hub, &self.node, session).await {
+                return told(EmailOutcome::Later { due_ms: now_ms() + PRESENT_RETRY_MS });
             }
         }
         // Sealing also gives the session a key. A transcript is the first to need one, or the last one was revoked.
@@ -360,18 +361,18 @@ impl EmailWorker {
             return told(EmailOutcome::Sealed { secret: SecretBytes(secret) });
         }
         if !mailer.has_room(email.site) {
-            return told(EmailOutcome::Later { due_ms: now_ms() + ROOM_AGAIN_MS });
+            return told(EmailOutcome::Later { due_ms: now_ms() + RATE_LIMIT_RETRY_MS });
         }
         let clock = SiteClock::of(&self.node, email.site).await;
         // The shards of version 1 cannot check the signature of an answer.
         let replies_to =
-            mailer.replies_to(name).filter(|_| self.node.version() >= ASKS_SINCE && view.merged_into.is_none());
+            mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
         let site = Site { id: email.site, name, rules, clock: &clock, replies_to };
         let Ok(facts) = self.facts(email, &view, stand.key) else {
             return told(failed(email, "what was said cannot be read now".to_owned()));
         };
         // Builds of version 1 do not know the state `Asked`.
-        let is_asking = is_missed && self.node.version() >= ASKS_SINCE;
+        let is_asking = is_missed && self.node.version() >= CONFIRMATION_SINCE;
         let asks = if is_asking { compose::ask(mailer.from(), &site, email, &facts) } else { None };
         let is_ask = asks.is_some();
         let message = match asks.or_else(|| compose::write(mailer.from(), &site, email, &facts)) {
@@ -411,24 +412,24 @@ impl EmailWorker {
 
     /// Logs a change. False when it was refused, or when the result is not known.
     async fn log(&self, change: EmailChange) -> bool {
-        let (tell, told) = oneshot::channel();
-        self.shard.propose(&Command::Email { change }, ReplyTo::Once(tell));
+        let (log_results, told) = oneshot::channel();
+        self.shard.propose(&Command::Email { change }, ReplyTo::Once(log_results));
         matches!(tokio::time::timeout(LOGGED_WITHIN, told).await, Ok(Ok(ShardReply::Done)))
     }
 }
 
-fn told_of(email: &Email, fate: EmailOutcome) -> EmailResult {
+fn result_of(email: &Email, fate: EmailOutcome) -> EmailResult {
     EmailResult { session: email.session, kind: email.kind, number: email.number, tries: email.tries, fate }
 }
 
 /// The result of an attempt to send an email.
-fn fate_of(email: &Email, sent: Result<(), NotSent>) -> EmailOutcome {
+fn outcome_of(email: &Email, sent: Result<(), SendError>) -> EmailOutcome {
     match sent {
         Ok(()) => EmailOutcome::Over,
-        Err(NotSent { why, fault: Fault::Email }) => dead(why),
+        Err(SendError { why, fault: Fault::Email }) => dead(why),
         // This does not count as a failure of the email.
-        Err(NotSent { fault: Fault::Account, .. }) => EmailOutcome::Later { due_ms: now_ms() + ACCOUNT_AGAIN_MS },
-        Err(NotSent { why, fault: Fault::Passing }) => failed(email, why),
+        Err(SendError { fault: Fault::Account, .. }) => EmailOutcome::Later { due_ms: now_ms() + ACCOUNT_RETRY_MS },
+        Err(SendError { why, fault: Fault::Transient }) => failed(email, why),
     }
 }
 
@@ -437,7 +438,7 @@ fn is_of_visitor(event: &Event) -> bool {
 }
 
 /// Whether no agent has the conversation.
-fn has_nobody(view: &SessionView) -> bool {
+fn has_no_recipient(view: &SessionView) -> bool {
     view.open.is_none_or(|open| open.agent.is_none())
 }
 

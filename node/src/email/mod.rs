@@ -4,14 +4,14 @@
 
 /// From the feed to waiting emails, and from there to the server.
 mod delivery;
-mod under_way;
+mod in_flight;
 
 /// The contents of emails.
 mod compose;
 mod texts;
 
 /// Answers of visitors.
-mod places;
+mod inbound_slots;
 
 /// The connection to the SMTP server.
 mod refusals;
@@ -19,17 +19,17 @@ mod sender;
 mod smtp;
 
 /// Whether a visitor has a page open.
-mod present;
+mod presence;
 
 /// Requests of visitors and their browsers.
 mod visitors;
 
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
-pub use places::Places;
-pub use present::on_this_node;
+pub use inbound_slots::InboundSlots;
+pub use presence::on_this_node;
 pub use sender::{Mailer, SmtpSettings};
-pub use visitors::{Downloads, Wanted, address_of, configure, open_routes, order, site_of};
+pub use visitors::{Downloads, TranscriptRange, address_of, configure, open_routes, order, site_of};
 
 use crate::push::Hub;
 use cluster::shard::Shard;
@@ -41,7 +41,7 @@ use std::time::Duration;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Time between two checks of which shards this node leads.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Emails in one answer.
 const LIST_MAX: usize = 1_000;
 
@@ -50,7 +50,7 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     let Some(mailer) = mailer else { return };
     let mut running: BTreeMap<ShardId, (Epoch, DropGuard)> = BTreeMap::new();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let mut led: BTreeMap<ShardId, (Arc<Shard>, Epoch)> = BTreeMap::new();

@@ -13,7 +13,7 @@ const RECEIVERS_MAX: usize = 3;
 /// Refused emails that are remembered, to send them again later.
 const REMEMBERED_MAX: usize = 100;
 /// After this time, the log knows that they were given up.
-const REVIVE_AFTER: Duration = Duration::from_secs(5);
+const REQUEUE_AFTER: Duration = Duration::from_secs(5);
 /// The first pause while the account is refused. Each further pause is twice as long.
 const PAUSE_MIN: Duration = Duration::from_secs(30);
 /// The longest pause, and so the longest time until emails are sent again after somebody has repaired the account.
@@ -27,7 +27,7 @@ pub enum Fault {
     /// The account, its sender address, or the connection settings. Nothing can be sent until somebody corrects them.
     Account,
     /// A temporary problem.
-    Passing,
+    Transient,
 }
 
 /// The session and number of an email that the server refused permanently.
@@ -52,12 +52,12 @@ struct Pause {
 
 impl Refusals {
     /// Finds the cause of a failure. `email`: the email, if it waits in a shard.
-    pub fn judge(&mut self, now: Instant, failure: &Failure, to: &str, email: Option<Refused>) -> Fault {
+    pub fn classify(&mut self, now: Instant, failure: &Failure, to: &str, email: Option<Refused>) -> Fault {
         let is_permanent = failure.is_unfit || failure.code.is_some_and(|code| code >= 500);
         if !is_permanent {
-            return Fault::Passing;
+            return Fault::Transient;
         }
-        if matches!(failure.stage, Stage::Recipient | Stage::Text) && !self.is_row(failure, to, email) {
+        if matches!(failure.stage, Stage::Recipient | Stage::Text) && !self.is_streak(failure, to, email) {
             return Fault::Email;
         }
         let length = self.paused.as_ref().map_or(PAUSE_MIN, |pause| (pause.length * 2).min(PAUSE_MAX));
@@ -67,7 +67,7 @@ impl Refusals {
     }
 
     /// Whether this refusal is one of several in a row, to different receivers.
-    fn is_row(&mut self, failure: &Failure, to: &str, email: Option<Refused>) -> bool {
+    fn is_streak(&mut self, failure: &Failure, to: &str, email: Option<Refused>) -> bool {
         // The server named the receiver's address or mailbox, so this says nothing about the account.
         if is_about_receiver(&failure.why) {
             return false;
@@ -82,14 +82,14 @@ impl Refusals {
     }
 
     /// Call this when the server has accepted an email. True: the account was refused before.
-    pub fn took(&mut self) -> bool {
+    pub fn record_success(&mut self) -> bool {
         self.refused.clear();
         self.paused.take().is_some()
     }
 
     /// The emails that were given up before it was known that the account is refused. Each is returned once.
-    pub fn take_revived(&mut self, now: Instant) -> Vec<Refused> {
-        let is_due = |(since, _): &mut (Instant, Refused)| now.saturating_duration_since(*since) >= REVIVE_AFTER;
+    pub fn take_requeued(&mut self, now: Instant) -> Vec<Refused> {
+        let is_due = |(since, _): &mut (Instant, Refused)| now.saturating_duration_since(*since) >= REQUEUE_AFTER;
         self.revived.extract_if(.., is_due).map(|(_, email)| email).collect()
     }
 
@@ -136,14 +136,15 @@ mod tests {
     #[test]
     fn a_refused_login_or_sender_is_the_accounts_fault_and_a_refused_text_the_e_mails() {
         let now = Instant::now();
-        let judge = |stage, code, text| Refusals::default().judge(now, &failure(stage, code, text), "a@b.c", None);
+        let classify =
+            |stage, code, text| Refusals::default().classify(now, &failure(stage, code, text), "a@b.c", None);
         // Answers of Microsoft 365, Amazon SES and Postfix.
-        assert_eq!(judge(Stage::Login, 550, "5.7.30 Basic authentication is not supported"), Fault::Account);
-        assert_eq!(judge(Stage::Sender, 530, "5.7.0 Authentication required"), Fault::Account);
-        assert_eq!(judge(Stage::Text, 554, "Message rejected: it looks like spam"), Fault::Email);
-        assert_eq!(judge(Stage::Recipient, 550, "5.1.1 no such mailbox"), Fault::Email);
-        assert_eq!(judge(Stage::Text, 451, "4.7.1 greylisted"), Fault::Passing);
-        assert_eq!(judge(Stage::Login, 454, "4.7.0 temporary failure"), Fault::Passing);
+        assert_eq!(classify(Stage::Login, 550, "5.7.30 Basic authentication is not supported"), Fault::Account);
+        assert_eq!(classify(Stage::Sender, 530, "5.7.0 Authentication required"), Fault::Account);
+        assert_eq!(classify(Stage::Text, 554, "Message rejected: it looks like spam"), Fault::Email);
+        assert_eq!(classify(Stage::Recipient, 550, "5.1.1 no such mailbox"), Fault::Email);
+        assert_eq!(classify(Stage::Text, 451, "4.7.1 greylisted"), Fault::Transient);
+        assert_eq!(classify(Stage::Login, 454, "4.7.0 temporary failure"), Fault::Transient);
     }
 
     #[test]
@@ -151,18 +152,18 @@ mod tests {
         let (now, mut refusals) = (Instant::now(), Refusals::default());
         let owned = failure(Stage::Recipient, 553, "5.7.1 <chat@a>: not owned by user");
         let email = |number| Some((SessionId(7), number));
-        assert_eq!(refusals.judge(now, &owned, "a@b.c", email(1)), Fault::Email);
-        assert_eq!(refusals.judge(now, &owned, "a@b.c", email(2)), Fault::Email, "the same receiver");
-        assert_eq!(refusals.judge(now, &owned, "b@b.c", email(3)), Fault::Email);
-        assert!(refusals.take_revived(now + REVIVE_AFTER).is_empty());
-        assert_eq!(refusals.judge(now, &owned, "c@b.c", None), Fault::Account);
-        assert!(refusals.take_revived(now).is_empty(), "the log may not know yet that they are dead");
-        let revived = refusals.take_revived(now + REVIVE_AFTER);
+        assert_eq!(refusals.classify(now, &owned, "a@b.c", email(1)), Fault::Email);
+        assert_eq!(refusals.classify(now, &owned, "a@b.c", email(2)), Fault::Email, "the same receiver");
+        assert_eq!(refusals.classify(now, &owned, "b@b.c", email(3)), Fault::Email);
+        assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty());
+        assert_eq!(refusals.classify(now, &owned, "c@b.c", None), Fault::Account);
+        assert!(refusals.take_requeued(now).is_empty(), "the log may not know yet that they are dead");
+        let revived = refusals.take_requeued(now + REQUEUE_AFTER);
         assert_eq!(revived, [(SessionId(7), 1), (SessionId(7), 2), (SessionId(7), 3)]);
-        assert!(refusals.take_revived(now + REVIVE_AFTER).is_empty(), "once");
+        assert!(refusals.take_requeued(now + REQUEUE_AFTER).is_empty(), "once");
         assert_eq!(refusals.pause(now), Some(PAUSE_MIN));
         assert!(!refusals.try_once(now, PAUSE_MAX) && refusals.try_once(now + PAUSE_MIN, PAUSE_MAX));
-        assert!(refusals.took() && refusals.pause(now).is_none() && !refusals.took());
+        assert!(refusals.record_success() && refusals.pause(now).is_none() && !refusals.record_success());
     }
 
     #[test]
@@ -170,7 +171,7 @@ mod tests {
         let (now, mut refusals) = (Instant::now(), Refusals::default());
         for to in 0..20 {
             let unknown = failure(Stage::Recipient, 550, "5.1.1 no such mailbox");
-            assert_eq!(refusals.judge(now, &unknown, &format!("{to}@b.c"), None), Fault::Email);
+            assert_eq!(refusals.classify(now, &unknown, &format!("{to}@b.c"), None), Fault::Email);
         }
     }
 }

@@ -5,7 +5,7 @@ use super::refusals::{Fault, Refusals, Refused};
 use super::smtp::{Failure, Server};
 use crate::telemetry::warnings::{self, Warning};
 use crate::util::circuit_breaker::{Breaker, State};
-use crate::util::saved_text::{hint_about, secret_of_file};
+use crate::util::saved_text::{password_hint, secret_of_file};
 use crate::util::secrets::Secret;
 use channels::email::reply_address::{self, RepliesTo};
 use cluster::shard::now_ms;
@@ -77,7 +77,7 @@ pub struct Mailer {
 
 /// Why an email was not sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NotSent {
+pub struct SendError {
     /// The reason as text for people.
     pub why: String,
     pub fault: Fault,
@@ -94,7 +94,7 @@ impl Mailer {
             Some(file) => Some(secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))?),
             None => std::env::var(PASSWORD_VARIABLE).ok().map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),
         };
-        if let Some(hint) = password.as_deref().and_then(hint_about) {
+        if let Some(hint) = password.as_deref().and_then(password_hint) {
             tracing::warn!("SMTP: {hint}");
         }
         let password = password.map(Secret::new);
@@ -149,8 +149,8 @@ impl Mailer {
     }
 
     /// The emails that were given up before it was known that the account is refused.
-    pub fn take_revived(&self) -> Vec<Refused> {
-        self.refusals.lock().take_revived(Instant::now())
+    pub fn take_requeued(&self) -> Vec<Refused> {
+        self.refusals.lock().take_requeued(Instant::now())
     }
 
     /// Counts one more email of the site for this hour. False: the limit is reached.
@@ -167,32 +167,32 @@ impl Mailer {
     /// Sends an email in a task of its own. So a caller who stops waiting does not interrupt an email that the server may have accepted
     /// already. `email`: the email, if it waits in a shard.
     /// # Errors
-    /// `NotSent`.
+    /// `SendError`.
     pub async fn send(
         self: Arc<Self>,
         message: Message,
         email: Option<Refused>,
         is_trial: bool,
-    ) -> Result<(), NotSent> {
+    ) -> Result<(), SendError> {
         let mailer = self.clone();
         let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
-        let ended = || Err(NotSent { why: "this node ends".to_owned(), fault: Fault::Passing });
+        let ended = || Err(SendError { why: "this node ends".to_owned(), fault: Fault::Transient });
         sending.await.unwrap_or_else(|_| ended())
     }
 
-    async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), NotSent> {
+    async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), SendError> {
         if message.formatted().len() > EMAIL_BYTES_MAX {
-            return Err(NotSent { why: "it is too long".to_owned(), fault: Fault::Email });
+            return Err(SendError { why: "it is too long".to_owned(), fault: Fault::Email });
         }
         let _place = self.places.acquire().await;
         let started = Instant::now();
         let sent = self.server.deliver(&message).await;
-        let told = self.judge(sent, &message, email, is_trial);
+        let told = self.classify(sent, &message, email, is_trial);
         let result = match &told {
             Ok(()) => "sent",
-            Err(NotSent { fault: Fault::Email, .. }) => "refused",
-            Err(NotSent { fault: Fault::Account, .. }) => "account",
-            Err(NotSent { fault: Fault::Passing, .. }) => "failed",
+            Err(SendError { fault: Fault::Email, .. }) => "refused",
+            Err(SendError { fault: Fault::Account, .. }) => "account",
+            Err(SendError { fault: Fault::Transient, .. }) => "failed",
         };
         metrics::counter!("chat_email_sent_total", "result" => result).increment(1);
         metrics::histogram!("chat_email_send_seconds").record(started.elapsed().as_secs_f64());
@@ -200,29 +200,29 @@ impl Mailer {
     }
 
     /// Finds out what an answer means for this email and for the following ones.
-    fn judge(
+    fn classify(
         &self,
         sent: Result<(), Failure>,
         message: &Message,
         email: Option<Refused>,
         is_trial: bool,
-    ) -> Result<(), NotSent> {
+    ) -> Result<(), SendError> {
         let now = Instant::now();
         let Err(failure) = sent else {
-            self.breaker.lock().tell(now, true, is_trial);
-            if self.refusals.lock().took() {
+            self.breaker.lock().record_result(now, true, is_trial);
+            if self.refusals.lock().record_success() {
                 self.warn(None);
             }
             return Ok(());
         };
         let to = message.envelope().to().first().map(ToString::to_string).unwrap_or_default();
-        let fault = self.refusals.lock().judge(now, &failure, &to, email);
+        let fault = self.refusals.lock().classify(now, &failure, &to, email);
         // A server that refuses one email may accept another.
-        self.breaker.lock().tell(now, fault != Fault::Passing || is_well(failure.code), is_trial);
+        self.breaker.lock().record_result(now, fault != Fault::Transient || is_healthy(failure.code), is_trial);
         if fault == Fault::Account {
             self.warn(Some(&failure.why));
         }
-        Err(NotSent { why: failure.why, fault })
+        Err(SendError { why: failure.why, fault })
     }
 
     /// Warns the operator that the account is refused, or removes the warning.
@@ -235,7 +235,7 @@ impl Mailer {
 }
 
 /// Whether a server with this answer would accept another email. That is not so if it is closing or cannot check accounts.
-fn is_well(code: Option<u16>) -> bool {
+fn is_healthy(code: Option<u16>) -> bool {
     code.is_some_and(|code| !matches!(code, 421 | 454))
 }
 

@@ -16,7 +16,7 @@ use url::Url;
 /// not received the email yet.
 const ANSWER_WITHIN: Duration = Duration::from_secs(60);
 /// Longest wait for the answer to the whole text. Giving up earlier could send it twice. Source: RFC 5321, section 4.5.3.2.6.
-const VERDICT_WITHIN: Duration = Duration::from_secs(600);
+const DATA_TIMEOUT: Duration = Duration::from_secs(600);
 /// Longest wait for the answer to `QUIT`.
 const QUIT_WITHIN: Duration = Duration::from_secs(2);
 
@@ -50,7 +50,7 @@ pub struct Failure {
 enum Encryption {
     /// TLS begins with `STARTTLS`, before the login.
     StartTls(TlsParameters),
-    FromTheFirstByte(TlsParameters),
+    ImplicitTls(TlsParameters),
     Never,
 }
 
@@ -78,7 +78,7 @@ impl Server {
         let tls = || TlsParameters::new(host.to_owned()).map_err(|error| wrong(&error.to_string()));
         let (encryption, port) = match url.scheme() {
             "smtp" => (Encryption::StartTls(tls()?), 587),
-            "smtps" => (Encryption::FromTheFirstByte(tls()?), 465),
+            "smtps" => (Encryption::ImplicitTls(tls()?), 465),
             "smtp-plain" => (Encryption::Never, 25),
             _ => return Err(wrong("must start with smtp://, smtps:// or smtp-plain://")),
         };
@@ -100,7 +100,7 @@ impl Server {
     /// `Failure`.
     pub async fn deliver(&self, message: &Message) -> Result<(), Failure> {
         let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
-        let handed = self.hand_over(&mut connection, message).await;
+        let handed = self.send_message(&mut connection, message).await;
         // The result of the email is known already, so the answer to `QUIT` does not matter.
         let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
         handed
@@ -109,7 +109,7 @@ impl Server {
     async fn connect(&self) -> Result<AsyncSmtpConnection, Error> {
         let server = (self.host.as_str(), self.port);
         let tls = match &self.encryption {
-            Encryption::FromTheFirstByte(tls) => Some(tls.clone()),
+            Encryption::ImplicitTls(tls) => Some(tls.clone()),
             Encryption::StartTls(_) | Encryption::Never => None,
         };
         let within = Some(ANSWER_WITHIN / 2);
@@ -120,7 +120,7 @@ impl Server {
         Ok(connection)
     }
 
-    async fn hand_over(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
+    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
         if let Some(credentials) = &self.credentials {
             within(Stage::Login, ANSWER_WITHIN, connection.auth(DEFAULT_MECHANISMS, credentials)).await?;
         }
@@ -137,7 +137,7 @@ impl Server {
             within(Stage::Recipient, ANSWER_WITHIN, connection.command(recipient)).await?;
         }
         within(Stage::Text, ANSWER_WITHIN, connection.command(Data)).await?;
-        within(Stage::Text, VERDICT_WITHIN, connection.message(&text)).await?;
+        within(Stage::Text, DATA_TIMEOUT, connection.message(&text)).await?;
         Ok(())
     }
 }

@@ -6,7 +6,7 @@ use super::{address, texts};
 use crate::api::conversations::{call_session, done};
 use crate::api::transcript::{Format, answer, clock_of, conversation, escaped, newest};
 use crate::app::App;
-use crate::attachments::{bearer, look, only};
+use crate::attachments::{bearer, find_attachment, only};
 use crate::auth::visitor_login;
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::{SessionView, of};
@@ -35,7 +35,7 @@ use tokio::sync::Semaphore;
 use utoipa::{IntoParams, ToSchema};
 
 /// Transcripts that a node writes for visitors at the same time.
-static PLACES: Semaphore = Semaphore::const_new(2);
+static RENDER_SLOTS: Semaphore = Semaphore::const_new(2);
 
 /// Transcripts that one visitor may read from one node in a minute.
 const DOWNLOADS_PER_MINUTE: u32 = 10;
@@ -103,9 +103,9 @@ pub fn configure(config: &mut ServiceConfig) {
         register_public(config, resource.route((route.handler)()).default_service(other_methods));
     }
     let unsubscribe = web::resource("/v1/unsubscribe/{session}").app_data(query).app_data(path);
-    let unsubscribe = unsubscribe.route(web::get().to(ask_unsubscribe)).route(web::post().to(unsubscribed));
+    let unsubscribe = unsubscribe.route(web::get().to(unsubscribe_page)).route(web::post().to(unsubscribed));
     register_public(config, unsubscribe.default_service(web::to(refuse("GET or POST"))));
-    let confirm = web::resource("/v1/confirm/{session}").route(web::get().to(ask_confirm));
+    let confirm = web::resource("/v1/confirm/{session}").route(web::get().to(confirm_page));
     register_public(config, confirm.route(web::post().to(confirmed)).default_service(web::to(refuse("GET or POST"))));
 }
 
@@ -115,7 +115,7 @@ async fn visitor(app: &App, request: &HttpRequest) -> Result<SessionId, Problem>
     let token = bearer(request.headers()).ok_or_else(unauthorized)?;
     let (session, hash) = visitor_login::of_token(app, token).await?.ok_or_else(unauthorized)?;
     // This attachment does not exist, but the session's leader checks the token before it says so.
-    look(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
+    find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
         if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }
     })?;
     Ok(session)
@@ -151,7 +151,7 @@ async fn transcript(
     if !app.downloads.may(session, Instant::now()) {
         return Err(limited());
     }
-    let Ok(_place) = PLACES.try_acquire() else {
+    let Ok(_place) = RENDER_SLOTS.try_acquire() else {
         return Err(Problem::unavailable("this node is busy generating other transcripts: try again"));
     };
     let view = of(&app, session).await?;
@@ -202,13 +202,13 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
     // An address that only the page reported is not used, because nobody has checked it.
     let known = view.attributes.visitor.get("email").and_then(|text| address(text));
     let to = known.ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
-    order(&app, &view, Some(to.to_string()), Wanted::of(conversation, whole), true).await?;
+    order(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true).await?;
     Ok(HttpResponse::Accepted().finish())
 }
 
 /// The part of the session that a transcript contains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted {
+pub enum TranscriptRange {
     LastConversation,
     /// The number of the conversation within the session.
     Conversation(u64),
@@ -216,13 +216,13 @@ pub enum Wanted {
     Whole,
 }
 
-impl Wanted {
+impl TranscriptRange {
     /// Reads the choice from the fields of a request.
-    pub fn of(conversation: Option<u64>, whole: bool) -> Wanted {
+    pub fn of(conversation: Option<u64>, whole: bool) -> TranscriptRange {
         match conversation {
-            _ if whole => Wanted::Whole,
-            Some(number) => Wanted::Conversation(number),
-            None => Wanted::LastConversation,
+            _ if whole => TranscriptRange::Whole,
+            Some(number) => TranscriptRange::Conversation(number),
+            None => TranscriptRange::LastConversation,
         }
     }
 }
@@ -240,7 +240,7 @@ pub async fn order(
     app: &App,
     view: &SessionView,
     to: Option<String>,
-    wanted: Wanted,
+    wanted: TranscriptRange,
     limited: bool,
 ) -> Result<(), Problem> {
     let (_, rules) = site_of(app, view.site)?;
@@ -270,11 +270,11 @@ pub async fn order(
 }
 
 /// The first and the last event of the part; `None`: the whole session.
-async fn part(app: &App, view: &SessionView, wanted: Wanted) -> Result<Option<(u64, u64)>, Problem> {
+async fn part(app: &App, view: &SessionView, wanted: TranscriptRange) -> Result<Option<(u64, u64)>, Problem> {
     let number = match wanted {
-        Wanted::Whole => return Ok(None),
-        Wanted::Conversation(number) => Some(number),
-        Wanted::LastConversation => None,
+        TranscriptRange::Whole => return Ok(None),
+        TranscriptRange::Conversation(number) => Some(number),
+        TranscriptRange::LastConversation => None,
     };
     // Nodes of version 1 do not know parts.
     if app.cluster.version() < PARTS_SINCE {
@@ -292,11 +292,11 @@ async fn part(app: &App, view: &SessionView, wanted: Wanted) -> Result<Option<(u
 
 /// The query of a link from an email.
 #[derive(Debug, Deserialize)]
-struct Keyed {
+struct LinkQuery {
     key: String,
 }
 
-impl Keyed {
+impl LinkQuery {
     fn secret(&self) -> Option<SecretBytes> {
         let digit = |at: usize| self.key.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
         let bytes =
@@ -307,7 +307,7 @@ impl Keyed {
 }
 
 /// An HTML page that may load nothing and may not be shown in a frame.
-fn shown(status: StatusCode, body: &str) -> HttpResponse {
+fn html_response(status: StatusCode, body: &str) -> HttpResponse {
     HttpResponse::build(status)
         .content_type("text/html; charset=utf-8")
         .insert_header((
@@ -320,25 +320,25 @@ fn shown(status: StatusCode, body: &str) -> HttpResponse {
 }
 
 /// The text in both languages, because the reader's language is not known.
-fn in_both(tell: impl Fn(&texts::Texts) -> String) -> String {
+fn in_both_languages(tell: impl Fn(&texts::Texts) -> String) -> String {
     [EmailLanguage::English, EmailLanguage::Chinese].map(|language| tell(texts::of(language))).concat()
 }
 
 /// `GET /v1/unsubscribe/{session}`: a page with a button. Programs that open the links in emails before people do must change nothing.
-async fn ask_unsubscribe() -> HttpResponse {
+async fn unsubscribe_page() -> HttpResponse {
     let button = |texts: &texts::Texts| format!("<p><button>{}</button></p>", escaped(texts.unsubscribe_ask));
-    shown(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both(button))))
+    html_response(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both_languages(button))))
 }
 
 /// `GET /v1/confirm/{session}`: a page with a button, for the same reason.
-async fn ask_confirm() -> HttpResponse {
+async fn confirm_page() -> HttpResponse {
     let button = |texts: &texts::Texts| format!("<p><button>{}</button></p>", escaped(texts.confirm));
-    shown(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both(button))))
+    html_response(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both_languages(button))))
 }
 
 /// The query of the link with which a receiver confirms an address.
 #[derive(Debug, Deserialize)]
-struct Confirming {
+struct ConfirmQuery {
     key: String,
     address: String,
     /// The last day on which the link is valid, counted from 1970. Legacy links have none.
@@ -346,12 +346,12 @@ struct Confirming {
 }
 
 /// `POST /v1/confirm/{session}`: stores the address as the visitor's. Agents see it, too.
-async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>) -> Result<HttpResponse, Problem> {
+async fn confirmed(app: Data<App>, path: Path<String>, query: Query<ConfirmQuery>) -> Result<HttpResponse, Problem> {
     let wrong = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
-    let Confirming { key, address: to, until } = query.into_inner();
+    let ConfirmQuery { key, address: to, until } = query.into_inner();
     let to = address(&to).ok_or_else(wrong)?.to_string();
-    let proof = Keyed { key: key.clone() }.secret().ok_or_else(wrong)?;
+    let proof = LinkQuery { key: key.clone() }.secret().ok_or_else(wrong)?;
     let change = EmailChange::Confirm { session, address: compose::confirmation(&to, until), proof };
     let view = of(&app, session).await.map_err(|problem| if problem.status == 404 { wrong() } else { problem })?;
     check_open(&app, view.site)?;
@@ -372,12 +372,12 @@ async fn confirmed(app: Data<App>, path: Path<String>, query: Query<Confirming>)
         }
     }
     let told = |texts: &texts::Texts| format!("<p>{}</p>\n", escaped(texts.confirmed));
-    Ok(shown(StatusCode::OK, &page("en", &in_both(told))))
+    Ok(html_response(StatusCode::OK, &page("en", &in_both_languages(told))))
 }
 
 /// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email follows when the site reopens.
 /// Mail programs also use this for their own button. Source: RFC 8058.
-async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<Keyed>) -> Result<HttpResponse, Problem> {
+async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<LinkQuery>) -> Result<HttpResponse, Problem> {
     let wrong = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
     let change = EmailChange::Unsubscribe { session, secret: keyed.secret().ok_or_else(wrong)? };
@@ -387,5 +387,5 @@ async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<Keyed>) -
         Err(_) => return Err(wrong()),
     }
     let told = |texts: &texts::Texts| format!("<p>{}</p>\n", escaped(texts.unsubscribed));
-    Ok(shown(StatusCode::OK, &page("en", &in_both(told))))
+    Ok(html_response(StatusCode::OK, &page("en", &in_both_languages(told))))
 }

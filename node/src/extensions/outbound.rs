@@ -48,7 +48,7 @@ impl Outbound {
             Ok(response) => !response.status().is_server_error(),
             Err(error) => matches!(error, FetchError::Refused(_)),
         };
-        self.with_breaker(&key, |breaker, now| breaker.tell(now, is_healthy, is_trial));
+        self.with_breaker(&key, |breaker, now| breaker.record_result(now, is_healthy, is_trial));
         response
     }
 

@@ -76,7 +76,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
             return Err(ErrorInfo::new(ErrorCode::Unauthorized, "incorrect username or password"));
         };
         tracing::info!(%site, %agent, %address, "logged in");
-        tell_of(&cluster, (agent, site, role), address, PATH).await?;
+        audit_login(&cluster, (agent, site, role), address, PATH).await?;
         new_token(&cluster, NewLogin { agent, site, name, generation, device }).await
     });
     let done = done.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "internal server error")));
@@ -97,7 +97,7 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
 /// Records the login of an admin or owner in the site's audit log. Without that record they get no token.
 /// # Errors
 /// The audit log cannot be written now.
-pub async fn tell_of(
+pub async fn audit_login(
     cluster: &ClusterNode,
     (agent, site, role): (AgentId, SiteId, AgentRole),
     address: String,
@@ -106,7 +106,7 @@ pub async fn tell_of(
     if role < AgentRole::Admin {
         return Ok(());
     }
-    let act = audit::draw_act().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
+    let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let told = AuditAct {
         act,
         phase: AuditPhase::Told { status: 200 },

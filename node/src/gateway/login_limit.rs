@@ -16,9 +16,9 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 /// Most failed logins of one account from one address per window. Further ones are refused until the window ends.
 const FAILURES_MAX: u32 = 10;
 /// The same for all addresses together where the account has never logged in, against guessing from many places.
-const FAILURES_OF_ALL_MAX: u32 = 100;
+const FAILURES_TOTAL_MAX: u32 = 100;
 /// The same for one address over all accounts that have never logged in there. Logins in progress count, so it exceeds what an office sends at once.
-const FAILURES_OF_ADDRESS_MAX: u32 = 200;
+const FAILURES_PER_ADDRESS_MAX: u32 = 200;
 /// A window starts with the first failure.
 const WINDOW: Duration = Duration::from_secs(60);
 /// Most counters that are kept, about 2 MiB: more than the password checks of one window can touch.
@@ -32,9 +32,9 @@ const CHECKS_MAX: usize = 4;
 /// Most checks that wait or run in one queue, e.g. of a team that begins at nine.
 const QUEUED_MAX: usize = 256;
 /// The same for all queues together.
-const QUEUED_OF_ALL_MAX: usize = 2_048;
+const QUEUED_TOTAL_MAX: usize = 2_048;
 /// Longest wait for a check.
-const TURN_WITHIN: Duration = Duration::from_secs(10);
+const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Whose password is tried. Operators have a counter of their own, which the clients' port cannot reach.
 #[derive(Debug, Clone, Copy)]
@@ -206,7 +206,7 @@ impl LoginLimit {
             let queue = queue.acquire_owned().await.ok()?;
             Some(Turn { _queue: queue, _check: self.checks.clone().acquire_owned().await.ok()? })
         };
-        tokio::time::timeout(TURN_WITHIN, turn).await.ok()?
+        tokio::time::timeout(QUEUE_TIMEOUT, turn).await.ok()?
     }
 
     fn join(&self, queue: Queue) -> Option<Arc<Semaphore>> {
@@ -214,7 +214,7 @@ impl LoginLimit {
         queues.retain(|_, queue| queue.strong_count() > 0);
         let total: usize = queues.values().map(Weak::strong_count).sum();
         let entry = queues.entry(queue).or_default();
-        if entry.strong_count() >= QUEUED_MAX || total >= QUEUED_OF_ALL_MAX {
+        if entry.strong_count() >= QUEUED_MAX || total >= QUEUED_TOTAL_MAX {
             return None;
         }
         let joined = entry.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(CHECKS_MAX)));
@@ -231,8 +231,8 @@ impl Attempt {
 
     /// The counters of the attempt, each with its limit.
     fn keys(&self) -> impl Iterator<Item = (TokenHash, u32)> {
-        let everywhere = self.everywhere.map(|key| (key, FAILURES_OF_ALL_MAX));
-        let address = self.address.map(|key| (key, FAILURES_OF_ADDRESS_MAX));
+        let everywhere = self.everywhere.map(|key| (key, FAILURES_TOTAL_MAX));
+        let address = self.address.map(|key| (key, FAILURES_PER_ADDRESS_MAX));
         std::iter::once((self.here, FAILURES_MAX)).chain(everywhere).chain(address)
     }
 }
@@ -283,7 +283,7 @@ mod tests {
         limit.passed(&attempt, now);
         let guesses =
             (0..=250).take_while(|number| fail(&limit, ANN, &format!("10.0.0.{number}"), now).is_ok()).count();
-        assert_eq!(guesses, FAILURES_OF_ALL_MAX as usize);
+        assert_eq!(guesses, FAILURES_TOTAL_MAX as usize);
         assert_eq!(fail(&limit, ANN, "198.51.100.7", now + Duration::from_secs(1)), Ok(()));
     }
 
@@ -303,7 +303,7 @@ mod tests {
         limit.passed(&limit.admit(ANN, at("192.0.2.1"), now).unwrap(), now);
         let try_name = |name: &str, address| fail(&limit, Account::Agent { site: "demo", name }, address, now);
         let guesses = (0..1_000).filter(|number| try_name(&number.to_string(), "192.0.2.1").is_ok()).count();
-        assert_eq!(guesses, FAILURES_OF_ADDRESS_MAX as usize);
+        assert_eq!(guesses, FAILURES_PER_ADDRESS_MAX as usize);
         assert_eq!((try_name("bob", "192.0.2.1"), try_name("bob", "192.0.2.2")), (Err(WINDOW), Ok(())));
         assert_eq!(fail(&limit, ANN, "192.0.2.1", now), Ok(()), "ann has logged in here before");
         assert_eq!(fail(&limit, Account::Operator, "192.0.2.1", now), Ok(()));

@@ -15,7 +15,7 @@ mod public_sites;
 mod widget;
 
 pub use cors::{ForeignPage, allow as allow_origins, allow_members, allow_operators_pages};
-pub use login::{NewLogin, device_of, new_token, tell_of};
+pub use login::{NewLogin, audit_login, device_of, new_token};
 pub use login_limit::{Account, LoginLimit, Queue};
 pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
@@ -98,11 +98,11 @@ pub fn retry_after(wait_ms: u64) -> (header::HeaderName, String) {
 pub fn routes(config: &mut ServiceConfig) {
     let json = web::JsonConfig::default().limit(HTTP_BODY_BYTES_MAX).error_handler(|error, _| json_error(&error));
     config.app_data(json).app_data(web::PayloadConfig::new(HTTP_BODY_BYTES_MAX));
-    for route in open_routes::of_visitors() {
+    for route in open_routes::visitor_routes() {
         // Pages of other origins may use these, if the site allows them.
         register_public(config, resource(&route).wrap(from_fn(cors::allow)));
     }
-    for route in open_routes::of_logins() {
+    for route in open_routes::login_routes() {
         register_public(config, resource(&route).wrap(from_fn(saved_json)).wrap(from_fn(allow_members)));
     }
     let read = [

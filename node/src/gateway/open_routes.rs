@@ -11,15 +11,15 @@ use proto::client::http::{Login, SiteState, VisitorCreated};
 
 /// Every such route, also those of attachments and transcripts.
 pub fn open_routes() -> Vec<Route<Open>> {
-    let mut table = of_logins();
-    table.extend(of_visitors());
+    let mut table = login_routes();
+    table.extend(visitor_routes());
     table.extend(crate::attachments::open_routes());
     table.extend(crate::email::open_routes());
     table
 }
 
 /// The routes by which agents get their tokens.
-pub(super) fn of_logins() -> Vec<Route<Open>> {
+pub(super) fn login_routes() -> Vec<Route<Open>> {
     vec![
         Route::post(login::PATH, Open::Everybody, "agents login", "Log in with a username and password", || {
             web::post().to(login)
@@ -47,7 +47,7 @@ pub(super) fn of_logins() -> Vec<Route<Open>> {
 }
 
 /// The routes for the pages of a site, which other origins may use, too.
-pub(super) fn of_visitors() -> Vec<Route<Open>> {
+pub(super) fn visitor_routes() -> Vec<Route<Open>> {
     vec![
         Route::post(
             "/v1/sites/{site}/visitors",
@@ -93,18 +93,20 @@ pub(super) fn of_visitors() -> Vec<Route<Open>> {
 mod tests {
     use super::*;
     use crate::http::openapi::of_table;
-    use crate::http::route::{guide_holds, names_are_of_one_form};
+    use crate::http::route::{assert_routes_documented, assert_unique_schema_names};
     use std::collections::BTreeSet;
 
     #[test]
     fn the_guide_holds_the_table_of_open_routes() {
-        guide_holds("ROUTES.md", &open_routes(), |route| format!("{} | {}", route.about, route.access.who()));
+        assert_routes_documented("ROUTES.md", &open_routes(), |route| {
+            format!("{} | {}", route.about, route.access.who())
+        });
     }
 
     #[test]
     fn the_document_holds_open_routes_beside_those_of_the_api() {
         let table = open_routes();
-        names_are_of_one_form(&table);
+        assert_unique_schema_names(&table);
         let document = serde_json::to_value(crate::api::document()).unwrap();
         let alone = serde_json::to_value(of_table("", "", &table, |_| String::new())).unwrap();
         for (name, form) in alone["components"]["schemas"].as_object().unwrap() {

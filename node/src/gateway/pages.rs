@@ -47,7 +47,7 @@ const PAGES: [&str; 8] = [
 
 /// The query of the widget's page: the site's name.
 #[derive(Debug, Deserialize)]
-struct OfSite {
+struct WidgetQuery {
     site: Option<String>,
 }
 
@@ -83,7 +83,7 @@ async fn home(app: Data<App>) -> HttpResponse {
     HttpResponse::Found().insert_header((header::LOCATION, first)).finish()
 }
 
-async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<OfSite>, actix_web::Error>) -> HttpResponse {
+async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery>, actix_web::Error>) -> HttpResponse {
     let Some(asset) = ::web::asset(request.path()).filter(|_| !is_demo(&request) || has_demo(&app)) else {
         return refuse(ErrorCode::NotFound, "no such path");
     };

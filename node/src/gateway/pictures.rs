@@ -4,7 +4,7 @@ use crate::api::picture_number;
 use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::meta::read_meta;
-use crate::calls::shards::{led, read_led};
+use crate::calls::shards::{led, read_as_leader};
 use crate::http::problem::Problem;
 use actix_web::HttpResponse;
 use actix_web::http::header;
@@ -51,7 +51,7 @@ async fn read(app: &Data<App>, agent: AgentId, number: u64) -> Result<Bytes, Pro
         return Err(unknown());
     }
     let bytes = Bytes::from(bytes);
-    app.hub.public_sites.keep_picture((agent, number), bytes.clone());
+    app.hub.public_sites.cache_picture((agent, number), bytes.clone());
     Ok(bytes)
 }
 
@@ -61,6 +61,7 @@ async fn read(app: &Data<App>, agent: AgentId, number: u64) -> Result<Bytes, Pro
 pub async fn kept(node: &ClusterNode, site: SiteId, agent: AgentId) -> Result<Option<String>, Problem> {
     let shard = led(node, Target::Desk(site), "site")?;
     let name = agent.to_string();
-    let item = read_led(&shard, "site", |state, rows| state.item_of(rows, site, ItemKind::Picture, &name)).await?;
+    let item =
+        read_as_leader(&shard, "site", |state, rows| state.item_of(rows, site, ItemKind::Picture, &name)).await?;
     Ok(item.map(|item| item.text))
 }

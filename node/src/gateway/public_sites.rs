@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// How long an answer is used before it is read again.
-const KNOWN_FOR: Duration = Duration::from_secs(3);
+const CACHE_TTL: Duration = Duration::from_secs(3);
 /// How long the usual time to an answer is used before it is computed again.
-const PACE_KNOWN_FOR: Duration = Duration::from_secs(600);
+const REPLY_TIME_TTL: Duration = Duration::from_secs(600);
 /// Most sites in the cache. Others are read each time.
 const SITES_MAX: usize = 10_000;
 /// Most pictures in the cache, of up to 36 KiB each.
@@ -77,9 +77,9 @@ pub struct PublicSites {
 impl Default for PublicSites {
     fn default() -> PublicSites {
         PublicSites {
-            appearances: Recent::new(KNOWN_FOR),
-            widgets: Recent::new(KNOWN_FOR),
-            paces: Recent::new(PACE_KNOWN_FOR),
+            appearances: Recent::new(CACHE_TTL),
+            widgets: Recent::new(CACHE_TTL),
+            paces: Recent::new(REPLY_TIME_TTL),
             pictures: Mutex::default(),
         }
     }
@@ -119,7 +119,7 @@ impl PublicSites {
         self.pictures.lock().get(&of).cloned()
     }
 
-    pub(super) fn keep_picture(&self, of: (AgentId, u64), bytes: Bytes) {
+    pub(super) fn cache_picture(&self, of: (AgentId, u64), bytes: Bytes) {
         let mut pictures = self.pictures.lock();
         if pictures.len() >= PICTURES_MAX {
             pictures.clear();

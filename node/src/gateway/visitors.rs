@@ -2,7 +2,7 @@
 
 use super::{read_body, refuse, refuse_with, refuse_with_challenge};
 use crate::app::App;
-use crate::auth::visitor_identity::{self, Given, Proven};
+use crate::auth::visitor_identity::{self, Given, VerifiedIdentity};
 use crate::backup::chunk::hex;
 use crate::calls::sessions::of;
 use crate::calls::shards::call_shard;
@@ -60,7 +60,7 @@ pub async fn create(
     }
     let name = site.into_inner();
     let made = match admit(&app, &request, &name, given).await {
-        Ok((site, Some(proven))) => known_visitor(&app, site, proven, was.as_deref()).await,
+        Ok((site, Some(proven))) => verified_visitor(&app, site, proven, was.as_deref()).await,
         Ok((site, None)) => {
             if let Err(full) = storage_quota::check_room(&app, site) {
                 return refuse_with(ErrorInfo::retry(ErrorCode::Overloaded, full.detail, storage_quota::RETRY_AFTER));
@@ -70,7 +70,9 @@ pub async fn create(
                 return refuse_with_challenge(limited.into(), challenge.as_deref());
             }
             let cluster = app.cluster.clone();
-            app.on_raft(async move { new_visitor(&cluster, &name).await }).await.unwrap_or_else(|| Err(fault()))
+            app.on_raft(async move { new_visitor(&cluster, &name).await })
+                .await
+                .unwrap_or_else(|| Err(internal_error()))
         }
         Err(error) => Err(error),
     };
@@ -83,7 +85,7 @@ pub async fn create(
     }
 }
 
-fn fault() -> ErrorInfo<'static> {
+fn internal_error() -> ErrorInfo<'static> {
     ErrorInfo::new(ErrorCode::Internal, "internal server error")
 }
 
@@ -93,9 +95,9 @@ async fn admit(
     request: &HttpRequest,
     name: &str,
     given: Option<Given>,
-) -> Result<(SiteId, Option<Proven>), ErrorInfo<'static>> {
+) -> Result<(SiteId, Option<VerifiedIdentity>), ErrorInfo<'static>> {
     let address = client_address::of(request, &app.trusted_proxies);
-    let (site, proven) = prove(app, name, given).await?;
+    let (site, proven) = verify_identity(app, name, given).await?;
     let (hub, router) = (app.hub.clone(), app.cluster.router.clone());
     let list = app.on_raft(async move { hub.blocklists.ensure(&router, site).await }).await.unwrap_or_default();
     if address.is_some_and(|address| list.has_address(address)) {
@@ -105,14 +107,14 @@ async fn admit(
 }
 
 /// Verifies the proof of who the visitor is, if the page sends one. A site may require it.
-async fn prove(
+async fn verify_identity(
     app: &Data<App>,
     name: &str,
     given: Option<Given>,
-) -> Result<(SiteId, Option<Proven>), ErrorInfo<'static>> {
+) -> Result<(SiteId, Option<VerifiedIdentity>), ErrorInfo<'static>> {
     let (cluster, named) = (app.cluster.clone(), name.to_owned());
     let found = app.on_raft(async move { find_site(&cluster, &named).await });
-    let site = found.await.unwrap_or_else(|| Err(fault()))?;
+    let site = found.await.unwrap_or_else(|| Err(internal_error()))?;
     let read = |state: &MetaState| {
         let mode = state.site_configs.get(&site).map(|row| row.identity).unwrap_or_default();
         // A proof holds the site's name as it is stored. The address may have it in another letter case.
@@ -133,20 +135,20 @@ async fn prove(
 }
 
 /// Opens the session of a visitor who proved who they are: the same one on every device.
-async fn known_visitor(
+async fn verified_visitor(
     app: &Data<App>,
     site: SiteId,
-    proven: Proven,
+    proven: VerifiedIdentity,
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let hash = secrets::hash_token(&format!("{site} user {}", proven.user));
     let visitor = VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")));
     let session = session_of(site, visitor);
-    let Proven { user, name, email, proof, until_ms, signed_by } = proven;
+    let VerifiedIdentity { user, name, email, proof, until_ms, signed_by } = proven;
     // Nodes of version 1 cannot read a token that names its key.
     let names_key = app.cluster.with_meta(|state| state.version() >= 2) == Some(true);
     let proven_by = names_key.then(|| IdentityKey::new(site, &signed_by));
-    let token = secrets::mint_token(Bearer::Visitor { session, proven_by }).map_err(|_| fault())?;
+    let token = secrets::mint_token(Bearer::Visitor { session, proven_by }).map_err(|_| internal_error())?;
     let command = Command::Identify { session, site, visitor, token: token.hash(), proof, until_ms };
     let shard = app.cluster.router.shard_of(Target::Session(session));
     match call_shard(app, shard, ShardCall::Propose(command)).await {
@@ -268,10 +270,10 @@ pub(super) async fn find_site(cluster: &ClusterNode, name: &str) -> Result<SiteI
 
 async fn open(router: &Arc<Router>, site: SiteId) -> Result<serde_json::Value, ErrorInfo<'static>> {
     let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|_| fault())?;
+    getrandom::fill(&mut bytes).map_err(|_| internal_error())?;
     let visitor = VisitorId(u128::from_be_bytes(bytes));
     let session = session_of(site, visitor);
-    let token = secrets::mint_token(Bearer::Visitor { session, proven_by: None }).map_err(|_| fault())?;
+    let token = secrets::mint_token(Bearer::Visitor { session, proven_by: None }).map_err(|_| internal_error())?;
     let command = Command::OpenSession { session, site, visitor, token: token.hash() };
     let shard = router.shard_of(Target::Session(session));
     match router.call(shard, ShardCall::Propose(command)).await {

@@ -64,7 +64,7 @@ pub async fn widget(app: Data<App>, request: HttpRequest, site: Path<String>) ->
         Some(Err(error)) => return refuse_with(error),
         None => return refuse(ErrorCode::Unavailable, "the node is stopping"),
     };
-    let view = match app.hub.public_sites.widget(site, look(&app, site)).await {
+    let view = match app.hub.public_sites.widget(site, load_view(&app, site)).await {
         Ok(view) => view,
         Err(problem) if problem.status == 503 => {
             return refuse(ErrorCode::Unavailable, "the site's shard currently has no leader: try again");
@@ -86,7 +86,7 @@ pub async fn widget(app: Data<App>, request: HttpRequest, site: Path<String>) ->
         .body(body)
 }
 
-async fn look(app: &Data<App>, site: SiteId) -> Result<WidgetView, Problem> {
+async fn load_view(app: &Data<App>, site: SiteId) -> Result<WidgetView, Problem> {
     let mut appearance = appearance_of(app, site).await?;
     let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
     let offered: BTreeSet<TeamId> = std::mem::take(&mut appearance.teams).into_iter().collect();

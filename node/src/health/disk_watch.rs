@@ -7,7 +7,7 @@ use std::sync::Weak;
 use std::time::{Duration, Instant};
 
 /// Time between two looks.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Slower syncs are reported: every message waits for one.
 const SYNC_MAX: Duration = Duration::from_millis(150);
 /// The setting for the free space, in percent, below which a disk is almost full.
@@ -17,7 +17,7 @@ pub const FREE_PERCENT_MIN: &str = "disk_free_percent_min";
 pub async fn watch(node: Weak<ClusterNode>) {
     let mut syncs = Debounce::after_two();
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Some(node) = node.upgrade() else { return };
         let slowest = node.take_slowest_sync();
         let slow = (slowest > SYNC_MAX).then_some(Warning::SlowDisk { sync_ms: slowest.as_millis() as u64 });

@@ -17,17 +17,17 @@ struct Desks {
 }
 
 /// How long the figures stay fresh. Reading them looks at the desks of all sites, on the threads that run the replicas.
-const FRESH_FOR: Duration = Duration::from_secs(1);
+const CACHE_TTL: Duration = Duration::from_secs(1);
 
 /// When the figures were read last. Callers that come while they are read wait for them.
 #[derive(Debug, Default)]
-pub struct Figures(tokio::sync::Mutex<Option<Instant>>);
+pub struct GaugeCache(tokio::sync::Mutex<Option<Instant>>);
 
-impl Figures {
+impl GaugeCache {
     /// Reads the figures unless they are fresh.
     async fn refresh(&self, read: impl Future<Output = ()>) {
         let mut last = self.0.lock().await;
-        if last.is_none_or(|at| at.elapsed() >= FRESH_FOR) {
+        if last.is_none_or(|at| at.elapsed() >= CACHE_TTL) {
             read.await;
             *last = Some(Instant::now());
         }
@@ -43,13 +43,13 @@ async fn read(app: &App) {
     let node = app.cluster.clone();
     // The state of a shard may be on disk, so an HTTP thread must not read it.
     let Some((status, desks)) = app.on_raft(async move { (node.status(), desks(&node)) }).await else { return };
-    show_cluster(&status);
+    set_cluster_gauges(&status);
     metrics::gauge!("chat_desk_waiting").set(desks.waiting as f64);
     metrics::gauge!("chat_desk_assigned").set(desks.assigned as f64);
     metrics::gauge!("chat_desk_agents_online").set(desks.agents_online as f64);
 }
 
-fn show_cluster(status: &ClusterStatus) {
+fn set_cluster_gauges(status: &ClusterStatus) {
     let count = |count: usize| count as f64;
     let led = status.shards.iter().filter(|shard| shard.serving);
     let lag = led.clone().flat_map(|shard| &shard.replicas).filter_map(|replica| replica.lag).max();
@@ -92,14 +92,14 @@ mod tests {
 
     #[tokio::test]
     async fn a_hundred_readers_at_once_cost_one_look() {
-        let (figures, looks) = (Figures::default(), AtomicUsize::new(0));
+        let (figures, looks) = (GaugeCache::default(), AtomicUsize::new(0));
         let look = || async {
             tokio::task::yield_now().await;
             looks.fetch_add(1, Ordering::Relaxed);
         };
         futures_util::future::join_all((0..100).map(|_| figures.refresh(look()))).await;
         assert_eq!(looks.load(Ordering::Relaxed), 1);
-        *figures.0.lock().await = Instant::now().checked_sub(FRESH_FOR);
+        *figures.0.lock().await = Instant::now().checked_sub(CACHE_TTL);
         figures.refresh(look()).await;
         assert_eq!(looks.load(Ordering::Relaxed), 2, "a second later they are read again");
     }

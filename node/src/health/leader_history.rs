@@ -13,7 +13,7 @@ use std::time::Duration;
 /// Most leaders that a node remembers.
 pub const SEEN_MAX: usize = 1_000;
 /// Time between two looks for this node's replica of the meta group.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A leader of a shard, as one node saw it. All times are in milliseconds since 1970, by that node's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,7 +32,7 @@ pub struct SeenLeader {
 
 /// What one node remembers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Remembered {
+pub struct NodeLeaderHistory {
     /// When the node's process started: it knows nothing from before.
     pub since_ms: u64,
     pub seen: Vec<SeenLeader>,
@@ -105,15 +105,15 @@ impl LeaderHistory {
         }
     }
 
-    pub fn remembered(&self) -> Remembered {
-        Remembered { since_ms: self.since_ms, seen: self.seen.lock().iter().copied().collect() }
+    pub fn remembered(&self) -> NodeLeaderHistory {
+        NodeLeaderHistory { since_ms: self.since_ms, seen: self.seen.lock().iter().copied().collect() }
     }
 }
 
 /// Follows who leads the meta group, until the node is gone. The cluster's hooks tell of the other shards only.
 pub async fn watch_meta(hub: Weak<Hub>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Some(node) = hub.upgrade().map(|hub| hub.node()) else { return };
         let Some(node) = node else { continue };
         let me = node.me;

@@ -19,14 +19,14 @@ use std::net::IpAddr;
 use std::sync::atomic::Ordering;
 
 /// When to ask again while the node is not ready, in milliseconds.
-const ASK_AGAIN_MS: u64 = 1_000;
+const RETRY_AFTER_MS: u64 = 1_000;
 
 pub async fn live() -> HttpResponse {
     HttpResponse::Ok().json(serde_json::json!({ "live": true }))
 }
 
 /// Why clients cannot be served now; empty when they can.
-fn unready(app: &App) -> Vec<&'static str> {
+fn not_ready_reasons(app: &App) -> Vec<&'static str> {
     let mut reasons = Vec::new();
     if app.draining.load(Ordering::Acquire) {
         reasons.push("this node is draining or shutting down");
@@ -38,12 +38,12 @@ fn unready(app: &App) -> Vec<&'static str> {
 }
 
 pub async fn ready(app: Data<App>) -> HttpResponse {
-    let reasons = unready(&app);
+    let reasons = not_ready_reasons(&app);
     if reasons.is_empty() {
         return HttpResponse::Ok().json(serde_json::json!({ "ready": true, "reasons": reasons }));
     }
-    let body = serde_json::json!({ "ready": false, "reasons": reasons, "retry_after_ms": ASK_AGAIN_MS });
-    HttpResponse::ServiceUnavailable().insert_header(retry_after(ASK_AGAIN_MS)).json(body)
+    let body = serde_json::json!({ "ready": false, "reasons": reasons, "retry_after_ms": RETRY_AFTER_MS });
+    HttpResponse::ServiceUnavailable().insert_header(retry_after(RETRY_AFTER_MS)).json(body)
 }
 
 /// `GET /metrics` at the clients' listener: for everybody, or for the networks that the operator named.
@@ -66,7 +66,7 @@ fn may_read(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
 pub async fn figures(app: Data<App>) -> HttpResponse {
     // Reads the gauges now, so that they are current.
     crate::health::gauges::refresh(&app).await;
-    metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(unready(&app).is_empty())));
+    metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app).is_empty())));
     let text = crate::telemetry::metric_aliases::with_aliases(app.metrics.render());
     HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(text)
 }

@@ -12,16 +12,16 @@ use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 
 /// Time between two questions.
-const ASK_EVERY: Duration = Duration::from_millis(400);
+const PROBE_INTERVAL: Duration = Duration::from_millis(400);
 /// An answer that took longer is ignored: it says too little about the other clock.
-const ANSWER_WITHIN: Duration = Duration::from_millis(500);
+const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 /// Slower answers are reported: every message waits for one node at least. Between regions, an answer takes less.
 const SLOW: Duration = Duration::from_millis(150);
 /// Larger differences are reported, in milliseconds: people would see messages out of order.
-const OFF_MAX_MS: i64 = 2_000;
+const CLOCK_SKEW_MAX_MS: i64 = 2_000;
 
 /// What another node answered.
-struct Answer {
+struct ProbeResult {
     from: NodeId,
     took: Duration,
     /// How far this node's clock is ahead of the other; `None` when the answer took too long to say.
@@ -31,13 +31,13 @@ struct Answer {
 /// Compares this node with the others until it is gone.
 pub async fn watch(node: Weak<ClusterNode>) {
     let (mut clock, mut links) = (Debounce::after_one(), Debounce::after_two());
-    let mut ticks = tokio::time::interval(ASK_EVERY);
+    let mut ticks = tokio::time::interval(PROBE_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         ticks.tick().await;
         let Some(node) = node.upgrade() else { return };
-        let peers = node.transport.peers().into_iter().filter(|peer| node.hears(peer.node));
-        let answers: Vec<Answer> = join_all(peers.map(|peer| ask(&node, peer.node))).await;
+        let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
+        let answers: Vec<ProbeResult> = join_all(peers.map(|peer| ask(&node, peer.node))).await;
         let off = clock.measured(clock_warning(&answers), Instant::now());
         warnings::update(
             off,
@@ -45,7 +45,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
             "the clock is in sync with the other nodes again",
         );
         // A node that stopped meanwhile is no slow link.
-        let answers = answers.into_iter().filter(|answer| node.hears(answer.from)).collect();
+        let answers = answers.into_iter().filter(|answer| node.is_reachable(answer.from)).collect();
         let slow = links.measured(link_warning(node.me, answers), Instant::now());
         warnings::update(
             slow,
@@ -55,24 +55,24 @@ pub async fn watch(node: Weak<ClusterNode>) {
     }
 }
 
-async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> Answer {
+async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
     let (asked, asked_ms) = (Instant::now(), now_ms());
-    let theirs_ms = tokio::time::timeout(ANSWER_WITHIN, clock_of(node, peer)).await.ok().flatten();
+    let theirs_ms = tokio::time::timeout(PROBE_TIMEOUT, clock_of(node, peer)).await.ok().flatten();
     let took = asked.elapsed();
     let then_ms = asked_ms + took.as_millis() as u64 / 2;
-    Answer { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
+    ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
 }
 
-fn clock_warning(answers: &[Answer]) -> Option<Warning> {
+fn clock_warning(answers: &[ProbeResult]) -> Option<Warning> {
     let mut ahead: Vec<i64> = answers.iter().filter_map(|answer| answer.ahead_ms).chain([0]).collect();
-    let (ahead_ms, of_two) = (typical(&mut ahead), ahead.len() == 2);
+    let (ahead_ms, of_two) = (median_offset(&mut ahead), ahead.len() == 2);
     metrics::gauge!("chat_clock_ahead_seconds").set(ahead_ms as f64 / 1e3);
-    (ahead_ms.abs() > OFF_MAX_MS).then_some(Warning::Clock { ahead_ms, of_two })
+    (ahead_ms.abs() > CLOCK_SKEW_MAX_MS).then_some(Warning::Clock { ahead_ms, of_two })
 }
 
 /// Both ends of a link measure the same. The node with the lower number reports it.
-fn link_warning(me: NodeId, answers: Vec<Answer>) -> Option<Warning> {
-    let slow: Vec<Answer> = answers.into_iter().filter(|answer| answer.took > SLOW && answer.from > me).collect();
+fn link_warning(me: NodeId, answers: Vec<ProbeResult>) -> Option<Warning> {
+    let slow: Vec<ProbeResult> = answers.into_iter().filter(|answer| answer.took > SLOW && answer.from > me).collect();
     let answer_ms = slow.iter().map(|answer| answer.took.as_millis() as u64).max()?;
     Some(Warning::SlowLink { to: slow.into_iter().map(|answer| answer.from).collect(), answer_ms })
 }
@@ -83,7 +83,7 @@ fn difference(mine_ms: u64, theirs_ms: u64) -> i64 {
 }
 
 /// The median of how far this clock is ahead of each clock, itself included. With two nodes, the whole difference.
-fn typical(ahead_ms: &mut [i64]) -> i64 {
+fn median_offset(ahead_ms: &mut [i64]) -> i64 {
     ahead_ms.sort_unstable();
     match ahead_ms {
         [one, other] => *if *one == 0 { other } else { one },
@@ -99,14 +99,18 @@ mod tests {
     fn only_the_clock_that_is_off_is_called_wrong() {
         let off = 3 * 3_600_000;
         // Three nodes: as seen by the one with the wrong clock, and by another.
-        assert_eq!(typical(&mut [0, off, off + 3]), off);
-        assert_eq!(typical(&mut [0, 2, -off]), 0);
-        assert_eq!((typical(&mut [0, off]), typical(&mut [0, -off]), typical(&mut [0])), (off, -off, 0));
+        assert_eq!(median_offset(&mut [0, off, off + 3]), off);
+        assert_eq!(median_offset(&mut [0, 2, -off]), 0);
+        assert_eq!(
+            (median_offset(&mut [0, off]), median_offset(&mut [0, -off]), median_offset(&mut [0])),
+            (off, -off, 0)
+        );
     }
 
     #[test]
     fn a_slow_link_is_reported_by_one_of_its_ends() {
-        let answer = |node: u32, ms| Answer { from: NodeId(node), took: Duration::from_millis(ms), ahead_ms: None };
+        let answer =
+            |node: u32, ms| ProbeResult { from: NodeId(node), took: Duration::from_millis(ms), ahead_ms: None };
         let slow = |me: u32, answers| link_warning(NodeId(me), answers);
         let expected = Warning::SlowLink { to: vec![NodeId(2), NodeId(3)], answer_ms: 300 };
         assert_eq!(slow(1, vec![answer(2, 200), answer(3, 300), answer(4, 3)]), Some(expected));

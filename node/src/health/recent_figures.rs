@@ -1,5 +1,5 @@
 //! Keeps the figures of this node over the last ten minutes: sockets, messages, CPU, memory and disk.
-//! Invariant: there is one entry for every `EVERY`, and never more than `FIGURES_MAX`.
+//! Invariant: there is one entry for every `SAMPLE_INTERVAL`, and never more than `SAMPLES_MAX`.
 
 use crate::app::App;
 use actix_web::web::{self, Data};
@@ -12,9 +12,9 @@ use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
 /// Time between two entries.
-pub const EVERY: Duration = Duration::from_secs(5);
+pub const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// Entries of ten minutes.
-const FIGURES_MAX: usize = 120;
+const SAMPLES_MAX: usize = 120;
 /// The metric that measures the way of a message, from a send's last byte to its ack.
 const ACKS: &str = "chat_message_process_seconds_bucket{le=\"";
 /// The unit of CPU times in `/proc` on Linux.
@@ -45,12 +45,12 @@ pub struct NodeFigure {
 
 /// The last figures of this node, oldest first.
 #[derive(Default)]
-pub struct RecentFigures(Mutex<VecDeque<NodeFigure>>);
+pub struct RecentMetrics(Mutex<VecDeque<NodeFigure>>);
 
-impl RecentFigures {
+impl RecentMetrics {
     fn add(&self, figure: NodeFigure) {
         let mut all = self.0.lock();
-        if all.len() >= FIGURES_MAX {
+        if all.len() >= SAMPLES_MAX {
             all.pop_front();
         }
         all.push_back(figure);
@@ -63,7 +63,7 @@ impl RecentFigures {
 
 /// What the system says about this process and its disk.
 #[derive(Debug, Default)]
-struct SystemFigures {
+struct SystemMetrics {
     /// CPU time since the start.
     cpu: Duration,
     memory_bytes: u64,
@@ -71,13 +71,13 @@ struct SystemFigures {
     disk_bytes: Option<u64>,
 }
 
-impl SystemFigures {
+impl SystemMetrics {
     /// May wait for the disk.
-    fn read(data_dir: &Path) -> SystemFigures {
+    fn read(data_dir: &Path) -> SystemMetrics {
         let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let disk = disk_space(data_dir);
-        SystemFigures {
+        SystemMetrics {
             cpu: cpu_of(&stat),
             memory_bytes: memory_of(&status),
             disk_free_bytes: disk.map(|disk| disk.free_bytes),
@@ -120,11 +120,11 @@ pub async fn follow(app: Data<App>) {
     loop {
         let data_dir = app.cluster.data_dir().to_owned();
         // An error means that reading panicked. The next round tries again.
-        let system = web::block(move || SystemFigures::read(&data_dir)).await.unwrap_or_default();
+        let system = web::block(move || SystemMetrics::read(&data_dir)).await.unwrap_or_default();
         let (at, buckets) = (Instant::now(), buckets_of(&app.metrics.render()));
         if let Some((since, cpu, known)) = &before {
             let seconds = at.duration_since(*since).as_secs_f64().max(f64::MIN_POSITIVE);
-            let acks = grown(known, &buckets);
+            let acks = bucket_deltas(known, &buckets);
             let count = acks.last().map_or(0, |bucket| bucket.count);
             app.hub.figures.add(NodeFigure {
                 at_ms: now_ms(),
@@ -139,7 +139,7 @@ pub async fn follow(app: Data<App>) {
             });
         }
         before = Some((at, system.cpu, buckets));
-        actix_web::rt::time::sleep(EVERY).await;
+        actix_web::rt::time::sleep(SAMPLE_INTERVAL).await;
     }
 }
 
@@ -161,7 +161,7 @@ fn buckets_of(metrics: &str) -> Vec<Bucket> {
 }
 
 /// What was added to the buckets since.
-fn grown(before: &[Bucket], now: &[Bucket]) -> Vec<Bucket> {
+fn bucket_deltas(before: &[Bucket], now: &[Bucket]) -> Vec<Bucket> {
     let known = |at: usize| before.get(at).map_or(0, |bucket| bucket.count);
     let new = |(at, bucket): (usize, &Bucket)| Bucket { count: bucket.count.saturating_sub(known(at)), ..*bucket };
     now.iter().enumerate().map(new).collect()
@@ -203,10 +203,10 @@ mod tests {
         process.record(0.005);
         process.record(0.05);
         process.record(7.0);
-        let new = grown(&before, &buckets_of(&recorder.handle().render()));
+        let new = bucket_deltas(&before, &buckets_of(&recorder.handle().render()));
         assert_eq!(new.iter().map(|bucket| bucket.count).collect::<Vec<_>>(), [0, 1, 2, 3]);
         assert_eq!((new[0].bound_s, new[3].bound_s), (0.00005, f64::INFINITY));
-        assert_eq!(grown(&[], &before), before);
+        assert_eq!(bucket_deltas(&[], &before), before);
     }
 
     #[test]
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn the_system_tells_of_this_process_and_its_disk() {
-        let figures = SystemFigures::read(Path::new("/"));
+        let figures = SystemMetrics::read(Path::new("/"));
         assert!(figures.memory_bytes > 1 << 20, "{figures:?}");
         assert!(figures.disk_free_bytes.unwrap() <= figures.disk_bytes.unwrap(), "{figures:?}");
         let stat = "7 (a (b) c) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 9 0 100 1000 100";
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn the_oldest_figures_are_forgotten_after_ten_minutes() {
-        let figures = RecentFigures::default();
+        let figures = RecentMetrics::default();
         let figure = |at_ms| NodeFigure {
             at_ms,
             sockets: 0,
@@ -243,9 +243,9 @@ mod tests {
             disk_free_bytes: None,
             disk_bytes: None,
         };
-        (0..=FIGURES_MAX as u64).for_each(|at_ms| figures.add(figure(at_ms)));
+        (0..=SAMPLES_MAX as u64).for_each(|at_ms| figures.add(figure(at_ms)));
         let all = figures.all();
-        assert_eq!((all.len(), all[0].at_ms), (FIGURES_MAX, 1));
-        assert_eq!(EVERY * FIGURES_MAX as u32, Duration::from_secs(600));
+        assert_eq!((all.len(), all[0].at_ms), (SAMPLES_MAX, 1));
+        assert_eq!(SAMPLE_INTERVAL * SAMPLES_MAX as u32, Duration::from_secs(600));
     }
 }

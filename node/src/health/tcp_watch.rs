@@ -11,9 +11,9 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 /// Time between two looks.
-const LOOK_EVERY: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// Packets are counted over so many looks.
-const LOOKS: usize = 7;
+const WINDOW_SAMPLES: usize = 7;
 /// A smaller part of lost packets, in percent, delays hardly anybody.
 const LOST_PERCENT_MIN: u32 = 3;
 /// With fewer lost packets, their part says nothing.
@@ -21,15 +21,15 @@ const LOST_MIN: u32 = 3;
 /// So many connections of clients are watched. They speak for the others.
 const CLIENTS_MAX: usize = 100;
 /// A client that answered within this time is there.
-const HEARD_MS: u32 = 700;
+const RESPONSIVE_MS: u32 = 700;
 /// Phones fall asleep at any time. Clients that all answered this recently, and now do not, were cut off.
-const HEARD_BEFORE_MS: u32 = 5_000;
+const RECENTLY_ACTIVE_MS: u32 = 5_000;
 /// So many silent clients are no coincidence.
 const SILENT_MIN: usize = 3;
 /// After this long without a sign of any client, some are asked for one.
 const QUIET_MS: u32 = 400;
 /// So many are asked.
-const ASKED_MAX: usize = 5;
+const PINGS_MAX: usize = 5;
 
 /// How the link to each node was at the last looks.
 #[derive(Default)]
@@ -63,7 +63,7 @@ impl Sample {
         }
     }
 
-    fn look(&mut self, kernel: &Kernel) -> Vec<Connection> {
+    fn poll_connections(&mut self, kernel: &Kernel) -> Vec<Connection> {
         let mut found = Vec::new();
         self.clients.retain(|client| {
             let connection = kernel.connection(client.ends);
@@ -77,7 +77,7 @@ impl Sample {
     /// When nobody was heard for a moment, returns the clients to ping: otherwise the node would learn that they are cut off only when it has
     /// something to tell them. `found`: the connections of all clients, in their order.
     fn choose_to_ping(&mut self, found: &[Connection]) -> Vec<Weak<Socket>> {
-        let recent = |connection: &Connection| connection.spoke_ms < HEARD_BEFORE_MS;
+        let recent = |connection: &Connection| connection.spoke_ms < RECENTLY_ACTIVE_MS;
         let is_quiet = found.iter().all(|connection| connection.heard_ms >= QUIET_MS);
         if !is_quiet || found.iter().filter(|connection| recent(connection)).count() < SILENT_MIN {
             return Vec::new();
@@ -86,7 +86,7 @@ impl Sample {
         // Who has only answered the last ping is not asked again: phones must be able to fall asleep.
         let mut asked: Vec<_> = both.filter(|(client, now)| recent(now) && now.received > client.answered).collect();
         asked.sort_unstable_by_key(|(_, now)| now.spoke_ms);
-        asked.truncate(ASKED_MAX);
+        asked.truncate(PINGS_MAX);
         let ask = |(client, now): (&mut Client, &Connection)| {
             client.answered = now.received + 1;
             client.socket.clone()
@@ -113,15 +113,15 @@ pub async fn watch(node: Weak<ClusterNode>) {
     let (mut loss, mut silence) = (Debounce::after_one(), Debounce::after_one());
     let mut is_cut = false;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Some(node) = node.upgrade() else { return };
-        let peers = node.transport.peers().into_iter().filter(|peer| node.hears(peer.node));
+        let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
         let now = peers.filter_map(|peer| Some((peer.node, kernel.connection(peer.ends()?)?))).collect();
         let lossy = loss.measured(links.warning(now), Instant::now());
         warnings::update(lossy, |known| matches!(known, Warning::LossyLink { .. }), "packet loss has stopped");
         let (clients, asked) = {
             let mut sample = CLIENTS.lock();
-            let found = sample.look(&kernel);
+            let found = sample.poll_connections(&kernel);
             let asked = sample.choose_to_ping(&found);
             (found, asked)
         };
@@ -146,7 +146,7 @@ impl Links {
                 known.clear();
             }
             known.push_back(now);
-            if known.len() > LOOKS {
+            if known.len() > WINDOW_SAMPLES {
                 known.pop_front();
             }
             Some((node, lost_percent(*known.front()?, now)?))
@@ -166,9 +166,9 @@ fn lost_percent(then: Connection, now: Connection) -> Option<u32> {
 
 /// The network is cut when most clients that should answer have stopped at once. `is_cut`: it was already, so they may have been silent for longer.
 fn client_warning(clients: &[Connection], is_cut: bool) -> Option<Warning> {
-    let heard = clients.iter().filter(|client| client.heard_ms < HEARD_MS).count();
-    let before_ms = if is_cut { u32::MAX } else { HEARD_BEFORE_MS };
-    let is_silent = |client: &&Connection| client.is_stuck && (HEARD_MS..before_ms).contains(&client.heard_ms);
+    let heard = clients.iter().filter(|client| client.heard_ms < RESPONSIVE_MS).count();
+    let before_ms = if is_cut { u32::MAX } else { RECENTLY_ACTIVE_MS };
+    let is_silent = |client: &&Connection| client.is_stuck && (RESPONSIVE_MS..before_ms).contains(&client.heard_ms);
     let silent = clients.iter().filter(is_silent).count();
     (silent >= SILENT_MIN && silent > heard).then_some(Warning::SilentClients { clients: silent as u64 })
 }
@@ -209,7 +209,7 @@ mod tests {
         let answered = [spoke(450, 4), spoke(450, 5), spoke(450, 2)];
         assert_eq!(asked(&[&idle[..], &answered].concat()), 0, "they have only answered");
         assert_eq!(asked(&[&idle[..], &[spoke(450, 5)], &answered[1..]].concat()), 1, "one has said more");
-        assert_eq!(asked(&[spoke(500, 20); 9]), ASKED_MAX);
+        assert_eq!(asked(&[spoke(500, 20); 9]), PINGS_MAX);
     }
 
     #[test]

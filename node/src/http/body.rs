@@ -29,7 +29,7 @@ impl From<BodyError> for Problem {
 pub async fn clean_json(request: &mut ServiceRequest) -> Result<(), BodyError> {
     let Ok(body) = request.extract::<Bytes>().await else { return Err(BodyError::TooLarge) };
     let body = clean(body)?;
-    put_back(request, body);
+    restore_body(request, body);
     Ok(())
 }
 
@@ -45,7 +45,7 @@ pub fn clean(body: Bytes) -> Result<Bytes, BodyError> {
 }
 
 /// Lets the route read a body that was read before.
-pub fn put_back(request: &mut ServiceRequest, body: Bytes) {
+pub fn restore_body(request: &mut ServiceRequest, body: Bytes) {
     let (_, mut payload) = actix_http::h1::Payload::create(true);
     payload.unread_data(body);
     request.set_payload(Payload::from(payload));

@@ -18,7 +18,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 /// How long the last answer may take to reach a client whose connection ends.
-const DISCONNECT_WITHIN: Duration = Duration::from_secs(1);
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Starts the server. `connections`: the most that each thread accepts.
 /// # Errors
@@ -46,7 +46,7 @@ pub fn start(
                 async move { stops.notified().await }
             })
             .keep_alive(KEEP_ALIVE)
-            .client_disconnect_timeout(DISCONNECT_WITHIN)
+            .client_disconnect_timeout(DISCONNECT_TIMEOUT)
             .local_addr(address)
             .on_connect_ext(|client: &TcpStream, _| configure(client))
             .upgrade(sockets)
@@ -59,7 +59,7 @@ pub fn start(
 /// Sets up a new connection. It ends soon after the client has vanished, even if the network does not report it.
 fn configure(client: &TcpStream) {
     // With Nagle's algorithm a frame would wait until the client's kernel acknowledges the one before, which it delays by 40 ms or more.
-    let set = client.set_nodelay(true).and_then(|()| cluster::transport::end_untaken_after(client, UNTAKEN_MAX));
+    let set = client.set_nodelay(true).and_then(|()| cluster::transport::set_send_timeout(client, UNTAKEN_MAX));
     if let Err(error) = set {
         tracing::debug!(%error, "a client connection was already closed");
     }

@@ -2,7 +2,7 @@
 //! Invariant: a repetition under the same key and token gets the first answer, or learns why not.
 //! Source: the IETF draft "The Idempotency-Key HTTP Header Field". An answer that holds a secret is not stored.
 
-use super::body::put_back;
+use super::body::restore_body;
 use super::problem::{Problem, too_large};
 use super::route::{Content, Route};
 use crate::api::Caller;
@@ -56,7 +56,7 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
 ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
     if route.method.is_write() && !route.is_once && request.headers().contains_key(HEADER) {
         let view = View::of(&route.success.1);
-        return carry_out(app, (route.is_secret, view), bearer, request, next).await;
+        return execute_once(app, (route.is_secret, view), bearer, request, next).await;
     }
     next.call(request).await.map(ServiceResponse::map_into_boxed_body)
 }
@@ -64,7 +64,7 @@ pub async fn pass_on<A, B: MessageBody + 'static>(
 /// Carries out a write that has a key. `is_secret`: the answer holds a secret, so it is not stored. `bearer`: the hash of the caller's credential.
 /// # Errors
 /// Those of the routes.
-async fn carry_out<B: MessageBody + 'static>(
+async fn execute_once<B: MessageBody + 'static>(
     app: &Data<App>,
     (is_secret, view): (bool, Option<View>),
     bearer: &TokenHash,
@@ -76,13 +76,13 @@ async fn carry_out<B: MessageBody + 'static>(
         Err(problem) => return Ok(request.into_response(problem.error_response())),
     };
     let (key, holder) = match started {
-        Begun::Go { key, holder } => (key, holder),
-        Begun::Answered(answer) => {
+        BeginOutcome::Go { key, holder } => (key, holder),
+        BeginOutcome::Answered(answer) => {
             let body = match view {
-                Some(view) => seen_anew(app, view, answer.body).await,
+                Some(view) => refresh_view(app, view, answer.body).await,
                 None => answer.body,
             };
-            return Ok(request.into_response(again(OnceAnswer { body, ..answer })));
+            return Ok(request.into_response(replay_response(OnceAnswer { body, ..answer })));
         }
     };
     let (request, response) = match next.call(request).await {
@@ -122,19 +122,19 @@ async fn carry_out<B: MessageBody + 'static>(
 
 /// What is stored of a conversation's view: only its id, so that nothing of the visitor stays here after an erasure.
 fn id_of_view(view: &str) -> String {
-    let read: Option<OfView> = serde_json::from_str(view).ok();
+    let read: Option<StoredViewId> = serde_json::from_str(view).ok();
     read.and_then(|id| serde_json::to_string(&id).ok()).unwrap_or_default()
 }
 
 #[derive(serde::Serialize, serde::Deserialize)]
-struct OfView {
+struct StoredViewId {
     session: SessionId,
 }
 
 /// The current view of the stored conversation, or only its id when it cannot be read.
-async fn seen_anew(app: &Data<App>, view: View, kept: Option<String>) -> Option<String> {
+async fn refresh_view(app: &Data<App>, view: View, kept: Option<String>) -> Option<String> {
     let kept = kept?;
-    let Ok(OfView { session }) = serde_json::from_str(&kept) else { return Some(kept) };
+    let Ok(StoredViewId { session }) = serde_json::from_str(&kept) else { return Some(kept) };
     let Ok(now) = crate::calls::sessions::of(app, session).await else { return Some(kept) };
     let text = match view {
         View::OfSite => serde_json::to_string(&now.shown),
@@ -154,40 +154,40 @@ pub fn key_of(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     value.to_str().ok().filter(is_key).map(Some).ok_or_else(wrong)
 }
 
-enum Begun {
+enum BeginOutcome {
     Go { key: TokenHash, holder: u128 },
     Answered(OnceAnswer),
 }
 
-async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest) -> Result<Begun, Problem> {
+async fn begin(app: &Data<App>, bearer: &TokenHash, request: &mut ServiceRequest) -> Result<BeginOutcome, Problem> {
     let text = key_of(request.headers())?.unwrap_or_default();
     let site = request.extensions().get::<Caller>().map_or(SiteId(0), |caller| caller.site);
     let key = hash(&[bearer, text.as_bytes()]);
     // A write that began before version 2 is stored under the plain hash of its key.
-    let has_share = |state: &MetaState| state.version() >= 2 && !state.knows_write(&key);
+    let has_share = |state: &MetaState| state.version() >= 2 && !state.has_idempotency_key(&key);
     let key = if app.cluster.with_meta(has_share) == Some(true) { of_site(site, key) } else { key };
     let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
     let what = request.uri().path_and_query().map_or("", |path| path.as_str());
     let fingerprint = hash(&[request.method().as_str().as_bytes(), b" ", what.as_bytes(), b"\n", &body]);
-    put_back(request, body);
+    restore_body(request, body);
     let mut holder = [0; 16];
     getrandom::fill(&mut holder).map_err(|_| Problem::fault("failed to generate random bytes"))?;
     let holder = u128::from_le_bytes(holder);
     match propose(app, MetaCommand::BeginOnce { key, request: fingerprint, holder }).await? {
-        MetaReply::Once(OnceState::Go) => Ok(Begun::Go { key, holder }),
+        MetaReply::Once(OnceState::Go) => Ok(BeginOutcome::Go { key, holder }),
         MetaReply::Once(OnceState::Held) => {
             Err(Problem::conflict("a request with this Idempotency-Key is already in progress").of_kind("in-progress"))
         }
         MetaReply::Once(OnceState::Other) => {
             Err(Problem::refused("this Idempotency-Key was already used for a different request").of_kind("key-reused"))
         }
-        MetaReply::Once(OnceState::Answered(answer)) => Ok(Begun::Answered(answer)),
+        MetaReply::Once(OnceState::Answered(answer)) => Ok(BeginOutcome::Answered(answer)),
         _ => Err(unexpected()),
     }
 }
 
 /// Answers a repetition with the first answer.
-fn again(answer: OnceAnswer) -> HttpResponse {
+fn replay_response(answer: OnceAnswer) -> HttpResponse {
     let Some(body) = answer.body else {
         let detail = "this request already succeeded, and its secret is returned only once: revoke \
             what it created and create a new one";
@@ -233,9 +233,9 @@ mod tests {
 
     #[test]
     fn a_secret_is_not_told_again() {
-        let response = again(OnceAnswer { status: 200, body: None });
+        let response = replay_response(OnceAnswer { status: 200, body: None });
         assert_eq!(response.status().as_u16(), 409);
-        let response = again(OnceAnswer { status: 422, body: Some("{}".into()) });
+        let response = replay_response(OnceAnswer { status: 422, body: Some("{}".into()) });
         assert_eq!(response.headers().get("content-type").unwrap(), super::super::problem::PROBLEM_JSON);
     }
 }

@@ -41,7 +41,7 @@ pub fn of_table<A>(title: &str, about: &str, table: &[Route<A>], needs: impl Fn(
         paths = paths.path(route.path, item);
     }
     let mut components: Components = components.build();
-    open_where_others_hold_it(&mut components);
+    relax_all_of_parts(&mut components);
     components
         .add_security_scheme("bearer", SecurityScheme::Http(HttpBuilder::new().scheme(HttpAuthScheme::Bearer).build()));
     OpenApiBuilder::new()
@@ -61,7 +61,7 @@ pub fn words(table: impl ExactSizeIterator<Item = &'static str>, items_min: usiz
 }
 
 /// A schema that refuses unknown fields would refuse the fields of the other parts of an `allOf`. Such a part is replaced by a copy that accepts them.
-fn open_where_others_hold_it(components: &mut Components) {
+fn relax_all_of_parts(components: &mut Components) {
     let known = components.schemas.clone();
     for schema in components.schemas.values_mut() {
         let RefOr::T(Schema::AllOf(all)) = schema else { continue };
@@ -101,7 +101,7 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
     for parameter in &route.query {
         operation = operation.parameter(parameter.clone());
     }
-    if route.knows_repetitions() {
+    if route.supports_idempotency_key() {
         operation = operation.parameter(key_parameter());
     }
     if route.has_file {
@@ -132,7 +132,7 @@ fn operation<A>(route: &Route<A>, needs: String) -> OperationBuilder {
     operation = operation.response(status.to_string(), success.build());
     for status in route.refusals() {
         let content = Content::new(Some(Ref::from_schema_name(Problem::name())));
-        let mut refusal = ResponseBuilder::new().description(meaning(status)).content(PROBLEM_JSON, content);
+        let mut refusal = ResponseBuilder::new().description(status_description(status)).content(PROBLEM_JSON, content);
         if status == 503 {
             let seconds = ObjectBuilder::new().schema_type(SchemaType::new(Type::Integer)).minimum(Some(1)).build();
             refusal = refusal.header("Retry-After", HeaderBuilder::new().schema(Some(seconds)).build());
@@ -146,7 +146,7 @@ fn reference(shape: &Shape) -> Ref {
     Ref::from_schema_name(&shape.name)
 }
 
-fn meaning(status: u16) -> &'static str {
+fn status_description(status: u16) -> &'static str {
     match status {
         400 => "The request is malformed",
         401 => "The token is missing or invalid",

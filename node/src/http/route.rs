@@ -226,7 +226,7 @@ impl<A> Route<A> {
     }
 
     /// Whether a repetition under the same `Idempotency-Key` gets the first answer.
-    pub fn knows_repetitions(&self) -> bool {
+    pub fn supports_idempotency_key(&self) -> bool {
         self.method.is_write() && (self.refuses.is_none() || self.is_once)
     }
 
@@ -312,7 +312,7 @@ pub fn role_name(role: Role) -> &'static str {
 
 /// For tests: checks that the guide has a table row for each route. `cells` writes the middle cells of a row.
 #[cfg(test)]
-pub fn guide_holds<A>(guide: &str, table: &[Route<A>], cells: impl Fn(&Route<A>) -> String) {
+pub fn assert_routes_documented<A>(guide: &str, table: &[Route<A>], cells: impl Fn(&Route<A>) -> String) {
     let row = |route: &Route<A>| {
         let refusals: Vec<String> = route.refusals().iter().map(u16::to_string).collect();
         let (method, success) = (route.method.name(), route.success.0);
@@ -325,7 +325,7 @@ pub fn guide_holds<A>(guide: &str, table: &[Route<A>], cells: impl Fn(&Route<A>)
 
 /// For tests: checks that each schema name stands for one schema. Of two, one would replace the other in the document.
 #[cfg(test)]
-pub fn names_are_of_one_form<A>(table: &[Route<A>]) {
+pub fn assert_unique_schema_names<A>(table: &[Route<A>]) {
     let mut known: std::collections::BTreeMap<&str, String> = std::collections::BTreeMap::new();
     for route in table {
         let told = if let Content::Json(shape) = &route.success.1 { Some(shape.as_ref()) } else { None };

@@ -27,7 +27,7 @@ const READ_BYTES: usize = 32 << 10;
 /// While this many bytes wait for the client, the route is not asked for more.
 const WAITING_BYTES_MAX: usize = 32 << 10;
 /// How long a client may take to close its side after the last byte.
-const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 thread_local! {
     static READ: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into_boxed_slice());
@@ -57,7 +57,7 @@ where
     };
     // An error means that the client has gone. The route learns of it because its body is dropped.
     if answer(&client, response, codec, write_buf).await.is_ok() {
-        let _ = tokio::time::timeout(CLOSED_WITHIN, close(&client)).await;
+        let _ = tokio::time::timeout(CLOSE_TIMEOUT, close(&client)).await;
     }
     Ok(())
 }

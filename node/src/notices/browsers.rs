@@ -59,14 +59,14 @@ pub fn login_text(token: &TokenHash) -> String {
 
 /// What a site keeps for notices.
 #[derive(Default)]
-pub struct Kept {
+pub struct PushSettings {
     pub key: Option<SiteKey>,
     pub browsers: Vec<Browser>,
 }
 
-impl Kept {
-    fn of(items: Vec<Item>) -> Kept {
-        let mut kept = Kept::default();
+impl PushSettings {
+    fn of(items: Vec<Item>) -> PushSettings {
+        let mut kept = PushSettings::default();
         for Item { name, text } in items {
             if name == KEY {
                 kept.key = SiteKey::parse(&text);
@@ -92,10 +92,10 @@ impl Kept {
 }
 
 /// Reads what a site keeps. `None`: the shard of its desk has no leader.
-pub async fn read(node: &ClusterNode, site: SiteId) -> Option<Kept> {
+pub async fn read(node: &ClusterNode, site: SiteId) -> Option<PushSettings> {
     let shard = node.router.shard_of(Target::Desk(site));
     match node.router.call(shard, ShardCall::Resources { site, kind: ItemKind::PushSubscription }).await {
-        ShardReply::Resources(items) => Some(Kept::of(items)),
+        ShardReply::Resources(items) => Some(PushSettings::of(items)),
         _ => None,
     }
 }
@@ -169,7 +169,7 @@ pub fn agents_here(node: &ClusterNode) -> Vec<AgentId> {
             continue;
         }
         let Ok(items) = shard.peek(|state, rows| state.items(rows, site, ItemKind::PushSubscription)) else { continue };
-        for browser in Kept::of(items).browsers {
+        for browser in PushSettings::of(items).browsers {
             if node.with_meta(|state| browser.is_ended_in(state)) == Some(true) {
                 shard.propose(&change(site, browser.name(), None), ReplyTo::Nobody);
             } else {
@@ -201,7 +201,7 @@ mod tests {
     #[test]
     fn an_eleventh_browser_takes_the_place_of_the_oldest() {
         let ten = (1..=10).rev().map(|login| browser(1, login, &login.to_string()));
-        let kept = Kept { key: None, browsers: ten.chain([browser(2, 0, "theirs")]).collect() };
+        let kept = PushSettings { key: None, browsers: ten.chain([browser(2, 0, "theirs")]).collect() };
         let logins = |new: &Browser| kept.replaced_by(new).into_iter().map(|known| known.since_ms).collect::<Vec<_>>();
         assert_eq!(logins(&browser(1, 11, "new")), [1]);
         assert!(logins(&browser(1, 5, "new")).is_empty(), "the same login has another address");
@@ -218,7 +218,7 @@ mod tests {
             item("a1.later".into(), r#"{"form":"of a later version"}"#.into()),
             item(KEY.into(), text),
         ];
-        let kept = Kept::of(items);
+        let kept = PushSettings::of(items);
         assert!(kept.browsers == [one] && kept.key.is_some());
     }
 }

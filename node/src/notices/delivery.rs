@@ -1,10 +1,10 @@
 //! Sends notices to the push services of the agents' browsers.
-//! Invariant: an agent is told of a conversation at most once in `QUIET`, and no text is logged or sent unencrypted.
+//! Invariant: an agent is told of a conversation at most once in `COOLDOWN`, and no text is logged or sent unencrypted.
 
 use super::browsers::{self, Browser};
 use super::encryption::BrowserKeys;
-use super::events::{self, Happened, Kind, Notice, Offers};
-use super::is_at_work;
+use super::events::{self, Activity, Kind, Notice, Offers};
+use super::is_agent_active;
 use super::signature::SiteKey;
 use crate::calls::ask::{Ask, ask_leader};
 use crate::push::Hub;
@@ -26,11 +26,11 @@ use std::time::{Duration, Instant};
 use tokio::sync::Semaphore;
 
 /// After a notice, an agent hears nothing more of the same conversation for this time.
-const QUIET: Duration = Duration::from_secs(30);
+const COOLDOWN: Duration = Duration::from_secs(30);
 /// Conversations for which that is remembered. While there are more, nobody is told of them.
-const TOLD_MAX: usize = 10_000;
+const COOLDOWNS_MAX: usize = 10_000;
 /// Notices that are prepared and sent at the same time. Further ones are dropped.
-const UNDER_WAY_MAX: usize = 64;
+const IN_FLIGHT_MAX: usize = 64;
 /// How often a push service is asked, and the pause in between.
 const ATTEMPTS_MAX: u32 = 3;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -63,16 +63,16 @@ struct Sender {
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
     let taken = hub.upgrade().and_then(|hub| hub.notices.queue.lock().take());
     let Some(mut queue) = taken else { return };
-    let places = Arc::new(Semaphore::new(UNDER_WAY_MAX));
+    let places = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let (clients, told) = (Mutex::default(), Mutex::default());
     let sender = Arc::new(Sender { allowed, clients, contact, told, places });
     let mut offers = Offers::default();
     while let Some(happened) = queue.recv().await {
         let Some(hub) = hub.upgrade() else { return };
         let notices = match happened {
-            Happened::Event { shard, session, event } => events::of_event(&shard, session, &event),
-            Happened::Seat { shard, agent } => events::of_seat(&shard, agent, &mut offers),
-            Happened::LoggedOut { shard, agent } => {
+            Activity::Event { shard, session, event } => events::of_event(&shard, session, &event),
+            Activity::Seat { shard, agent } => events::of_seat(&shard, agent, &mut offers),
+            Activity::LoggedOut { shard, agent } => {
                 if let Ok(Some(view)) = shard.peek(|state, rows| state.agent(rows, agent)) {
                     clean_up(&hub, view.site, agent);
                 }
@@ -101,41 +101,41 @@ fn count(result: &'static str) {
 
 impl Sender {
     fn begin(self: &Arc<Self>, hub: &Arc<Hub>, notice: Notice) {
-        if self.is_quiet(&notice) {
+        if self.is_in_cooldown(&notice) {
             return;
         }
         let Some(node) = hub.node() else { return };
         let Ok(place) = self.places.clone().try_acquire_owned() else { return count("dropped") };
         let (sender, tasks) = (self.clone(), hub.clone());
         hub.spawn(async move {
-            sender.tell(&tasks, &node, notice).await;
+            sender.notify_agent(&tasks, &node, notice).await;
             drop(place);
         });
     }
 
-    fn is_quiet(&self, notice: &Notice) -> bool {
-        self.told.lock().get(&(notice.agent, notice.session)).is_some_and(|at| at.elapsed() < QUIET)
+    fn is_in_cooldown(&self, notice: &Notice) -> bool {
+        self.told.lock().get(&(notice.agent, notice.session)).is_some_and(|at| at.elapsed() < COOLDOWN)
     }
 
-    /// True for one notice of a conversation in `QUIET`.
+    /// True for one notice of a conversation in `COOLDOWN`.
     fn claim(&self, notice: &Notice) -> bool {
         let mut told = self.told.lock();
         let key = (notice.agent, notice.session);
-        if told.get(&key).is_some_and(|at| at.elapsed() < QUIET) {
+        if told.get(&key).is_some_and(|at| at.elapsed() < COOLDOWN) {
             return false;
         }
-        if told.len() >= TOLD_MAX {
-            told.retain(|_, at| at.elapsed() < QUIET);
+        if told.len() >= COOLDOWNS_MAX {
+            told.retain(|_, at| at.elapsed() < COOLDOWN);
         }
-        let has_room = told.len() < TOLD_MAX;
+        let has_room = told.len() < COOLDOWNS_MAX;
         if has_room {
             told.insert(key, Instant::now());
         }
         has_room
     }
 
-    async fn tell(&self, hub: &Hub, node: &Arc<ClusterNode>, notice: Notice) {
-        if is_at_work(node, notice.agent).await {
+    async fn notify_agent(&self, hub: &Hub, node: &Arc<ClusterNode>, notice: Notice) {
+        if is_agent_active(node, notice.agent).await {
             return;
         }
         let Some(kept) = browsers::read(node, notice.site).await else { return count("failed") };
@@ -220,13 +220,13 @@ async fn payload(node: &ClusterNode, notice: &Notice) -> Vec<u8> {
     let found: Option<Lines> = ask_leader(node, node.router.shard_of(Target::Session(notice.session)), &ask).await;
     let line = found.and_then(|found| found.lines.into_iter().next());
     let (name, last) = line.map(|line| (line.name, line.text)).unwrap_or_default();
-    let name = name.map(|name| beginning(&name, NAME_CHARS_MAX));
-    let text = beginning(notice.text.as_deref().unwrap_or(&last), TEXT_CHARS_MAX);
+    let name = name.map(|name| truncated(&name, NAME_CHARS_MAX));
+    let text = truncated(notice.text.as_deref().unwrap_or(&last), TEXT_CHARS_MAX);
     let payload = Payload { kind: notice.kind, session: notice.session, name: name.as_deref(), text: &text };
     serde_json::to_vec(&payload).expect("a notice is plain data")
 }
 
-fn beginning(text: &str, chars_max: usize) -> String {
+fn truncated(text: &str, chars_max: usize) -> String {
     text.chars().take(chars_max).collect()
 }
 
@@ -250,8 +250,8 @@ mod tests {
             kind: Kind::Message,
             text: None,
         };
-        assert!(!sender.is_quiet(&notice(1, 1)) && sender.claim(&notice(1, 1)));
-        assert!(sender.is_quiet(&notice(1, 1)) && !sender.claim(&notice(1, 1)));
+        assert!(!sender.is_in_cooldown(&notice(1, 1)) && sender.claim(&notice(1, 1)));
+        assert!(sender.is_in_cooldown(&notice(1, 1)) && !sender.claim(&notice(1, 1)));
         assert!(sender.claim(&notice(1, 2)) && sender.claim(&notice(2, 1)));
     }
 

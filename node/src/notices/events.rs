@@ -11,7 +11,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 /// Something of which an agent may have to be told.
-pub enum Happened {
+pub enum Activity {
     Event {
         shard: Arc<Shard>,
         session: SessionId,
@@ -48,9 +48,9 @@ pub struct Notice {
     pub text: Option<String>,
 }
 
-impl Happened {
+impl Activity {
     /// `None`: nobody is told of it. `wants`: whether the agent allows notices.
-    pub fn of(shard: &Arc<Shard>, effect: &Effect, wants: impl Fn(AgentId) -> bool) -> Option<Happened> {
+    pub fn of(shard: &Arc<Shard>, effect: &Effect, wants: impl Fn(AgentId) -> bool) -> Option<Activity> {
         let shard = || shard.clone();
         match effect {
             Effect::Event { session, event } => {
@@ -62,13 +62,13 @@ impl Happened {
                     }
                     _ => false,
                 };
-                is_told.then(|| Happened::Event { shard: shard(), session: *session, event: event.clone() })
+                is_told.then(|| Activity::Event { shard: shard(), session: *session, event: event.clone() })
             }
             Effect::AgentSessions { agent, .. } if wants(*agent) => {
-                Some(Happened::Seat { shard: shard(), agent: *agent })
+                Some(Activity::Seat { shard: shard(), agent: *agent })
             }
             Effect::AgentLoggedOut { agent, .. } if wants(*agent) => {
-                Some(Happened::LoggedOut { shard: shard(), agent: *agent })
+                Some(Activity::LoggedOut { shard: shard(), agent: *agent })
             }
             _ => None,
         }
@@ -84,7 +84,7 @@ pub struct Offers {
 
 impl Offers {
     /// The sessions that are newly offered. `open`: session and number of each offer to the agent.
-    fn news(&mut self, agent: AgentId, open: &[(SessionId, u64)]) -> Vec<SessionId> {
+    fn new_offers(&mut self, agent: AgentId, open: &[(SessionId, u64)]) -> Vec<SessionId> {
         let numbers: Vec<u64> = open.iter().map(|(_, number)| *number).collect();
         let before = if numbers.is_empty() { self.told.remove(&agent) } else { self.told.insert(agent, numbers) };
         let before = before.unwrap_or_default();
@@ -116,7 +116,7 @@ pub fn of_seat(shard: &Shard, agent: AgentId, offers: &mut Offers) -> Vec<Notice
     let Ok(Some(view)) = shard.peek(|state, rows| state.agent(rows, agent)) else { return Vec::new() };
     let open: Vec<(SessionId, u64)> = view.offers.iter().map(|(session, number, _)| (*session, *number)).collect();
     let notice = |session| Notice { site: view.site, agent, session, kind: Kind::Offer, text: None };
-    offers.news(agent, &open).into_iter().map(notice).collect()
+    offers.new_offers(agent, &open).into_iter().map(notice).collect()
 }
 
 #[cfg(test)]
@@ -127,11 +127,11 @@ mod tests {
     fn an_offer_is_told_once_and_again_when_it_is_a_new_one() {
         let mut offers = Offers::default();
         let (ann, one, two) = (AgentId(1), SessionId(1), SessionId(2));
-        assert_eq!(offers.news(ann, &[(one, 1)]), [one]);
-        assert_eq!(offers.news(ann, &[(one, 1), (two, 2)]), [two]);
-        assert_eq!(offers.news(AgentId(2), &[(one, 3)]), [one]);
-        assert!(offers.news(ann, &[(one, 1)]).is_empty());
-        assert_eq!(offers.news(ann, &[(one, 4)]), [one]);
-        assert!(offers.news(ann, &[]).is_empty() && !offers.told.contains_key(&ann));
+        assert_eq!(offers.new_offers(ann, &[(one, 1)]), [one]);
+        assert_eq!(offers.new_offers(ann, &[(one, 1), (two, 2)]), [two]);
+        assert_eq!(offers.new_offers(AgentId(2), &[(one, 3)]), [one]);
+        assert!(offers.new_offers(ann, &[(one, 1)]).is_empty());
+        assert_eq!(offers.new_offers(ann, &[(one, 4)]), [one]);
+        assert!(offers.new_offers(ann, &[]).is_empty() && !offers.told.contains_key(&ann));
     }
 }

@@ -20,7 +20,7 @@ use crate::push::Hub;
 use chat::Effect;
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
-use events::Happened;
+use events::Activity;
 use parking_lot::{Mutex, RwLock};
 use proto::ids::AgentId;
 use proto::model::resources::ItemKind;
@@ -32,13 +32,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
 /// What has happened and was not looked at yet. Above it, agents are not told.
-const HAPPENED_MAX: usize = 10_000;
+const ACTIVITY_QUEUE_MAX: usize = 10_000;
 /// How often the other nodes are asked who allows notices. An agent who allows them is also told to all nodes at once.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// An agent who did something in this time, and has a page open, has it in front.
-const AT_WORK: Duration = Duration::from_secs(30);
+const ACTIVE_WITHIN: Duration = Duration::from_secs(30);
 /// Agents whose last act a node remembers.
-const ACTED_MAX: usize = 10_000;
+const ACTIVE_AGENTS_MAX: usize = 10_000;
 
 /// What a node knows of the agents who allow notices.
 pub struct Notices {
@@ -47,13 +47,13 @@ pub struct Notices {
     wanted: RwLock<HashSet<AgentId>>,
     /// When an agent last did something at this node.
     acted: Mutex<HashMap<AgentId, Instant>>,
-    happened: mpsc::Sender<Happened>,
-    queue: Mutex<Option<mpsc::Receiver<Happened>>>,
+    happened: mpsc::Sender<Activity>,
+    queue: Mutex<Option<mpsc::Receiver<Activity>>>,
 }
 
 impl Default for Notices {
     fn default() -> Notices {
-        let (happened, queue) = mpsc::channel(HAPPENED_MAX);
+        let (happened, queue) = mpsc::channel(ACTIVITY_QUEUE_MAX);
         Notices {
             is_wanted: AtomicBool::new(false),
             wanted: RwLock::default(),
@@ -88,7 +88,7 @@ impl Notices {
         if !self.is_wanted.load(Ordering::Relaxed) {
             return;
         }
-        if let Some(happened) = Happened::of(shard, effect, |agent| self.wants(agent))
+        if let Some(happened) = Activity::of(shard, effect, |agent| self.wants(agent))
             && self.happened.try_send(happened).is_err()
         {
             metrics::counter!("chat_push_notices_total", "result" => "dropped").increment(1);
@@ -101,10 +101,10 @@ impl Notices {
             return;
         }
         let mut acted = self.acted.lock();
-        if acted.len() >= ACTED_MAX {
-            acted.retain(|_, at| at.elapsed() < AT_WORK);
+        if acted.len() >= ACTIVE_AGENTS_MAX {
+            acted.retain(|_, at| at.elapsed() < ACTIVE_WITHIN);
         }
-        if acted.len() < ACTED_MAX || acted.contains_key(&agent) {
+        if acted.len() < ACTIVE_AGENTS_MAX || acted.contains_key(&agent) {
             acted.insert(agent, Instant::now());
         }
     }
@@ -120,13 +120,13 @@ pub struct AtWork {
 }
 
 /// What this node knows of an agent at work.
-pub fn at_work_here(hub: &Hub, agent: AgentId) -> AtWork {
-    let acted = hub.notices.acted.lock().get(&agent).is_some_and(|at| at.elapsed() < AT_WORK);
+pub fn local_activity(hub: &Hub, agent: AgentId) -> AtWork {
+    let acted = hub.notices.acted.lock().get(&agent).is_some_and(|at| at.elapsed() < ACTIVE_WITHIN);
     AtWork { has_page: hub.has_agent(agent), acted }
 }
 
 /// Whether the agent has a page in front, at whichever node. A node that does not answer has none.
-async fn is_at_work(node: &ClusterNode, agent: AgentId) -> bool {
+async fn is_agent_active(node: &ClusterNode, agent: AgentId) -> bool {
     let told: Vec<AtWork> = ask_every_node(node, &Ask::AtWork { agent }).await;
     told.iter().any(|at| at.has_page) && told.iter().any(|at| at.acted)
 }
@@ -134,7 +134,7 @@ async fn is_at_work(node: &ClusterNode, agent: AgentId) -> bool {
 /// Learns from the leaders of desks who allows notices, until the node is gone.
 pub async fn learn(hub: Weak<Hub>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         if node.version() < ItemKind::PushSubscription.version() {

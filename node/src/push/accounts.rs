@@ -16,24 +16,24 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 /// The sockets are checked at least this often, also when the meta group's state has not changed.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How often the shards are asked whether a login has expired while its sockets were open.
 const AGE_LOOK_EVERY: Duration = Duration::from_secs(3_600);
 
 /// What the account allows one socket.
 enum Verdict {
-    Stays,
+    Allowed,
     /// The agent is no longer a supervisor: the socket stops watching other agents' conversations.
-    WatchesNobody,
-    Ends,
+    StopWatching,
+    Disconnect,
 }
 
-fn judge(state: &MetaState, agent: AgentId, generation: u32) -> Verdict {
+fn access_of(state: &MetaState, agent: AgentId, generation: u32) -> Verdict {
     match state.logged_in(agent, generation).map(|row| row.role) {
-        None | Some(AgentRole::Viewer) => Verdict::Ends,
-        Some(AgentRole::Agent) => Verdict::WatchesNobody,
-        Some(AgentRole::Supervisor | AgentRole::Admin | AgentRole::Owner) => Verdict::Stays,
+        None | Some(AgentRole::Viewer) => Verdict::Disconnect,
+        Some(AgentRole::Agent) => Verdict::StopWatching,
+        Some(AgentRole::Supervisor | AgentRole::Admin | AgentRole::Owner) => Verdict::Allowed,
     }
 }
 
@@ -50,9 +50,9 @@ pub async fn watch_accounts(hub: Weak<Hub>) {
         let changes = node.watch_meta();
         let sockets = here.sockets_of_agents();
         for (agent, socket) in sockets {
-            here.judge_socket(&node, agent, &socket);
+            here.check_socket(&node, agent, &socket);
         }
-        here.judge_visitors(&node, &mut seen);
+        here.check_visitor_sockets(&node, &mut seen);
         if ages_seen.elapsed() >= AGE_LOOK_EVERY {
             ages_seen = Instant::now();
             let agents: BTreeSet<AgentId> = here.sockets_of_agents().into_iter().map(|(agent, _)| agent).collect();
@@ -65,8 +65,8 @@ pub async fn watch_accounts(hub: Weak<Hub>) {
         }
         drop((here, node));
         match changes {
-            Some(mut changes) => drop(tokio::time::timeout(LOOK_EVERY, changes.changed()).await),
-            None => tokio::time::sleep(LOOK_EVERY).await,
+            Some(mut changes) => drop(tokio::time::timeout(CHECK_INTERVAL, changes.changed()).await),
+            None => tokio::time::sleep(CHECK_INTERVAL).await,
         }
     }
 }
@@ -79,13 +79,13 @@ impl Hub {
     }
 
     /// Closes an agent's socket, or ends what it watches, if the account no longer allows it.
-    pub(crate) fn judge_socket(self: &Arc<Self>, node: &ClusterNode, agent: AgentId, socket: &Arc<Socket>) {
+    pub(crate) fn check_socket(self: &Arc<Self>, node: &ClusterNode, agent: AgentId, socket: &Arc<Socket>) {
         let Some((_, generation)) = socket.with(|state| state.login) else { return };
-        let Some(verdict) = node.with_meta(|state| judge(state, agent, generation)) else { return };
+        let Some(verdict) = node.with_meta(|state| access_of(state, agent, generation)) else { return };
         match verdict {
-            Verdict::Stays => {}
-            Verdict::WatchesNobody => stop_watching(socket, agent),
-            Verdict::Ends => self.end_login(socket),
+            Verdict::Allowed => {}
+            Verdict::StopWatching => stop_watching(socket, agent),
+            Verdict::Disconnect => self.end_login(socket),
         }
     }
 

@@ -9,12 +9,12 @@ use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
 /// Open sockets of one token, i.e. the tabs of one visitor or agent.
-const OF_TOKEN_MAX: usize = 16;
+const PER_TOKEN_MAX: usize = 16;
 /// Sockets without a hello from one public address. A real client sends its hello within a round trip.
-const NEW_OF_ADDRESS_MAX: usize = 128;
+const PENDING_PER_ADDRESS_MAX: usize = 128;
 /// A new socket may replace the oldest one of its token only this often. Otherwise too many tabs that reconnect would replace each
 /// other for ever.
-const GIVES_WAY_EVERY: Duration = Duration::from_secs(60);
+const EVICTION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The sockets that a node has open.
 #[derive(Debug, Default)]
@@ -56,17 +56,17 @@ pub struct SocketLimits {
 
 /// The answer to a socket that has said hello.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Introduced {
+pub(super) enum HelloAdmission {
     Taken,
     /// Accepted; the socket with this number must be closed for it.
-    InPlaceOf(u64),
+    Replaces(u64),
     /// The token has too many sockets; try again after this time.
     TooMany(Duration),
 }
 
 impl Admission {
     /// When sockets without a hello hold all of their places, stops counting the oldest one and returns it. The caller must close it.
-    pub fn make_room(&mut self, address: Option<IpAddr>, limits: SocketLimits) -> Option<u64> {
+    pub fn evict_pending(&mut self, address: Option<IpAddr>, limits: SocketLimits) -> Option<u64> {
         let is_needed = self.is_crowded(limits) && self.has_room_for(address.and_then(public_network), limits);
         let oldest = self.new.first().copied().filter(|_| is_needed)?;
         self.close(oldest);
@@ -95,24 +95,24 @@ impl Admission {
 
     fn has_room_for(&self, network: Option<IpAddr>, limits: SocketLimits) -> bool {
         let counts = network.and_then(|network| self.networks.get(&network)).copied().unwrap_or_default();
-        counts.all < limits.of_address && counts.new < NEW_OF_ADDRESS_MAX
+        counts.all < limits.of_address && counts.new < PENDING_PER_ADDRESS_MAX
     }
 
     /// Counts the socket for its token, after a hello with a valid token.
-    pub fn introduce(&mut self, number: u64, token: &TokenHash, now: Instant) -> Introduced {
+    pub fn register_token(&mut self, number: u64, token: &TokenHash, now: Instant) -> HelloAdmission {
         let token = token.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
         let Some(entry) = self.open.get_mut(&number).filter(|entry| entry.token.is_none()) else {
-            return Introduced::Taken;
+            return HelloAdmission::Taken;
         };
         let tabs = self.tokens.entry(token).or_default();
-        let mut introduced = Introduced::Taken;
-        if tabs.numbers.len() >= OF_TOKEN_MAX {
+        let mut introduced = HelloAdmission::Taken;
+        if tabs.numbers.len() >= PER_TOKEN_MAX {
             let age = tabs.gave_way.map(|at| now.duration_since(at));
-            if let Some(age) = age.filter(|age| *age < GIVES_WAY_EVERY) {
-                return Introduced::TooMany(GIVES_WAY_EVERY - age);
+            if let Some(age) = age.filter(|age| *age < EVICTION_INTERVAL) {
+                return HelloAdmission::TooMany(EVICTION_INTERVAL - age);
             }
             tabs.gave_way = Some(now);
-            introduced = Introduced::InPlaceOf(tabs.numbers[0]);
+            introduced = HelloAdmission::Replaces(tabs.numbers[0]);
         }
         tabs.numbers.push(number);
         entry.token = Some(token);
@@ -165,24 +165,24 @@ mod tests {
         let (mut admission, now) = (Admission::default(), Instant::now());
         let mut say_hello = |number: u64, token: u8, now| {
             assert!(admission.open(number, None, LIMITS));
-            let introduced = admission.introduce(number, &[token; 32], now);
-            if let Introduced::InPlaceOf(oldest) = introduced {
+            let introduced = admission.register_token(number, &[token; 32], now);
+            if let HelloAdmission::Replaces(oldest) = introduced {
                 admission.close(oldest);
             }
             introduced
         };
-        for number in 0..OF_TOKEN_MAX as u64 {
-            assert_eq!(say_hello(number, 1, now), Introduced::Taken);
+        for number in 0..PER_TOKEN_MAX as u64 {
+            assert_eq!(say_hello(number, 1, now), HelloAdmission::Taken);
         }
-        assert_eq!(say_hello(20, 1, now), Introduced::InPlaceOf(0));
+        assert_eq!(say_hello(20, 1, now), HelloAdmission::Replaces(0));
         let soon = now + Duration::from_secs(20);
         assert_eq!(
             say_hello(21, 1, soon),
-            Introduced::TooMany(Duration::from_secs(40)),
+            HelloAdmission::TooMany(Duration::from_secs(40)),
             "the tab that was closed is back"
         );
-        assert_eq!(say_hello(22, 2, soon), Introduced::Taken, "somebody else");
-        assert_eq!(say_hello(23, 1, now + GIVES_WAY_EVERY), Introduced::InPlaceOf(1));
+        assert_eq!(say_hello(22, 2, soon), HelloAdmission::Taken, "somebody else");
+        assert_eq!(say_hello(23, 1, now + EVICTION_INTERVAL), HelloAdmission::Replaces(1));
     }
 
     #[test]
@@ -190,7 +190,7 @@ mod tests {
         let mut admission = Admission::default();
         let silent = (0..100).take_while(|number| admission.open(*number, None, LIMITS)).count();
         assert_eq!(silent, 50);
-        assert_eq!(admission.introduce(7, &[1; 32], Instant::now()), Introduced::Taken);
+        assert_eq!(admission.register_token(7, &[1; 32], Instant::now()), HelloAdmission::Taken);
         assert!(admission.open(200, None, LIMITS), "one has said hello");
     }
 
@@ -199,8 +199,8 @@ mod tests {
         let (mut admission, limits) = (Admission::default(), SocketLimits { all: 400, of_address: 400 });
         assert_eq!((0..400).take_while(|number| admission.open(*number, from("8.8.8.8"), limits)).count(), 128);
         assert!((400..472).all(|number| admission.open(number, None, limits)));
-        assert_eq!(admission.make_room(from("8.8.8.8"), limits), None, "it would be refused anyway");
-        assert_eq!(admission.make_room(from("8.8.4.4"), limits), Some(0));
+        assert_eq!(admission.evict_pending(from("8.8.8.8"), limits), None, "it would be refused anyway");
+        assert_eq!(admission.evict_pending(from("8.8.4.4"), limits), Some(0));
         assert!(admission.open(500, from("8.8.4.4"), limits));
     }
 
@@ -223,7 +223,7 @@ mod tests {
         for number in 0..40 {
             assert!(admission.open(number, from(&format!("8.8.8.{}", number % 8)), LIMITS));
             if number % 2 == 0 {
-                admission.introduce(number, &[number as u8 % 4; 32], Instant::now());
+                admission.register_token(number, &[number as u8 % 4; 32], Instant::now());
             }
         }
         for number in (0..40).chain(0..40) {

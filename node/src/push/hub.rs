@@ -1,12 +1,12 @@
 //! Knows which sockets of this node follow which sessions and agents, and gives them the events that leaders push.
 //! Invariant: a socket is registered here before its attach is sent, so that it misses no push.
 
-use super::admission::{Admission, Introduced, SocketLimits};
+use super::admission::{Admission, HelloAdmission, SocketLimits};
 use crate::connection::{HttpConnections, Socket, Who};
 use crate::gateway::PublicSites;
 use crate::gateway::embedding_pages::EmbeddingPages;
 use crate::health::leader_history::LeaderHistory;
-use crate::health::recent_figures::RecentFigures;
+use crate::health::recent_figures::RecentMetrics;
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
 use crate::push::queue_position::Places;
@@ -65,7 +65,7 @@ pub struct Hub {
     pub metrics: StageMetrics,
     pub trace: Trace,
     pub(crate) leaders: LeaderHistory,
-    pub(crate) figures: RecentFigures,
+    pub(crate) figures: RecentMetrics,
     /// The networks and words that sites block.
     pub(crate) blocklists: SiteLists<Blocklist>,
     pub(crate) labels: SiteLists<LabelNames>,
@@ -97,7 +97,7 @@ impl Hub {
             metrics: StageMetrics::new(),
             trace: Trace::default(),
             leaders: LeaderHistory::default(),
-            figures: RecentFigures::default(),
+            figures: RecentMetrics::default(),
             blocklists: SiteLists::default(),
             labels: SiteLists::default(),
             triggers: Triggers::default(),
@@ -178,7 +178,7 @@ impl Hub {
     pub fn opened(&self, socket: &Arc<Socket>) -> bool {
         let limits = *self.limits.read();
         let mut admission = self.admission.lock();
-        let replaced = admission.make_room(socket.address, limits);
+        let replaced = admission.evict_pending(socket.address, limits);
         let is_open = admission.open(socket.number, socket.address, limits);
         drop(admission);
         if let Some(replaced) = replaced.and_then(|number| self.all.lock().get(&number)?.upgrade()) {
@@ -197,14 +197,14 @@ impl Hub {
     /// Counts a socket for its token after the hello. The oldest socket of the same token may be closed for it.
     /// # Errors
     /// `rate_limited`: the token has too many sockets, and one was replaced less than a minute ago.
-    pub fn introduced(&self, socket: &Socket, token: &TokenHash) -> Result<(), ErrorInfo<'static>> {
+    pub fn on_hello(&self, socket: &Socket, token: &TokenHash) -> Result<(), ErrorInfo<'static>> {
         let too_many =
             |wait| ErrorInfo::retry(ErrorCode::RateLimited, "this token has too many open connections", wait);
-        let introduced = self.admission.lock().introduce(socket.number, token, Instant::now());
-        match introduced {
-            Introduced::Taken => {}
-            Introduced::TooMany(wait) => return Err(too_many(wait)),
-            Introduced::InPlaceOf(oldest) => {
+        let on_hello = self.admission.lock().register_token(socket.number, token, Instant::now());
+        match on_hello {
+            HelloAdmission::Taken => {}
+            HelloAdmission::TooMany(wait) => return Err(too_many(wait)),
+            HelloAdmission::Replaces(oldest) => {
                 let oldest = self.all.lock().get(&oldest).and_then(Weak::upgrade);
                 if let Some(oldest) = oldest {
                     oldest.error(None, too_many(Duration::from_secs(60)));
@@ -300,7 +300,7 @@ impl Hub {
         if self.follows(session)
             && let Some(hub) = self.me.upgrade()
         {
-            self.spawn(async move { hub.attach_session_again(shard, session).await });
+            self.spawn(async move { hub.reattach_session(shard, session).await });
         }
     }
 
@@ -341,7 +341,7 @@ impl Hub {
             if self.has_agent(agent)
                 && let Some(hub) = self.me.upgrade()
             {
-                self.spawn(async move { hub.attach_agent_again(shard, agent).await });
+                self.spawn(async move { hub.reattach_agent(shard, agent).await });
             }
         }
     }
@@ -388,12 +388,12 @@ impl Hub {
                 }
                 Push::Cursor { session, party, received, read } => {
                     for socket in self.sockets_of(session) {
-                        socket.hear_cursor(session, party, received, read);
+                        socket.update_cursor(session, party, received, read);
                     }
                 }
                 Push::Typing { session, party, on, draft } => {
                     for socket in self.sockets_of(session) {
-                        socket.tell_typing(session, party, on, &draft);
+                        socket.send_typing(session, party, on, &draft);
                     }
                 }
                 Push::Agent { agent, state } => self.agent_changed(agent, state),
@@ -431,7 +431,7 @@ impl Hub {
     /// Writes a frame without a seq to all sockets of the session, except those of the party itself.
     fn to_others(&self, session: SessionId, party: Party, frame: impl Fn(proto::client::Party) -> Reply<'static>) {
         for socket in self.sockets_of(session) {
-            socket.tell_other(session, party, |_, from| Some(frame(from)));
+            socket.send_from_other_party(session, party, |_, from| Some(frame(from)));
         }
     }
 }

@@ -4,7 +4,7 @@
 use super::hub::Hub;
 use crate::calls::ask::{Ask, ask_node, members};
 use crate::connection::{Socket, Who};
-use crate::shard_calls::inbox::{Changes, ChangesAsk, LINES_MAX};
+use crate::shard_calls::inbox::{Changes, ChangesRequest, LINES_MAX};
 use parking_lot::Mutex;
 use proto::client::{Inbox, Reply, ServerFrame};
 use proto::ids::{ShardId, SiteId};
@@ -13,7 +13,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// Time between two checks for changes.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// A node that does not answer within this time is asked again with the next check.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
@@ -54,12 +54,12 @@ impl Hub {
         let hub = Arc::downgrade(self);
         self.spawn(async move {
             loop {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(CHECK_INTERVAL).await;
                 let Some(hub) = hub.upgrade() else { return };
                 let followers = hub.inboxes.by_site();
                 hub.inboxes.seen.lock().retain(|site, _| followers.contains_key(site));
                 for (site, sockets) in followers {
-                    tell(&sockets, hub.inbox_changes(site).await);
+                    send_changes(&sockets, hub.inbox_changes(site).await);
                 }
             }
         });
@@ -80,7 +80,7 @@ impl Hub {
         let mut inbox = Inbox { lines: Vec::new(), gone: Vec::new() };
         let Some(node) = self.node() else { return inbox };
         let after = self.inboxes.seen.lock().get(&site).cloned().unwrap_or_default();
-        let ask = Ask::InboxChanges(ChangesAsk { site, after: after.clone() });
+        let ask = Ask::InboxChanges(ChangesRequest { site, after: after.clone() });
         let ask_one = |to| tokio::time::timeout(ANSWER_WITHIN, ask_node::<Changes>(&node, to, &ask));
         let asked = members(&node).into_iter().map(ask_one);
         for changes in futures_util::future::join_all(asked).await.into_iter().flatten().flatten() {
@@ -100,7 +100,7 @@ impl Hub {
     }
 }
 
-fn tell(sockets: &[Arc<Socket>], Inbox { lines, mut gone }: Inbox) {
+fn send_changes(sockets: &[Arc<Socket>], Inbox { lines, mut gone }: Inbox) {
     let mut parts: Vec<Inbox> =
         lines.chunks(LINES_MAX).map(|some| Inbox { lines: some.to_vec(), gone: Vec::new() }).collect();
     match parts.first_mut() {

@@ -8,13 +8,13 @@ use parking_lot::Mutex;
 use proto::client::{Place, Reply, ServerFrame};
 use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
-use proto::peer::{PlaceInQueue, ShardCall, ShardReply};
+use proto::peer::{QueuedPosition, ShardCall, ShardReply};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// Time between two checks of the positions.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The sockets of visitors who may be waiting, by socket number.
 #[derive(Default)]
@@ -50,7 +50,7 @@ impl Places {
 
 impl Hub {
     /// Adds the socket to those that are told their position, if its visitor is waiting.
-    pub fn watch_place(&self, socket: &Socket, session: SessionId) {
+    pub fn watch_position(&self, socket: &Socket, session: SessionId) {
         let begins = socket.with(|state| {
             let is_agent = matches!(state.who, Some(Who::Agent { .. }));
             let begins = !state.place_watched && !is_agent && state.waits(session);
@@ -63,30 +63,30 @@ impl Hub {
     }
 
     /// Starts the task that checks the positions until the hub is dropped.
-    pub fn watch_places(self: &Arc<Self>) {
+    pub fn watch_positions(self: &Arc<Self>) {
         let hub = Arc::downgrade(self);
         self.spawn(async move {
             loop {
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(CHECK_INTERVAL).await;
                 let Some(hub) = hub.upgrade() else { return };
-                hub.look_at_places().await;
+                hub.refresh_positions().await;
             }
         });
     }
 
-    async fn look_at_places(&self) {
+    async fn refresh_positions(&self) {
         for (site, waiting) in self.places.waiting() {
             for some in waiting.chunks(PLACES_MAX) {
                 let Some(router) = self.router() else { return };
                 let sessions = some.iter().map(|(session, _)| *session).collect();
                 let asked = router.call(router.shard_of(Target::Desk(site)), ShardCall::Places { site, sessions });
                 // Without an answer from the desk, the visitors are told nothing.
-                let Ok(ShardReply::Places(places)) = tokio::time::timeout(LOOK_EVERY, asked).await else { break };
-                let places: HashMap<SessionId, PlaceInQueue> =
+                let Ok(ShardReply::Places(places)) = tokio::time::timeout(CHECK_INTERVAL, asked).await else { break };
+                let places: HashMap<SessionId, QueuedPosition> =
                     places.into_iter().map(|place| (place.session, place)).collect();
                 for (session, socket) in some {
                     if let Some(place) = places.get(session) {
-                        tell(socket, *place);
+                        send_position(socket, *place);
                     }
                 }
             }
@@ -94,11 +94,11 @@ impl Hub {
     }
 }
 
-fn tell(socket: &Socket, PlaceInQueue { session, position, wait_ms, opens_ms: opens }: PlaceInQueue) {
+fn send_position(socket: &Socket, QueuedPosition { session, position, wait_ms, opens_ms: opens }: QueuedPosition) {
     let told = socket.with(|state| {
         let welcomed = state.welcomed;
         let sub = state.subscription(session).filter(|sub| welcomed && sub.cursor.is_some());
-        if !sub.is_some_and(|sub| sub.moves_to((position, wait_ms.is_some(), opens))) {
+        if !sub.is_some_and(|sub| sub.set_position((position, wait_ms.is_some(), opens))) {
             return None;
         }
         let body = Reply::Place(Place { session, position, wait_ms, opens });

@@ -12,25 +12,25 @@ use std::time::Duration;
 /// Events per read of the history.
 const PAGE: u32 = 200;
 /// Pause before a socket is checked again whose client has not read its frames yet.
-const READ_ON_AFTER: Duration = Duration::from_millis(20);
+const RESUME_AFTER: Duration = Duration::from_millis(20);
 
 impl Hub {
     /// The session has reached `seq`: all sockets here read up to it, except the author's, which got the ack.
-    pub fn heard_of(self: &Arc<Self>, author: &Socket, session: SessionId, seq: u64) {
+    pub fn catch_up_others(self: &Arc<Self>, author: &Socket, session: SessionId, seq: u64) {
         for socket in self.other_sockets_of(session, author) {
-            self.read_on(socket, session, seq);
+            self.resume_reading(socket, session, seq);
         }
     }
 
     /// The session has reached `seq`: all sockets here read up to it.
     pub fn heard(self: &Arc<Self>, session: SessionId, seq: u64) {
         for socket in self.sockets_of(session) {
-            self.read_on(socket, session, seq);
+            self.resume_reading(socket, session, seq);
         }
     }
 
     /// The session has reached at least `seq`: a socket that is behind reads the missing events.
-    pub(super) fn read_on(self: &Arc<Self>, socket: Arc<Socket>, session: SessionId, seq: u64) {
+    pub(super) fn resume_reading(self: &Arc<Self>, socket: Arc<Socket>, session: SessionId, seq: u64) {
         let behind = socket.with(|state| {
             let Some(sub) = state.subscription(session) else { return false };
             sub.head = sub.head.max(seq);
@@ -61,7 +61,7 @@ impl Hub {
             // Read one page at a time, as fast as the client reads.
             let (closed, waiting) = socket.with(|state| (state.closed, state.frames.bytes()));
             if !closed && waiting > WAITING_BYTES_MAX / 2 {
-                tokio::time::sleep(READ_ON_AFTER).await;
+                tokio::time::sleep(RESUME_AFTER).await;
                 continue;
             }
             let cursor = socket.with(|state| state.subscription(session).and_then(|sub| sub.cursor));
@@ -104,7 +104,7 @@ impl Hub {
     }
 
     /// Subscribes again to everything that this node follows in a shard, because its leader or the link to it is new.
-    pub fn attach_again(self: &Arc<Self>, shard: ShardId) {
+    pub fn reattach(self: &Arc<Self>, shard: ShardId) {
         let Some(router) = self.router() else { return };
         let (sessions, agents) = {
             let maps = self.maps.lock();
@@ -116,15 +116,15 @@ impl Hub {
         };
         for session in sessions {
             let hub = self.clone();
-            self.spawn(async move { hub.attach_session_again(shard, session).await });
+            self.spawn(async move { hub.reattach_session(shard, session).await });
         }
         for agent in agents {
             let hub = self.clone();
-            self.spawn(async move { hub.attach_agent_again(shard, agent).await });
+            self.spawn(async move { hub.reattach_agent(shard, agent).await });
         }
     }
 
-    pub(super) async fn attach_session_again(self: Arc<Self>, shard: ShardId, session: SessionId) {
+    pub(super) async fn reattach_session(self: Arc<Self>, shard: ShardId, session: SessionId) {
         loop {
             let sockets = self.sockets_of(session);
             let Some(router) = self.router().filter(|_| !sockets.is_empty()) else { return };
@@ -138,11 +138,11 @@ impl Hub {
                     // A leader that died may not have told that a visitor logged out. Sockets that said hello after this call are not checked.
                     self.log_out(&sockets, session, |token| !found.tokens.contains(token));
                     for socket in self.sockets_of(session) {
-                        socket.hear_cursors(session, &found);
+                        socket.update_cursors(session, &found);
                         for event in &found.events {
                             socket.deliver(session, event);
                         }
-                        self.read_on(socket, session, found.head);
+                        self.resume_reading(socket, session, found.head);
                     }
                     return self.unfollow_if_left(session);
                 }
@@ -157,11 +157,11 @@ impl Hub {
         let is_untold = self.maps.lock().agents.get_mut(&agent).is_some_and(|entry| std::mem::take(&mut entry.untold));
         if is_untold && let Some(router) = self.router() {
             let (hub, shard) = (self.clone(), router.shard_of(Target::Agent(agent)));
-            self.spawn(async move { hub.attach_agent_again(shard, agent).await });
+            self.spawn(async move { hub.reattach_agent(shard, agent).await });
         }
     }
 
-    pub(super) async fn attach_agent_again(self: Arc<Self>, shard: ShardId, agent: AgentId) {
+    pub(super) async fn reattach_agent(self: Arc<Self>, shard: ShardId, agent: AgentId) {
         loop {
             let known = {
                 let mut maps = self.maps.lock();

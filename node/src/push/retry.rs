@@ -16,14 +16,14 @@ const RETRY_EVERY: Duration = Duration::from_millis(100);
 const MISSED_MAX: usize = 50_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum About {
+enum Subject {
     Session(SessionId),
     Agent(AgentId),
     Tokens(SessionId),
     Logins(AgentId),
 }
 
-type ByNode = BTreeMap<NodeId, HashMap<About, (ShardId, Push)>>;
+type ByNode = BTreeMap<NodeId, HashMap<Subject, (ShardId, Push)>>;
 
 /// The pushes that could not be sent.
 #[derive(Default)]
@@ -54,13 +54,13 @@ impl Missed {
         let kept = by_node.entry(to).or_default();
         for push in pushes.items {
             let about = match &push {
-                Push::Event { session, .. } => About::Session(*session),
-                Push::Agent { agent, .. } => About::Agent(*agent),
-                Push::LoggedOut { session, .. } => About::Tokens(*session),
-                Push::AgentLoggedOut { agent, .. } => About::Logins(*agent),
+                Push::Event { session, .. } => Subject::Session(*session),
+                Push::Agent { agent, .. } => Subject::Agent(*agent),
+                Push::LoggedOut { session, .. } => Subject::Tokens(*session),
+                Push::AgentLoggedOut { agent, .. } => Subject::Logins(*agent),
                 Push::Cursor { .. } | Push::Typing { .. } | Push::Presence { .. } => continue,
             };
-            let is_newer = kept.get(&about).is_none_or(|(_, known)| place(known) <= place(&push));
+            let is_newer = kept.get(&about).is_none_or(|(_, known)| sequence_of(known) <= sequence_of(&push));
             self.wake.notify_one();
             if let (Push::LoggedOut { gone, .. }, Some((_, Push::LoggedOut { gone: known, .. }))) =
                 (&push, kept.get_mut(&about))
@@ -101,7 +101,7 @@ impl Missed {
 }
 
 /// Orders pushes about the same thing: a newer one has a higher number.
-fn place(push: &Push) -> u64 {
+fn sequence_of(push: &Push) -> u64 {
     match push {
         Push::Event { event, .. } => event.seq,
         Push::Agent { state, .. } => state.version,
@@ -130,7 +130,7 @@ mod tests {
             missed.add(NodeId(2), Pushes { shard: ShardId(1), epoch: 1, items: vec![event(session, seq)] });
         }
         let kept = missed.by_node.lock().remove(&NodeId(2)).unwrap();
-        let mut seqs: Vec<u64> = kept.values().map(|(_, push)| place(push)).collect();
+        let mut seqs: Vec<u64> = kept.values().map(|(_, push)| sequence_of(push)).collect();
         seqs.sort_unstable();
         assert_eq!(seqs, [6, 9]);
     }

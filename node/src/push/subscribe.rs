@@ -10,7 +10,7 @@ use proto::peer::{AgentState, SessionState, ShardCall, ShardReply};
 use std::sync::Arc;
 
 /// Sends an agent's state to a socket. Call this under the hub's lock, so that an older state cannot follow a newer one.
-fn tell_seat(seat: Option<&Seat>, socket: &Socket) {
+fn send_seat(seat: Option<&Seat>, socket: &Socket) {
     if let Some(seat) = seat
         && socket.with(|state| state.welcomed)
     {
@@ -35,7 +35,7 @@ impl Hub {
             entry.open = open.into_iter().map(|(session, _)| session).collect();
             if entry.seat.as_ref() != Some(&seat) {
                 entry.seat = Some(seat);
-                entry.sockets.iter().for_each(|socket| tell_seat(entry.seat.as_ref(), socket));
+                entry.sockets.iter().for_each(|socket| send_seat(entry.seat.as_ref(), socket));
             }
             entry.sockets.clone()
         };
@@ -45,9 +45,9 @@ impl Hub {
     }
 
     /// Sends a newly welcomed socket the state and the offers of its agent.
-    pub fn tell_seat(&self, socket: &Socket, agent: AgentId) {
+    pub fn send_seat(&self, socket: &Socket, agent: AgentId) {
         let maps = self.maps.lock();
-        tell_seat(maps.agents.get(&agent).and_then(|entry| entry.seat.as_ref()), socket);
+        send_seat(maps.agents.get(&agent).and_then(|entry| entry.seat.as_ref()), socket);
     }
 
     fn is_watched(&self, socket: &Socket, session: SessionId) -> bool {
@@ -119,16 +119,16 @@ impl Hub {
                 socket.with(|state| {
                     if let Some(sub) = state.subscription(session) {
                         sub.visitor = Some(found.visitor);
-                        sub.begins(found.head, found.open_from, found.agent);
+                        sub.set_initial_state(found.head, found.open_from, found.agent);
                         sub.head = sub.head.max(found.head);
                         sub.start_after(after);
                     }
                 });
-                socket.hear_cursors(session, &found);
+                socket.update_cursors(session, &found);
                 for event in &found.events {
                     socket.deliver(session, event);
                 }
-                self.watch_place(socket, session);
+                self.watch_position(socket, session);
                 self.unfollow_if_left(session);
                 Ok(found)
             }
@@ -148,8 +148,8 @@ impl Hub {
             state.pump(session)
         });
         socket.after(session, pumped);
-        socket.tell_other_cursor(session);
+        socket.send_other_cursor(session);
         // Reads up to the newest event that the attach named or that was pushed since.
-        self.read_on(socket.clone(), session, 0);
+        self.resume_reading(socket.clone(), session, 0);
     }
 }

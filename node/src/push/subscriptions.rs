@@ -156,7 +156,7 @@ impl Subscribers {
         let view = shard.peek(|state, rows| state.agent(rows, agent));
         let Ok(Some(view)) = view else { return };
         tracing::debug!(%agent, version = view.version, ?nodes, "an agent's conversations changed");
-        let state = crate::agent::stands(view);
+        let state = crate::agent::agent_state(view);
         for node in nodes {
             let push = Push::Agent { agent, state: state.clone() };
             rounds.entry(node).or_default().push(push);

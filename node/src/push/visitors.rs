@@ -2,7 +2,7 @@
 //! Invariant: this node's copy of the meta group's state decides, as soon as it has changed.
 
 use super::hub::Hub;
-use crate::auth::visitor_login::is_still_proven;
+use crate::auth::visitor_login::is_still_verified;
 use crate::connection::{Socket, Who};
 use cluster::meta::{IdentityKeysRow, MetaState, SiteRulesRow};
 use cluster::node::ClusterNode;
@@ -31,21 +31,21 @@ impl Seen {
 
 impl Hub {
     /// Checks every visitor's socket if a site's keys or rules have changed.
-    pub(super) fn judge_visitors(self: &Arc<Self>, node: &ClusterNode, seen: &mut Seen) {
+    pub(super) fn check_visitor_sockets(self: &Arc<Self>, node: &ClusterNode, seen: &mut Seen) {
         if node.with_meta(|state| seen.update(state)) != Some(true) {
             return;
         }
         let sockets: Vec<Arc<Socket>> = self.maps.lock().sessions.values().flatten().cloned().collect();
         for socket in sockets {
-            self.judge_visitor(node, &socket);
+            self.check_visitor_socket(node, &socket);
         }
     }
 
     /// Closes a visitor's socket if the site is closed or no longer accepts the login.
-    pub(crate) fn judge_visitor(self: &Arc<Self>, node: &ClusterNode, socket: &Arc<Socket>) {
+    pub(crate) fn check_visitor_socket(self: &Arc<Self>, node: &ClusterNode, socket: &Arc<Socket>) {
         let (who, proven_by) = socket.with(|state| (state.who, state.proven_by));
         let Some(Who::Visitor { site, .. }) = who else { return };
-        let judge = |state: &MetaState| (state.is_closed(site), is_still_proven(state, proven_by));
+        let judge = |state: &MetaState| (state.is_closed(site), is_still_verified(state, proven_by));
         let error = match node.with_meta(judge) {
             Some((true, _)) => ErrorInfo::new(ErrorCode::Forbidden, "this site is closed"),
             Some((_, false)) => ErrorInfo::new(ErrorCode::Unauthorized, "the token is no longer valid: log in again"),

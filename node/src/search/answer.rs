@@ -4,7 +4,7 @@
 
 use super::collect::Candidate;
 use super::index::{IndexError, Search};
-use super::query::Wanted;
+use super::query::ParsedQuery;
 use super::snippet::snippet;
 use crate::search::searchable::Searchable;
 use chat::text::is_same;
@@ -13,7 +13,7 @@ use cluster::shard::Shard;
 use proto::ids::SessionId;
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
-use proto::peer::search::{SaidBy, SearchAsk, SearchHit, SearchPage};
+use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchRequest};
 use proto::peer::{Refused, ShardReply};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ use tokio::sync::Semaphore;
 /// Results in one answer.
 pub const HITS_MAX: u32 = 100;
 /// Candidates that are checked when a search also filters by facts of their conversations.
-const LOOKED_AT_MAX: usize = 1_000;
+const CANDIDATES_MAX: usize = 1_000;
 /// Further candidates that are checked, because some may have been removed since.
 const SPARE: usize = 16;
 /// Candidates that are read at a time while the state is locked.
@@ -31,16 +31,16 @@ const SLICE: usize = 32;
 /// How long a search waits for other searches to end.
 const WAIT_MAX: Duration = Duration::from_secs(2);
 /// The retry time in the answer when a search is refused, in milliseconds.
-const AGAIN_AFTER_MS: u32 = 1_000;
+const RETRY_AFTER_MS: u32 = 1_000;
 
-const BUSY: ShardReply = ShardReply::Overloaded { retry_after_ms: AGAIN_AFTER_MS };
+const BUSY: ShardReply = ShardReply::Overloaded { retry_after_ms: RETRY_AFTER_MS };
 
 /// A page of the shard's results for a search.
 pub async fn answer(
     shard: &Arc<Shard>,
     searchable: Option<Arc<Searchable>>,
     permits: &Semaphore,
-    ask: &SearchAsk,
+    ask: &SearchRequest,
 ) -> ShardReply {
     if shard.serving().is_none() {
         return shard.not_leader();
@@ -48,12 +48,12 @@ pub async fn answer(
     let Some(searchable) = searchable else { return BUSY };
     let Some((index, known)) = searchable.index() else { return BUSY };
     let limit = ask.limit.clamp(1, HITS_MAX) as usize;
-    let looked_at = if asks_for_facts(ask) { LOOKED_AT_MAX } else { limit + SPARE };
+    let looked_at = if needs_facts(ask) { CANDIDATES_MAX } else { limit + SPARE };
     let Ok(Ok(permit)) = tokio::time::timeout(WAIT_MAX, permits.acquire()).await else { return BUSY };
     let for_index = ask.clone();
     let found = cluster::blocking(move || {
-        let SearchAsk { site, text, by, from_ms, to_ms, after, .. } = for_index;
-        let Ok(wanted) = Wanted::read(&text) else { return Ok(None) };
+        let SearchRequest { site, text, by, from_ms, to_ms, after, .. } = for_index;
+        let Ok(wanted) = ParsedQuery::read(&text) else { return Ok(None) };
         // One candidate more than needed shows whether there is a next page.
         let limit = looked_at + 1;
         let search = Search { site, wanted: wanted.as_ref(), by, from_ms, to_ms, after, limit };
@@ -64,24 +64,24 @@ pub async fn answer(
         Ok(Ok(None)) => return ShardReply::Refused(Refused::ActInvalid),
         Ok(Err(error)) => {
             if matches!(error, IndexError::Damaged(_)) {
-                searchable.harmed();
+                searchable.mark_damaged();
             }
             return failed(shard, &error);
         }
         Err(error) => {
-            searchable.harmed();
+            searchable.mark_damaged();
             return failed(shard, &error);
         }
     };
     drop(permit);
     let has_more = found.len() > looked_at;
-    let mut page = Look { ask, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
+    let mut page = CandidateFilter { ask, limit, known: BTreeMap::new(), hits: Vec::new(), at: None, done: 0 };
     // This proves that the node leads. The reads follow so soon that they need no proof of their own.
     if let Err(reply) = shard.read(|_, _| ()).await {
         return reply;
     }
     for slice in found[..found.len().min(looked_at)].chunks(SLICE) {
-        let read = shard.peek_without_lost(|state, rows| page.look(state, rows, slice)).await;
+        let read = shard.peek_without_lost(|state, rows| page.check_candidates(state, rows, slice)).await;
         match read {
             Err(reply) => return reply,
             Ok(()) if page.is_full() => break,
@@ -108,7 +108,7 @@ fn failed(shard: &Shard, error: &dyn std::fmt::Display) -> ShardReply {
     BUSY
 }
 
-fn asks_for_facts(ask: &SearchAsk) -> bool {
+fn needs_facts(ask: &SearchRequest) -> bool {
     ask.agent.is_some()
         || ask.team.is_some()
         || ask.label.is_some()
@@ -118,25 +118,30 @@ fn asks_for_facts(ask: &SearchAsk) -> bool {
 }
 
 /// Reads the candidates from the shard, and keeps those that still match.
-struct Look<'a> {
-    ask: &'a SearchAsk,
+struct CandidateFilter<'a> {
+    ask: &'a SearchRequest,
     limit: usize,
     /// The sessions read so far; `None` for one that the filters exclude.
     known: BTreeMap<SessionId, Option<SessionView>>,
     /// The results, each with its whole text.
     hits: Vec<(SearchHit, String)>,
     /// The place of the last candidate that was checked.
-    at: Option<proto::peer::search::SearchPlace>,
+    at: Option<proto::peer::search::SearchPosition>,
     /// Candidates of the current slice that were checked. If one is in the archive, the slice is read again from here.
     done: usize,
 }
 
-impl Look<'_> {
+impl CandidateFilter<'_> {
     fn is_full(&self) -> bool {
         self.hits.len() >= self.limit
     }
 
-    fn look(&mut self, state: &chat::Shard, rows: &dyn Rows, found: &[Candidate]) -> Result<(), ApplyError> {
+    fn check_candidates(
+        &mut self,
+        state: &chat::Shard,
+        rows: &dyn Rows,
+        found: &[Candidate],
+    ) -> Result<(), ApplyError> {
         for candidate in found.iter().skip(self.done) {
             if self.is_full() {
                 break;
@@ -160,7 +165,7 @@ impl Look<'_> {
         let view = match self.known.get(&session) {
             Some(view) => view,
             None => {
-                let view = state.session(rows, session)?.filter(|view| self.is_wanted(view));
+                let view = state.session(rows, session)?.filter(|view| self.matches_filters(view));
                 self.known.entry(session).or_insert(view)
             }
         };
@@ -180,8 +185,8 @@ impl Look<'_> {
         Ok(Some((hit, text.to_owned())))
     }
 
-    fn is_wanted(&self, view: &SessionView) -> bool {
-        let SearchAsk { site, agent, team, label, standing: wanted, rating, channel, .. } = self.ask;
+    fn matches_filters(&self, view: &SessionView) -> bool {
+        let SearchRequest { site, agent, team, label, standing: wanted, rating, channel, .. } = self.ask;
         let had_by = view.open.map_or(view.last_agent, |open| open.agent);
         view.site == *site
             && agent.is_none_or(|agent| had_by == Some(agent))

@@ -3,7 +3,7 @@
 
 use super::schema::{BY, ORDER, SEQ, SESSION_HIGH, SESSION_LOW, TEXT_SEQ, by_of, order, time_of};
 use proto::ids::SessionId;
-use proto::peer::search::{SaidBy, SearchPlace};
+use proto::peer::search::{SaidBy, SearchPosition};
 use std::sync::Arc;
 use tantivy::collector::{Collector, SegmentCollector};
 use tantivy::columnar::ColumnValues;
@@ -19,23 +19,23 @@ pub struct Newest {
     pub orders: (u64, u64),
     pub by: Option<SaidBy>,
     /// Only matches that are older than this place.
-    pub after: Option<SearchPlace>,
+    pub after: Option<SearchPosition>,
 }
 
 /// A match, without its text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Candidate {
-    pub place: SearchPlace,
+    pub place: SearchPosition,
     pub text_seq: u64,
     pub by: SaidBy,
 }
 
 /// The matches in one segment of the index.
-pub struct OfSegment {
+pub struct SegmentMatches {
     limit: usize,
     orders: (u64, u64),
     by: Option<u64>,
-    after: Option<(u64, SearchPlace)>,
+    after: Option<(u64, SearchPosition)>,
     columns: Columns,
     kept: Vec<(u64, DocId)>,
     /// The number of matches that may be kept before the oldest are dropped.
@@ -52,9 +52,9 @@ struct Columns {
 }
 
 impl Columns {
-    fn place(&self, doc: DocId) -> SearchPlace {
+    fn place(&self, doc: DocId) -> SearchPosition {
         let (high, low) = (self.session_high.get_val(doc), self.session_low.get_val(doc));
-        SearchPlace {
+        SearchPosition {
             ts_ms: time_of(self.order.get_val(doc)),
             session: SessionId(u128::from(high) << 64 | u128::from(low)),
             seq: self.seq.get_val(doc),
@@ -63,13 +63,13 @@ impl Columns {
 }
 
 /// Up to this many matches are kept in any case: sorting them costs less than selecting.
-const ROOM_MIN: usize = 256;
+const CAPACITY_MIN: usize = 256;
 
 impl Collector for Newest {
     type Fruit = Vec<Candidate>;
-    type Child = OfSegment;
+    type Child = SegmentMatches;
 
-    fn for_segment(&self, _: SegmentOrdinal, segment: &SegmentReader) -> tantivy::Result<OfSegment> {
+    fn for_segment(&self, _: SegmentOrdinal, segment: &SegmentReader) -> tantivy::Result<SegmentMatches> {
         let column = |name| segment.fast_fields().u64(name).map(|column| column.first_or_default_col(0));
         let columns = Columns {
             order: column(ORDER)?,
@@ -79,14 +79,14 @@ impl Collector for Newest {
             text_seq: column(TEXT_SEQ)?,
             by: column(BY)?,
         };
-        Ok(OfSegment {
+        Ok(SegmentMatches {
             limit: self.limit,
             orders: self.orders,
             by: self.by.map(|by| by as u64),
             after: self.after.map(|after| (order(after), after)),
             columns,
             kept: Vec::new(),
-            room: (2 * self.limit).max(ROOM_MIN),
+            room: (2 * self.limit).max(CAPACITY_MIN),
         })
     }
 
@@ -102,7 +102,7 @@ impl Collector for Newest {
     }
 }
 
-impl OfSegment {
+impl SegmentMatches {
     fn take(&mut self, doc: DocId, order: u64) {
         if order < self.orders.0 || order > self.orders.1 {
             return;
@@ -131,11 +131,11 @@ impl OfSegment {
         let oldest = last.0;
         self.kept.retain(|(order, _)| *order >= oldest);
         self.orders.0 = oldest;
-        self.room = (2 * self.kept.len()).max(ROOM_MIN);
+        self.room = (2 * self.kept.len()).max(CAPACITY_MIN);
     }
 }
 
-impl SegmentCollector for OfSegment {
+impl SegmentCollector for SegmentMatches {
     type Fruit = Vec<Candidate>;
 
     fn collect(&mut self, doc: DocId, _: Score) {

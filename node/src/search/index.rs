@@ -3,10 +3,10 @@
 
 use super::collect::{Candidate, Newest};
 use super::disk::Unsynced;
-use super::query::{Wanted, query};
-use super::schema::{FORM, Fields, Said, first_of};
+use super::query::{ParsedQuery, query};
+use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, first_of};
 use proto::ids::{SessionId, SiteId};
-use proto::peer::search::{SaidBy, SearchPlace};
+use proto::peer::search::{SaidBy, SearchPosition};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use tantivy::index::SegmentId;
@@ -28,7 +28,7 @@ pub enum IndexError {
     Damaged(String),
     /// An event is in the archive, which cannot be read now. Continue later from the same place.
     #[error("failed to read events from the archive for indexing")]
-    Away,
+    ArchiveUnavailable,
     /// Try again.
     #[error("the index cannot be used: {0}")]
     Failed(String),
@@ -69,11 +69,11 @@ struct Payload {
 /// The conditions of a search.
 pub struct Search<'a> {
     pub site: SiteId,
-    pub wanted: Option<&'a Wanted>,
+    pub wanted: Option<&'a ParsedQuery>,
     pub by: Option<SaidBy>,
     pub from_ms: Option<u64>,
     pub to_ms: Option<u64>,
-    pub after: Option<SearchPlace>,
+    pub after: Option<SearchPosition>,
     pub limit: usize,
 }
 
@@ -116,7 +116,7 @@ impl Index {
     fn progress(&self) -> Result<Option<Progress>, IndexError> {
         let Some(text) = self.inner.load_metas()?.payload else { return Ok(None) };
         let payload: Payload = serde_json::from_str(&text).map_err(|error| IndexError::Damaged(error.to_string()))?;
-        if payload.form != FORM || payload.of != self.of {
+        if payload.form != FORMAT_VERSION || payload.of != self.of {
             return Err(IndexError::Damaged(format!(
                 "its format or owner does not match (found format {} of {})",
                 payload.form, payload.of
@@ -199,7 +199,7 @@ impl Writer {
     /// Adds a document. `again`: first removes the document with the same session and seq.
     /// # Errors
     /// `IndexError`.
-    pub fn put(&self, said: &Said<'_>, again: bool) -> Result<(), IndexError> {
+    pub fn put(&self, said: &IndexedMessage<'_>, again: bool) -> Result<(), IndexError> {
         if again {
             self.remove(said.place.session, said.place.seq);
         }
@@ -226,7 +226,7 @@ impl Writer {
 
     /// Prepares a commit: everything but its last step.
     pub(super) fn prepare(&mut self, progress: Progress) -> Result<PreparedCommit<'_>, IndexError> {
-        let payload = Payload { form: FORM, of: self.of.clone(), progress };
+        let payload = Payload { form: FORMAT_VERSION, of: self.of.clone(), progress };
         let text = serde_json::to_string(&payload).map_err(|error| IndexError::Failed(error.to_string()))?;
         let mut prepared = self.inner.prepare_commit()?;
         prepared.set_payload(&text);

@@ -2,7 +2,7 @@
 //! Invariant: the state is locked only for short slices, and a failure here is retried without holding up the shard.
 
 use super::index::{Index, IndexError, Progress, Writer};
-use super::schema::Said;
+use super::schema::IndexedMessage;
 use super::searchable::Searchable;
 use crate::search::background_thread::{BackgroundThread, JobFailed};
 use chat::HistoryRange;
@@ -11,7 +11,7 @@ use cluster::shard::Shard;
 use proto::ids::{ReplicaId, SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
 use proto::model::action::Act;
-use proto::peer::search::{SaidBy, SearchPlace};
+use proto::peer::search::{SaidBy, SearchPosition};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -35,7 +35,7 @@ const PURGE_AFTER: Duration = Duration::from_secs(600);
 /// The base and the longest pause after a failure. The n-th failure in a row pauses 2^n times the base.
 const RETRY_AFTER: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(300));
 /// Pause before the archive is asked again for events that it could not give.
-const AWAY_PAUSE: Duration = Duration::from_secs(10);
+const ARCHIVE_RETRY_AFTER: Duration = Duration::from_secs(10);
 /// After this many failures in a row the index is deleted and rebuilt.
 const FAILURES_MAX: u32 = 3;
 
@@ -69,7 +69,7 @@ impl Follower {
     }
 
     /// Replaces a follower that panicked, and deletes its index.
-    pub fn anew(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
+    pub fn after_panic(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
         let mut follower = Follower::new(shard, dir, of, aside);
         follower.failed(IndexError::Damaged("the indexer panicked while reading it".to_owned()), Instant::now());
         follower
@@ -99,9 +99,9 @@ impl Follower {
                 (self.failures, self.retry_at) = (0, None);
                 turn
             }
-            Err(IndexError::Away) => {
+            Err(IndexError::ArchiveUnavailable) => {
                 // The index itself is fine: it stays, and can be searched.
-                self.retry_at = Some(now + AWAY_PAUSE);
+                self.retry_at = Some(now + ARCHIVE_RETRY_AFTER);
                 Turn::Idle
             }
             Err(error) => {
@@ -159,7 +159,7 @@ impl Follower {
 
 /// The change that an event makes to the index.
 enum Change {
-    Put { said: Said<'static>, again: bool },
+    Put { said: IndexedMessage<'static>, again: bool },
     Remove { session: SessionId, seq: u64 },
     Forget { session: SessionId },
 }
@@ -200,7 +200,7 @@ struct Open {
 
 fn unreadable(error: chat::ApplyError) -> IndexError {
     match error {
-        chat::ApplyError::Archived(_) => IndexError::Away,
+        chat::ApplyError::Archived(_) => IndexError::ArchiveUnavailable,
         error => IndexError::Failed(error.to_string()),
     }
 }
@@ -275,7 +275,7 @@ impl Open {
         self.purge(now)?;
         if self.writer.is_some() && !self.is_changed && now.duration_since(self.changed_at) >= WRITER_IDLE {
             let writer = self.writer.take();
-            self.aside.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(fell)??;
+            self.aside.run(|| writer.map_or(Ok(()), Writer::finish)).map_err(panicked)??;
         }
         Ok(if is_behind { Turn::Busy } else { Turn::Idle })
     }
@@ -328,7 +328,7 @@ impl Open {
             let mut writer = writer.map_or_else(|| index.writer(), Ok)?;
             work(&mut writer).map(|done| (writer, done))
         });
-        let (writer, done) = worked.map_err(fell)??;
+        let (writer, done) = worked.map_err(panicked)??;
         self.writer = Some(writer);
         Ok(done)
     }
@@ -411,11 +411,11 @@ impl Open {
         event: &Event,
         again: bool,
     ) -> Result<(), IndexError> {
-        let put = |place: SearchPlace, by, text: &str, again| {
-            let said = Said { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
+        let put = |place: SearchPosition, by, text: &str, again| {
+            let said = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
             Change::Put { said, again }
         };
-        let place = SearchPlace { ts_ms: event.ts_ms, session, seq: event.seq };
+        let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
         let change = match &event.body {
             // The message was recalled later.
             EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
@@ -429,7 +429,7 @@ impl Open {
                     |event: &Arc<Event>| matches!(&event.body, EventBody::Message { text, .. } if !text.is_empty());
                 match edited.filter(is_kept).filter(|_| !text.is_empty()) {
                     Some(edited) => {
-                        let place = SearchPlace { ts_ms: edited.ts_ms, session, seq: *seq };
+                        let place = SearchPosition { ts_ms: edited.ts_ms, session, seq: *seq };
                         put(place, by_of(*from), text, true)
                     }
                     None => Change::Remove { session, seq: *seq },
@@ -461,7 +461,7 @@ impl Open {
     }
 }
 
-fn fell(_: JobFailed) -> IndexError {
+fn panicked(_: JobFailed) -> IndexError {
     IndexError::Damaged("the indexer panicked while writing it".to_owned())
 }
 

@@ -6,7 +6,7 @@ use crate::archive::MARKER;
 use crate::archive::retention::Aging;
 use crate::search::background_thread::BackgroundThread;
 use crate::search::indexer::{Follower, Turn};
-use crate::shard_calls::Outside;
+use crate::shard_calls::ExternalServices;
 use crate::testing::test_node;
 use chat::{HistoryRange, archived_range};
 use cluster::node::ClusterNode;
@@ -30,10 +30,10 @@ struct Node {
 
 impl Node {
     async fn start() -> Node {
-        Self::start_with(Outside::nowhere()).await
+        Self::start_with(ExternalServices::nowhere()).await
     }
 
-    async fn start_with(outside: Outside) -> Node {
+    async fn start_with(outside: ExternalServices) -> Node {
         let (cluster, data) = test_node::alone_with(outside).await;
         let node = Node { cluster, data };
         for (id, site) in [(1, SITE), (2, OTHER)] {
@@ -153,7 +153,7 @@ async fn follower_is_idle_only_when_nothing_is_left_to_do() {
     node.act(3, Act::Recall { seq: 1 }).await;
     assert_eq!(settle(&mut follower), 1);
     assert!(follower.searchable().index().unwrap().0.segments_to_purge().unwrap().is_empty());
-    follower.searchable().harmed();
+    follower.searchable().mark_damaged();
     assert!(!follower.is_idle(), "the index is damaged");
     drop(follower);
     node.cluster.stop().await;
@@ -223,7 +223,7 @@ async fn an_index_is_built_from_histories_and_goes_on_with_the_feed_without_doub
 async fn what_was_read_before_the_archive_failed_is_found_once() {
     let (place, day) = (tempfile::tempdir().unwrap(), Duration::from_secs(86_400));
     let aging = Aging::new(day, place.path().to_str()).unwrap();
-    let node = Node::start_with(Outside { aging, ..Outside::nowhere() }).await;
+    let node = Node::start_with(ExternalServices { aging, ..ExternalServices::nowhere() }).await;
     node.say(1, 1, "one parcel").await;
     node.say(2, 1, "an archived parcel").await;
     let archived = SessionId(2);
@@ -257,7 +257,7 @@ async fn an_index_that_is_ahead_or_damaged_is_built_anew() {
     follower.turn(Instant::now());
     assert!(follower.searchable().index().is_none(), "nobody searches it meanwhile");
     assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);
-    follower.searchable().harmed();
+    follower.searchable().mark_damaged();
     assert_eq!(follower.turn(Instant::now()), Turn::Idle);
     assert!(follower.searchable().index().is_none(), "a search fell over it");
     assert_eq!(found(&catch_up(&mut follower), SITE, "退款"), [1]);

@@ -33,8 +33,8 @@ mod snippet;
 mod tests;
 
 pub use index::{Index, Progress, Search, Writer};
-pub use query::{QueryError, Wanted};
-pub use schema::Said;
+pub use query::{ParsedQuery, QueryError};
+pub use schema::IndexedMessage;
 
 use crate::push::Hub;
 use background_thread::BackgroundThread;
@@ -43,19 +43,19 @@ use indexer::{Follower, Turn};
 use parking_lot::RwLock;
 use proto::ids::{ReplicaId, ShardId};
 use proto::peer::ShardReply;
-use proto::peer::search::SearchAsk;
+use proto::peer::search::SearchRequest;
 use searchable::Searchable;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use throttle::{Heads, LOOK_EVERY, LoadMeter, Pace};
+use throttle::{CHECK_INTERVAL, Heads, LoadMeter, Pace};
 use tokio::sync::Semaphore;
 
 /// Searches that run on one node at the same time. Each takes a thread.
 const SEARCHES_MAX: usize = 4;
 /// An index is removed when its replica has been gone for this long.
-const KEEP_GONE: Duration = Duration::from_secs(600);
+const ORPHAN_GRACE: Duration = Duration::from_secs(600);
 /// How often such indexes are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
 
@@ -75,7 +75,7 @@ impl Indexes {
     }
 
     /// Searches in a shard that this node leads.
-    pub async fn search(&self, shard: &Arc<Shard>, ask: &SearchAsk) -> ShardReply {
+    pub async fn search(&self, shard: &Arc<Shard>, ask: &SearchRequest) -> ShardReply {
         let started = Instant::now();
         let known = self.open.read().get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).cloned();
         let answer = answer::answer(shard, known.map(|(_, searchable)| searchable), &self.permits, ask).await;
@@ -94,7 +94,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
     let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now()));
     loop {
         if !is_busy {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
         }
         is_busy = false;
         let Some(hub) = hub.upgrade() else { return };
@@ -137,7 +137,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
                     back_off(&aside.pace, &mut load, &locals, took, turn == Turn::Busy).await;
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
-                Err(_) => followers.insert(id, Follower::anew(shard, place, of, aside.clone())).map_or((), drop),
+                Err(_) => followers.insert(id, Follower::after_panic(shard, place, of, aside.clone())).map_or((), drop),
             }
         }
         report_backlog(&indexes);
@@ -153,7 +153,7 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
 async fn back_off(pace: &Pace, load: &mut LoadMeter, shards: &[Arc<Shard>], took: Duration, is_behind: bool) {
     let began = Instant::now();
     while let Some(left) = pace.backoff(took, is_behind).checked_sub(began.elapsed()) {
-        tokio::time::sleep(left.min(LOOK_EVERY)).await;
+        tokio::time::sleep(left.min(CHECK_INTERVAL)).await;
         load.update(pace, || heads_of(shards), Instant::now());
     }
 }
@@ -178,7 +178,7 @@ fn sweep(dir: &Path, here: &BTreeSet<ReplicaId>, mut gone: BTreeMap<PathBuf, Ins
     gone.retain(|path, _| left.contains(path));
     for path in left {
         let since = *gone.entry(path.clone()).or_insert_with(Instant::now);
-        if since.elapsed() >= KEEP_GONE && std::fs::remove_dir_all(&path).is_ok() {
+        if since.elapsed() >= ORPHAN_GRACE && std::fs::remove_dir_all(&path).is_ok() {
             tracing::info!(path = %path.display(), "deleted the search index of a removed replica");
         }
     }

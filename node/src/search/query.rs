@@ -26,7 +26,7 @@ pub enum QueryError {
 
 /// A parsed search text. A result must contain all of its parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct ParsedQuery {
     parts: Vec<Part>,
 }
 
@@ -38,11 +38,11 @@ struct Part {
     whole: Option<Word>,
 }
 
-impl Wanted {
+impl ParsedQuery {
     /// Parses a search text. `None`: it is empty, so everything matches.
     /// # Errors
     /// `QueryError`, for a text that the user has to change.
-    pub fn read(text: &str) -> Result<Option<Wanted>, QueryError> {
+    pub fn read(text: &str) -> Result<Option<ParsedQuery>, QueryError> {
         if text.trim().is_empty() {
             return Ok(None);
         }
@@ -68,7 +68,7 @@ impl Wanted {
         }
         match parts.iter().flat_map(|part| &part.phrases).map(Vec::len).sum() {
             0 => Err(QueryError::NoWords),
-            1..=QUERY_WORDS_MAX => Ok(Some(Wanted { parts })),
+            1..=QUERY_WORDS_MAX => Ok(Some(ParsedQuery { parts })),
             _ => Err(QueryError::TooManyWords),
         }
     }
@@ -81,7 +81,7 @@ impl Wanted {
 }
 
 /// The query for a search text at one site. Without a text, it matches everything said there.
-pub fn query(fields: &Fields, site: SiteId, wanted: Option<&Wanted>) -> Box<dyn Query> {
+pub fn query(fields: &Fields, site: SiteId, wanted: Option<&ParsedQuery>) -> Box<dyn Query> {
     let Some(wanted) = wanted else {
         return Box::new(TermQuery::new(fields.site(site), IndexRecordOption::Basic));
     };
@@ -126,7 +126,7 @@ mod tests {
     use super::*;
 
     fn phrases(text: &str) -> Vec<Vec<String>> {
-        let wanted = Wanted::read(text).unwrap().unwrap();
+        let wanted = ParsedQuery::read(text).unwrap().unwrap();
         let phrases = wanted.parts.into_iter().flat_map(|part| part.phrases);
         phrases.map(|words| words.into_iter().map(|word| word.text).collect()).collect()
     }
@@ -146,11 +146,11 @@ mod tests {
 
     #[test]
     fn what_cannot_be_looked_for_is_said_clearly() {
-        assert_eq!(Wanted::read("  "), Ok(None));
-        assert_eq!(Wanted::read("?!，"), Err(QueryError::NoWords));
-        assert_eq!(Wanted::read(&"a".repeat(513)), Err(QueryError::TooLong));
-        assert_eq!(Wanted::read(&"a ".repeat(33)), Err(QueryError::TooManyWords));
-        assert!(Wanted::read(&"a ".repeat(32)).is_ok());
+        assert_eq!(ParsedQuery::read("  "), Ok(None));
+        assert_eq!(ParsedQuery::read("?!，"), Err(QueryError::NoWords));
+        assert_eq!(ParsedQuery::read(&"a".repeat(513)), Err(QueryError::TooLong));
+        assert_eq!(ParsedQuery::read(&"a ".repeat(33)), Err(QueryError::TooManyWords));
+        assert!(ParsedQuery::read(&"a ".repeat(32)).is_ok());
         let told = [QueryError::TooLong.to_string(), QueryError::TooManyWords.to_string()];
         assert!(told[0].contains(&QUERY_BYTES_MAX.to_string()) && told[1].contains(&QUERY_WORDS_MAX.to_string()));
     }

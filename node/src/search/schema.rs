@@ -3,14 +3,14 @@
 
 use super::words::words_of_text;
 use proto::ids::{SessionId, SiteId};
-use proto::peer::search::{SaidBy, SearchPlace};
+use proto::peer::search::{SaidBy, SearchPosition};
 use std::borrow::Cow;
 use tantivy::schema::{FAST, Field, INDEXED, IndexRecordOption, Schema, TextFieldIndexing, TextOptions};
 use tantivy::tokenizer::{PreTokenizedString, Token};
 use tantivy::{TantivyDocument, Term};
 
 /// Increase this when words are split differently or fields change: indexes with another number are rebuilt.
-pub const FORM: u32 = 2;
+pub const FORMAT_VERSION: u32 = 2;
 
 /// Bits of an order that come from the session id.
 const ORDER_SESSION_BITS: u32 = 20;
@@ -24,9 +24,9 @@ pub const BY: &str = "by";
 
 /// A message or note, as it is put into the index.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said<'a> {
+pub struct IndexedMessage<'a> {
     pub site: SiteId,
-    pub place: SearchPlace,
+    pub place: SearchPosition,
     /// The seq of the event that has the text: the message itself, or its last edit.
     pub text_seq: u64,
     pub by: SaidBy,
@@ -68,8 +68,8 @@ impl Fields {
         Fields { schema, words, site, place, session, order, session_high, session_low, seq, text_seq, by }
     }
 
-    pub fn document(&self, said: &Said<'_>) -> TantivyDocument {
-        let SearchPlace { session, seq, .. } = said.place;
+    pub fn document(&self, said: &IndexedMessage<'_>) -> TantivyDocument {
+        let SearchPosition { session, seq, .. } = said.place;
         let words = words_of_text(&said.text).into_iter().map(|word| Token {
             offset_from: 0,
             offset_to: 0,
@@ -122,7 +122,7 @@ fn place_key(session: SessionId, seq: u64) -> [u8; 24] {
 }
 
 /// A number that sorts places by time. It never contradicts the order of places; those of one session and millisecond share a number.
-pub fn order(place: SearchPlace) -> u64 {
+pub fn order(place: SearchPosition) -> u64 {
     first_of(place.ts_ms) | (place.session.0 >> (128 - ORDER_SESSION_BITS)) as u64
 }
 
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn orders_sort_as_places_do() {
-        let place = |ts_ms, high: u128, seq| SearchPlace { ts_ms, session: SessionId(high << 108), seq };
+        let place = |ts_ms, high: u128, seq| SearchPosition { ts_ms, session: SessionId(high << 108), seq };
         let places = [place(1, 9, 9), place(2, 1, 1), place(2, 1, 2), place(2, 2, 1), place(3, 0, 1)];
         assert!(places.is_sorted() && places.map(order).is_sorted());
         assert_eq!(time_of(order(places[4])), 3);

@@ -24,7 +24,7 @@ impl Searchable {
     }
 
     /// Reports that the index is damaged: it will be rebuilt.
-    pub fn harmed(&self) {
+    pub fn mark_damaged(&self) {
         self.is_harmed.store(true, Ordering::Release);
     }
 

@@ -1,6 +1,6 @@
 //! Cuts out the part of a text that shows the match. Invariant: the parts are plain text, in the order of the text.
 
-use super::query::Wanted;
+use super::query::ParsedQuery;
 use super::words::words_of_text;
 
 /// Longest snippet, in characters.
@@ -11,7 +11,7 @@ const CHARS_BEFORE_MAX: usize = 40;
 const MORE: &str = "…";
 
 /// A snippet around the first match, in parts. `true` marks a part that matches.
-pub fn snippet(text: &str, wanted: Option<&Wanted>) -> Vec<(String, bool)> {
+pub fn snippet(text: &str, wanted: Option<&ParsedQuery>) -> Vec<(String, bool)> {
     let found = wanted.map(|wanted| found(text, wanted)).unwrap_or_default();
     let (from, to) = piece(text, found.first().map_or(0, |(from, _)| *from));
     let mut parts = Parts::default();
@@ -46,7 +46,7 @@ impl Parts {
 }
 
 /// The byte ranges of the matching words, in ascending order and without overlaps.
-fn found(text: &str, wanted: &Wanted) -> Vec<(usize, usize)> {
+fn found(text: &str, wanted: &ParsedQuery) -> Vec<(usize, usize)> {
     let words = wanted.words();
     let mut ranges: Vec<(usize, usize)> = words_of_text(text)
         .into_iter()
@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     fn of(text: &str, query: &str) -> Vec<(String, bool)> {
-        snippet(text, Wanted::read(query).unwrap().as_ref())
+        snippet(text, ParsedQuery::read(query).unwrap().as_ref())
     }
 
     fn part(text: &str, is_found: bool) -> (String, bool) {

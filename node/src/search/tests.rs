@@ -2,10 +2,10 @@
 
 use super::collect::Candidate;
 use super::index::{Index, IndexError, Progress, Search, Writer};
-use super::query::Wanted;
-use super::schema::Said;
+use super::query::ParsedQuery;
+use super::schema::IndexedMessage;
 use proto::ids::{SessionId, SiteId};
-use proto::peer::search::{SaidBy, SearchPlace};
+use proto::peer::search::{SaidBy, SearchPosition};
 use std::path::Path;
 
 pub(super) const SITE: SiteId = SiteId(1);
@@ -13,18 +13,18 @@ const OTHER: SiteId = SiteId(17);
 const OF: &str = "cluster/g1/r1";
 const DONE: Progress = Progress::Feed { after: 9, again: 0 };
 
-fn said(site: SiteId, session: u128, seq: u64, text: &str) -> Said<'_> {
-    let place = SearchPlace { ts_ms: 1_000 * seq, session: SessionId(session << 100), seq };
-    Said { site, place, text_seq: seq, by: SaidBy::Visitor, text: text.into() }
+fn said(site: SiteId, session: u128, seq: u64, text: &str) -> IndexedMessage<'_> {
+    let place = SearchPosition { ts_ms: 1_000 * seq, session: SessionId(session << 100), seq };
+    IndexedMessage { site, place, text_seq: seq, by: SaidBy::Visitor, text: text.into() }
 }
 
-fn search<'a>(wanted: Option<&'a Wanted>, site: SiteId) -> Search<'a> {
+fn search<'a>(wanted: Option<&'a ParsedQuery>, site: SiteId) -> Search<'a> {
     Search { site, wanted, by: None, from_ms: None, to_ms: None, after: None, limit: 100 }
 }
 
 /// The seqs of the results, newest first.
 pub(super) fn found(index: &Index, site: SiteId, text: &str) -> Vec<u64> {
-    let wanted = Wanted::read(text).unwrap();
+    let wanted = ParsedQuery::read(text).unwrap();
     index.search(&search(wanted.as_ref(), site)).unwrap().iter().map(|found| found.place.seq).collect()
 }
 
@@ -33,7 +33,7 @@ fn commit(index: &Index, writer: &mut Writer, progress: Progress) {
     index.reload().unwrap();
 }
 
-fn index_of(dir: &Path, all: &[Said<'_>]) -> (Index, Writer) {
+fn index_of(dir: &Path, all: &[IndexedMessage<'_>]) -> (Index, Writer) {
     let (index, progress) = Index::open(dir, OF).unwrap();
     assert_eq!(progress, None);
     let mut writer = index.writer().unwrap();
@@ -104,13 +104,13 @@ fn the_same_thing_is_found_however_it_is_written() {
 #[test]
 fn who_said_it_and_when_narrow_a_search() {
     let dir = tempfile::tempdir().unwrap();
-    let all: Vec<Said<'_>> = [SaidBy::Visitor, SaidBy::Agent, SaidBy::System, SaidBy::Note]
+    let all: Vec<IndexedMessage<'_>> = [SaidBy::Visitor, SaidBy::Agent, SaidBy::System, SaidBy::Note]
         .into_iter()
         .zip(1..)
-        .map(|(by, seq)| Said { by, ..said(SITE, 1, seq, "hello") })
+        .map(|(by, seq)| IndexedMessage { by, ..said(SITE, 1, seq, "hello") })
         .collect();
     let (index, _writer) = index_of(dir.path(), &all);
-    let wanted = Wanted::read("hello").unwrap();
+    let wanted = ParsedQuery::read("hello").unwrap();
     let seqs = |narrow: Search<'_>| -> Vec<(u64, SaidBy)> {
         index.search(&narrow).unwrap().iter().map(|found| (found.place.seq, found.by)).collect()
     };
@@ -128,18 +128,21 @@ fn pages_hold_everything_once_from_the_newest_to_the_oldest() {
     let dir = tempfile::tempdir().unwrap();
     let (index, mut writer) = index_of(dir.path(), &[]);
     // Many messages in one millisecond, as an import writes them, in several segments.
-    let mut all: Vec<SearchPlace> = (0..900_u64)
-        .map(|n| SearchPlace { ts_ms: 10 + n / 300, session: SessionId(u128::from(n % 3) << 100), seq: n })
+    let mut all: Vec<SearchPosition> = (0..900_u64)
+        .map(|n| SearchPosition { ts_ms: 10 + n / 300, session: SessionId(u128::from(n % 3) << 100), seq: n })
         .collect();
     for part in all.chunks(250) {
         for place in part {
             writer
-                .put(&Said { site: SITE, place: *place, text_seq: 1, by: SaidBy::Agent, text: "x".into() }, false)
+                .put(
+                    &IndexedMessage { site: SITE, place: *place, text_seq: 1, by: SaidBy::Agent, text: "x".into() },
+                    false,
+                )
                 .unwrap();
         }
         commit(&index, &mut writer, DONE);
     }
-    let wanted = Wanted::read("x").unwrap();
+    let wanted = ParsedQuery::read("x").unwrap();
     let (mut read, mut after) = (Vec::new(), None);
     loop {
         let page: Vec<Candidate> = index.search(&Search { after, limit: 7, ..search(wanted.as_ref(), SITE) }).unwrap();
@@ -162,7 +165,7 @@ fn what_was_edited_recalled_or_erased_is_not_found_and_leaves_the_files() {
         said(SITE, 3, 4, "bystander"),
     ];
     let (index, mut writer) = index_of(dir.path(), &all);
-    writer.put(&Said { text_seq: 5, text: "secondversion".into(), ..said(SITE, 1, 1, "") }, true).unwrap();
+    writer.put(&IndexedMessage { text_seq: 5, text: "secondversion".into(), ..said(SITE, 1, 1, "") }, true).unwrap();
     writer.remove(SessionId(1 << 100), 2);
     writer.remove_session(SessionId(2 << 100));
     commit(&index, &mut writer, DONE);

@@ -14,7 +14,7 @@ const PEAK_PER_S: f64 = 400.0;
 /// The longest back-off after a turn. So even during a peak the indexes open, commit and purge.
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// Time between two checks for new events, while no index is behind.
-pub const LOOK_EVERY: Duration = Duration::from_millis(250);
+pub const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// How long one index is updated before the next one has its turn, and how many events are read at a time while the state is locked.
 const TURN: (Duration, usize) = (Duration::from_millis(50), 64);
 /// The same on a loaded node, where messages wait for that lock and for the processor.
@@ -41,19 +41,19 @@ impl LoadMeter {
         LoadMeter { heads: Heads::new(), read_at: now }
     }
 
-    /// Tells `pace` the load since the last time. It waits for `LOOK_EVERY`, because a single event in a short time would look like a peak.
+    /// Tells `pace` the load since the last time. It waits for `CHECK_INTERVAL`, because a single event in a short time would look like a peak.
     pub fn update(&mut self, pace: &Pace, read_heads: impl FnOnce() -> Heads, now: Instant) {
         let during = now - self.read_at;
-        if during >= LOOK_EVERY {
+        if during >= CHECK_INTERVAL {
             let heads = read_heads();
-            pace.heard(got_between(&self.heads, &heads), during);
+            pace.record_load(events_between(&self.heads, &heads), during);
             *self = LoadMeter { heads, read_at: now };
         }
     }
 }
 
 /// How many events the shards got between two looks. What a shard had when it was first looked at was not written meanwhile.
-fn got_between(before: &Heads, now: &Heads) -> u64 {
+fn events_between(before: &Heads, now: &Heads) -> u64 {
     now.iter().filter_map(|(replica, head)| Some(head.saturating_sub(*before.get(replica)?))).sum()
 }
 
@@ -74,7 +74,7 @@ struct State {
 
 impl Pace {
     /// Tells how many events the shards got in how much time.
-    fn heard(&self, events: u64, during: Duration) {
+    fn record_load(&self, events: u64, during: Duration) {
         let is_above = |per_s: f64| events as f64 > per_s * during.as_secs_f64();
         let mut state = self.state.lock();
         state.is_loaded = is_above(LOADED_PER_S);
@@ -129,10 +129,10 @@ mod tests {
         let pace = Pace::default();
         assert_eq!((pace.backoff(WORK, true), pace.backoff(WORK, false)), (WORK / 2, Duration::ZERO));
         assert_eq!(pace.turn(), TURN);
-        pace.heard(101, SECOND);
+        pace.record_load(101, SECOND);
         assert_eq!((pace.backoff(WORK, true), pace.backoff(WORK, false)), (WORK * 49, WORK * 49));
         assert_eq!(pace.turn(), LOADED_TURN);
-        pace.heard(101, 2 * SECOND);
+        pace.record_load(101, 2 * SECOND);
         assert_eq!(pace.backoff(WORK, true), WORK / 2);
     }
 
@@ -140,7 +140,7 @@ mod tests {
     fn indexes_get_a_turn_every_five_seconds_of_a_peak_and_go_on_when_it_ends() {
         let pace = Pace::default();
         let paused = [401, 401, 401, 401, 401, 401, 400].map(|events| {
-            pace.heard(events, SECOND);
+            pace.record_load(events, SECOND);
             pace.is_paused()
         });
         assert_eq!(paused, [true, true, true, true, false, true, false]);
@@ -150,8 +150,8 @@ mod tests {
     fn the_history_of_a_shard_is_no_load_when_a_node_starts() {
         let heads = |all: &[(u32, u64)]| all.iter().map(|(replica, head)| (ReplicaId(*replica), *head)).collect();
         let (none, first): (Heads, Heads) = (Heads::new(), heads(&[(1, 565), (2, 7)]));
-        assert_eq!(got_between(&none, &first), 0);
-        assert_eq!(got_between(&first, &heads(&[(1, 570), (2, 7), (3, 9_000)])), 5);
+        assert_eq!(events_between(&none, &first), 0);
+        assert_eq!(events_between(&first, &heads(&[(1, 570), (2, 7), (3, 9_000)])), 5);
     }
 
     #[test]
@@ -161,7 +161,7 @@ mod tests {
         pace.committed(now, WORK);
         assert!(!pace.may_commit(now + WORK * 9));
         assert!(pace.may_commit(now + WORK * 10));
-        pace.heard(1_000, SECOND);
+        pace.record_load(1_000, SECOND);
         pace.committed(now, WORK);
         assert!(!pace.may_commit(now + WORK * 399));
         assert!(pace.may_commit(now + WORK * 400));
@@ -170,12 +170,12 @@ mod tests {
     #[test]
     fn slow_work_under_load_delays_no_index_for_minutes() {
         let (pace, now, slow) = (Pace::default(), Instant::now(), 3 * SECOND);
-        pace.heard(200, SECOND);
+        pace.record_load(200, SECOND);
         pace.committed(now, slow);
         assert_eq!(pace.backoff(slow, false), BACKOFF_MAX);
         assert!(!pace.may_commit(now + 19 * SECOND));
         assert!(pace.may_commit(now + 20 * SECOND));
-        pace.heard(0, SECOND);
+        pace.record_load(0, SECOND);
         assert_eq!(pace.backoff(slow, false), Duration::ZERO);
         assert!(pace.may_commit(now + SECOND), "the load is over");
     }

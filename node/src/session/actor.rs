@@ -2,7 +2,7 @@
 //! Invariant: commands are proposed in the order in which they arrived here.
 
 use crate::push::Subscribers;
-use crate::site::label_names::as_the_conversation;
+use crate::site::label_names::with_conversation_spelling;
 use cluster::node::ClusterNode;
 use cluster::router::Guarded;
 use cluster::shard::Shard;
@@ -69,7 +69,7 @@ impl Actor for Session {
         state: &mut SessionActorState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SessionMessage::Call { caller, call, reply, place } => state.take(caller, call, reply, place),
+            SessionMessage::Call { caller, call, reply, place } => state.handle_call(caller, call, reply, place),
             // Unlike `stop`, this lets the calls finish that arrived in the meantime.
             SessionMessage::Leave => myself.drain()?,
         }
@@ -78,13 +78,13 @@ impl Actor for Session {
 }
 
 impl SessionActorState {
-    fn take(&self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
+    fn handle_call(&self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
         let here = &self.here;
         #[cfg(test)]
         super::tests::panic_if_asked(&call, super::tests::Where::Actor);
         match call.as_ref() {
             ShardCall::Propose(command) => {
-                here.shard.propose(&as_the_conversation(&here.shard, command), reply.into_inner());
+                here.shard.propose(&with_conversation_spelling(&here.shard, command), reply.into_inner());
             }
             ShardCall::Detach { session } => {
                 here.subscribers.remove_session(*session, caller);

@@ -4,7 +4,7 @@
 use crate::api::desk::ChannelName;
 use crate::calls::sessions::SessionState;
 use crate::http::problem::Problem;
-use chat::{ApplyError, InboxFilter, InboxOrder, InboxPlace, Rows};
+use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
 use cluster::node::ClusterNode;
 use cluster::shard::Shard;
 use proto::client::InboxLine;
@@ -38,11 +38,11 @@ pub enum Sort {
 
 /// A place in a list as text, from which the next page continues.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place(pub InboxPlace);
+pub struct Place(pub InboxPosition);
 
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Place(InboxPlace { group, ms, session }) = self;
+        let Place(InboxPosition { group, ms, session }) = self;
         write!(f, "i{group}.{ms}.{session}")
     }
 }
@@ -54,7 +54,8 @@ impl FromStr for Place {
         let read = || {
             let mut parts = text.strip_prefix('i')?.split('.');
             let (group, ms, session) = (parts.next()?, parts.next()?, parts.next()?);
-            let place = InboxPlace { group: group.parse().ok()?, ms: ms.parse().ok()?, session: session.parse().ok()? };
+            let place =
+                InboxPosition { group: group.parse().ok()?, ms: ms.parse().ok()?, session: session.parse().ok()? };
             parts.next().is_none().then_some(Place(place))
         };
         read().ok_or("invalid cursor: use the next value from the previous page")
@@ -75,7 +76,7 @@ impl<'de> Deserialize<'de> for Place {
 
 /// Which conversations are asked for: filters, order and page.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct InboxAsk {
+pub struct InboxRequest {
     pub site: SiteId,
     /// Empty: all states.
     pub states: Vec<SessionState>,
@@ -93,7 +94,7 @@ pub struct InboxAsk {
     pub limit: usize,
 }
 
-impl InboxAsk {
+impl InboxRequest {
     /// The filters for conversations that are not closed, and for closed ones; `None`: they are not asked for.
     fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
         let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
@@ -124,7 +125,7 @@ impl InboxAsk {
 
 /// One node's part of a list.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct InboxFound {
+pub struct InboxPart {
     pub shards: Vec<ShardId>,
     /// In the order of the list.
     pub lines: Vec<(Place, InboxLine)>,
@@ -151,8 +152,8 @@ pub struct Counts {
 
 /// The lines of these sessions, as far as this node leads their shards.
 /// # Errors
-/// As for `found_here`.
-pub fn lines_here(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<Lines, Problem> {
+/// As for `local_list`.
+pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<Lines, Problem> {
     let mut found = Lines::default();
     for shard in led(node) {
         found.shards.push(shard.id);
@@ -172,7 +173,7 @@ pub struct Lines {
 
 /// Asks for the changes since these positions in the shards' feeds.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct ChangesAsk {
+pub struct ChangesRequest {
     pub site: SiteId,
     pub after: BTreeMap<ShardId, u64>,
 }
@@ -202,14 +203,14 @@ fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T
 /// The part of a list that is in the shards led by this node.
 /// # Errors
 /// Rows cannot be read, or the cluster still uses a version without lists.
-pub fn found_here(node: &ClusterNode, ask: &InboxAsk) -> Result<InboxFound, Problem> {
+pub fn local_list(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart, Problem> {
     let (open, closed) = ask.filters();
     let limit = ask.limit.min(LINES_MAX);
     let order = match ask.sort {
         Sort::Last => InboxOrder::Activity,
         Sort::Wait => InboxOrder::Wait,
     };
-    let mut found = InboxFound { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
+    let mut found = InboxPart { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
     let mut places = Vec::new();
     for shard in led(node) {
         // Closed conversations may take many slices. The others are read once.
@@ -252,8 +253,8 @@ pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
 
 /// Counts a site's conversations that are not closed by state, agent and team, in the shards that this node leads.
 /// # Errors
-/// As for `found_here`.
-pub fn counts_here(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> {
+/// As for `local_list`.
+pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> {
     let mut counts = Counts { shards: Vec::new(), counts: Vec::new() };
     for shard in led(node) {
         let found = peek(&shard, |state, rows| state.inbox_counts(rows, site))?;
@@ -270,8 +271,8 @@ pub fn counts_here(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> 
 
 /// The current lines of conversations that have changed. For a shard that is not in `after`, only its feed position is returned.
 /// # Errors
-/// As for `found_here`.
-pub fn changes_here(node: &ClusterNode, ask: &ChangesAsk) -> Result<Changes, Problem> {
+/// As for `local_list`.
+pub fn local_changes(node: &ClusterNode, ask: &ChangesRequest) -> Result<Changes, Problem> {
     let mut changes = Changes::default();
     for shard in led(node) {
         let after = ask.after.get(&shard.id).copied();
@@ -300,7 +301,7 @@ mod tests {
 
     #[test]
     fn a_place_reads_back_and_nothing_else_is_one() {
-        let place = Place(InboxPlace { group: 1, ms: u64::MAX, session: SessionId(7) });
+        let place = Place(InboxPosition { group: 1, ms: u64::MAX, session: SessionId(7) });
         assert_eq!(place.to_string().parse(), Ok(place));
         for wrong in
             ["", "i", "i1.2", "s1.2.00000000000000000000000000000007", "i1.2.00000000000000000000000000000007.3"]

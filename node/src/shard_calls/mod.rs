@@ -54,21 +54,21 @@ impl NodeHooks {
         hub: Arc<Hub>,
         runtime: Handle,
         allow_drills: bool,
-        outside: Outside,
+        outside: ExternalServices,
         indexes: Arc<Indexes>,
     ) -> Arc<NodeHooks> {
         let subscribers = Arc::new(Subscribers::default());
         let sessions = Sessions::start(subscribers.clone(), node.clone(), &runtime);
         let agents = Agents::start(subscribers.clone(), node.clone(), &runtime);
         let missed = Missed::start(node.clone(), &hub);
-        hub.watch_places();
+        hub.watch_positions();
         hub.watch_inboxes();
         hub.spawn(crate::agent::follow_accounts(Arc::downgrade(&hub)));
         hub.spawn(crate::push::watch_accounts(Arc::downgrade(&hub)));
         hub.spawn(crate::site::business_hours::watch(Arc::downgrade(&hub)));
         hub.spawn(crate::site::site_lists::watch(Arc::downgrade(&hub)));
         hub.spawn(crate::triggers::watch(Arc::downgrade(&hub)));
-        let Outside { allowed, mailer, aging: Aging { day, archive } } = outside;
+        let ExternalServices { allowed, mailer, aging: Aging { day, archive } } = outside;
         hub.spawn(crate::archive::retention::watch(Arc::downgrade(&hub), day));
         hub.spawn(crate::archive::watch(Arc::downgrade(&hub), archive.clone(), day));
         hub.spawn(crate::archive::watch_files(Arc::downgrade(&hub), archive.clone(), day));
@@ -93,7 +93,7 @@ impl NodeHooks {
 }
 
 /// Connections to services outside the cluster.
-pub struct Outside {
+pub struct ExternalServices {
     /// The addresses to which webhooks and notices may be sent.
     pub allowed: Arc<Allowed>,
     /// `None`: no emails are sent.
@@ -101,11 +101,11 @@ pub struct Outside {
     pub aging: Aging,
 }
 
-impl Outside {
+impl ExternalServices {
     /// For tests: nothing is sent anywhere.
     #[cfg(any(test, feature = "sim"))]
-    pub fn nowhere() -> Outside {
-        Outside { allowed: Default::default(), mailer: None, aging: Aging::nowhere() }
+    pub fn nowhere() -> ExternalServices {
+        ExternalServices { allowed: Default::default(), mailer: None, aging: Aging::nowhere() }
     }
 }
 
@@ -203,7 +203,7 @@ impl Hooks for NodeHooks {
     }
 
     fn lost(&self, object: &str) {
-        self.archive.tell_lost(object);
+        self.archive.report_lost(object);
     }
 
     fn serving(&self, shard: &Arc<Shard>, epoch: Option<Epoch>) {
@@ -216,7 +216,7 @@ impl Hooks for NodeHooks {
             (None, _) => {}
         }
         match epoch {
-            Some(_) => self.agents.took_over(shard),
+            Some(_) => self.agents.on_became_leader(shard),
             None => {
                 // The next leader can rebuild what the actors hold.
                 self.subscribers.forget_shard(shard.id);
@@ -232,14 +232,14 @@ impl Hooks for NodeHooks {
 
     fn leader_changed(&self, shard: ShardId, leader: NodeId) {
         if let Some(node) = self.node.upgrade()
-            && let Some((known, epoch)) = node.router.told_leader(shard)
+            && let Some((known, epoch)) = node.router.notified_leader(shard)
             // This node's own leadership counts once it serves the shard.
             && known == leader
             && leader != node.me
         {
             self.hub.leaders.began(shard, leader, epoch);
         }
-        self.hub.attach_again(shard);
+        self.hub.reattach(shard);
     }
 
     fn peer_changed(&self, peer: NodeId, up: bool) {

@@ -5,16 +5,16 @@ use crate::admin::move_session::Seat;
 use crate::admin::shards::Held;
 use crate::admin::sockets::Sockets;
 use crate::api::desk::DeskView;
-use crate::api::{Logins, OnlineFound, SeatOfMine, dry_run_here};
-use crate::calls::ask::{Ask, Told};
-use crate::calls::session_list::SessionsFound;
+use crate::api::{Logins, OnlineResponse, SeatOfMine, local_dry_run};
+use crate::calls::ask::{Ask, PeerResponse};
+use crate::calls::session_list::SessionsResponse;
 use crate::calls::sessions::SessionView;
-use crate::connection::{Taken, poll_passed_on};
+use crate::connection::{ReceiveOutcome, forwarded_poll};
 use crate::http::problem::Problem;
 use crate::notices;
 use crate::shard_calls::Local;
 use crate::shard_calls::inbox::{
-    Changes, Counts, InboxFound, Lines, changes_here, counts_here, found_here, lines_here,
+    Changes, Counts, InboxPart, Lines, local_changes, local_counts, local_lines, local_list,
 };
 use cluster::node::{ClusterNode, TransferError};
 use serde::Serialize;
@@ -34,13 +34,13 @@ pub async fn answer(local: &Local, question: &[u8]) -> Vec<u8> {
     serde_json::to_vec(&told).expect("answers are plain data")
 }
 
-async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> Told {
+async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse {
     match ask {
         Ask::Held => told(&node.own_shards().into_iter().map(Held::of).collect::<Vec<_>>()),
         Ask::Clock => told(&cluster::shard::now_ms()),
         Ask::Warnings => told(&crate::telemetry::warnings::all().iter().map(ToString::to_string).collect::<Vec<_>>()),
         Ask::WarningCauses => told(&crate::telemetry::warnings::all()),
-        Ask::Unheard => told(&node.unheard()),
+        Ask::Unheard => told(&node.unreachable_nodes()),
         Ask::Figures => told(&local.hub.figures.all()),
         Ask::Leaders => told(&local.hub.leaders.remembered()),
         Ask::Lead { shard, to } => match node.transfer(shard, to).await {
@@ -49,28 +49,30 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> Told {
             Err(error @ TransferError::NotLeader) => Err(Problem::unavailable(error.to_string())),
             Err(error) => Err(Problem::refused(error.to_string())),
         },
-        Ask::Sessions(ask) => told::<SessionsFound>(&crate::calls::session_list::find(node, &ask)?),
+        Ask::Sessions(ask) => told::<SessionsResponse>(&crate::calls::session_list::find(node, &ask)?),
         Ask::Session { session } => told::<SessionView>(&crate::calls::sessions::inspect(local, node, session).await?),
         Ask::Seat { agent } => told::<Seat>(&crate::admin::move_session::seat(node, agent).await?),
-        Ask::Mine { agent } => told::<SeatOfMine>(&crate::api::seat_here(node, agent).await?),
-        Ask::Logins { agent } => told::<Logins>(&crate::api::logins_here(node, agent).await?),
+        Ask::Mine { agent } => told::<SeatOfMine>(&crate::api::local_seat(node, agent).await?),
+        Ask::Logins { agent } => told::<Logins>(&crate::api::local_logins(node, agent).await?),
         Ask::Desk { site } => told::<DeskView>(&crate::api::desk::inspect(node, site).await?),
-        Ask::DryRun { site, body } => told(&dry_run_here(node, site, body).await?),
+        Ask::DryRun { site, body } => told(&local_dry_run(node, site, body).await?),
         Ask::Picture { site, agent } => told(&crate::gateway::kept_picture(node, site, agent).await?),
         Ask::Frames { connection, n, frames } => {
-            told::<Taken>(&local.hub.http_connections.take(&connection, n, frames.as_bytes()))
+            told::<ReceiveOutcome>(&local.hub.http_connections.take(&connection, n, frames.as_bytes()))
         }
-        Ask::Poll { connection, after } => told(&poll_passed_on(&local.hub, &connection, after).await),
+        Ask::Poll { connection, after } => told(&forwarded_poll(&local.hub, &connection, after).await),
         Ask::Trace { session, seq } => told(&crate::admin::message_trace::steps(local, node.me, session, seq)),
         Ask::Sockets { after, limit } => told::<Sockets>(&crate::admin::sockets::page(local, after, limit)),
-        Ask::Inbox(ask) => told::<InboxFound>(&read(node, move |node| found_here(node, &ask)).await?),
-        Ask::InboxCounts { site } => told::<Counts>(&read(node, move |node| counts_here(node, site)).await?),
+        Ask::Inbox(ask) => told::<InboxPart>(&read(node, move |node| local_list(node, &ask)).await?),
+        Ask::InboxCounts { site } => told::<Counts>(&read(node, move |node| local_counts(node, site)).await?),
         Ask::InboxLines { site, sessions } => {
-            told::<Lines>(&read(node, move |node| lines_here(node, site, &sessions)).await?)
+            told::<Lines>(&read(node, move |node| local_lines(node, site, &sessions)).await?)
         }
-        Ask::InboxChanges(ask) => told::<Changes>(&read(node, move |node| changes_here(node, &ask)).await?),
-        Ask::Online(ask) => told::<OnlineFound>(&crate::api::on_this_node(local, &ask)),
-        Ask::Blocked { sessions } => told(&read(node, move |node| Ok(crate::api::blocked_here(node, sessions))).await?),
+        Ask::InboxChanges(ask) => told::<Changes>(&read(node, move |node| local_changes(node, &ask)).await?),
+        Ask::Online(ask) => told::<OnlineResponse>(&crate::api::on_this_node(local, &ask)),
+        Ask::Blocked { sessions } => {
+            told(&read(node, move |node| Ok(crate::api::local_blocked(node, sessions))).await?)
+        }
         Ask::StorageUsage => told(&local.hub.storage_quotas.measured()),
         Ask::EmbeddingPages { site } => told(&local.hub.embedding_pages.of_site(site)),
         Ask::Deliveries { webhook } => told(&local.hub.deliveries.of(webhook)),
@@ -80,7 +82,7 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> Told {
             local.hub.notices.want([agent]);
             told(&())
         }
-        Ask::AtWork { agent } => told(&notices::at_work_here(&local.hub, agent)),
+        Ask::AtWork { agent } => told(&notices::local_activity(&local.hub, agent)),
         Ask::LogFilter => told(&crate::telemetry::filter().unwrap_or_default()),
         Ask::SetLogFilter { filter } => {
             crate::telemetry::set_filter(filter.as_deref()).map_err(Problem::refused)?;
@@ -104,6 +106,6 @@ async fn read<T: Send + 'static>(
         .map_err(|_| Problem::unavailable("that node is stopping: try again in a moment"))?
 }
 
-fn told<T: Serialize>(value: &T) -> Told {
+fn told<T: Serialize>(value: &T) -> PeerResponse {
     serde_json::to_value(value).map_err(|_| Problem::fault("failed to encode the response"))
 }

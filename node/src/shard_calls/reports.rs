@@ -3,7 +3,7 @@
 
 use cluster::shard::Shard;
 use proto::peer::ShardReply;
-use proto::peer::report::ReportAsk;
+use proto::peer::report::ReportRequest;
 use std::sync::Arc;
 
 /// Roll-ups that one answer reads. This takes a few milliseconds, during which the shard applies nothing.
@@ -12,7 +12,7 @@ const ROLLUPS_MAX: usize = 2_000;
 pub const STRETCHES_MAX: usize = 1_000;
 
 /// `by_quarters`: the call counts time by quarters of an hour, not by hours.
-pub async fn report(shard: &Arc<Shard>, ask: &ReportAsk, by_quarters: bool) -> ShardReply {
+pub async fn report(shard: &Arc<Shard>, ask: &ReportRequest, by_quarters: bool) -> ShardReply {
     if ask.starts.len() > STRETCHES_MAX || !ask.starts.is_sorted() {
         return ShardReply::Unknown;
     }

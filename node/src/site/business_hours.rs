@@ -15,7 +15,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// How often it is checked whether a site has opened or closed.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How many days ahead the next opening is searched: over a year, for hours that name a single date.
 const DAYS_AHEAD: i32 = 400;
 
@@ -69,18 +69,18 @@ fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = Stretch> {
 /// Tells the desks that this node leads whether their sites are open, until the node is gone.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
         for site in sites {
             let Some(shard) = node.router.local(node.router.shard_of(Target::Desk(site))) else { continue };
-            look(&shard, site);
+            update_site(&shard, site);
         }
     }
 }
 
-fn look(shard: &Arc<Shard>, site: SiteId) {
+fn update_site(shard: &Arc<Shard>, site: SiteId) {
     let Ok(Some((hours, told))) = shard.peek(|state, rows| state.hours(rows, site)) else { return };
     let closed = closed_until(&hours, now_ms());
     if closed != told && shard.serving().is_some() {

@@ -23,14 +23,14 @@ impl SiteList for LabelNames {
 }
 
 /// The act, with its label as the site spells it.
-pub fn as_the_site(hub: &Hub, site: SiteId, act: Act) -> Act {
+pub fn with_site_spelling(hub: &Hub, site: SiteId, act: Act) -> Act {
     let Act::Label { label, on } = act else { return act };
     let names = hub.labels.get(site).unwrap_or_default();
     Act::Label { label: spelled(&names.0, &label).unwrap_or(label), on }
 }
 
 /// The command, with its label as the conversation spells it.
-pub fn as_the_conversation<'a>(shard: &Shard, command: &'a Command) -> Cow<'a, Command> {
+pub fn with_conversation_spelling<'a>(shard: &Shard, command: &'a Command) -> Cow<'a, Command> {
     let Command::Act { session, act: Act::Label { label, .. }, .. } = command else { return Cow::Borrowed(command) };
     let view = shard.peek(|state, rows| state.session(rows, *session));
     // Without an answer, the state tells why when the command is applied.

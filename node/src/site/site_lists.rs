@@ -14,9 +14,9 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// How often the lists are read again.
-const LOOK_EVERY: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// After so many readings without use, a list that no socket holds is dropped.
-const UNUSED_LOOKS_MAX: u32 = 40;
+const UNUSED_REFRESHES_MAX: u32 = 40;
 /// Most sites whose lists of one kind are cached. For others the list is read at each hello.
 const SITES_MAX: usize = 10_000;
 
@@ -27,7 +27,7 @@ pub trait SiteList: Default {
     fn of(items: Vec<Item>) -> Self;
 }
 
-struct Known<T> {
+struct CacheEntry<T> {
     list: Arc<T>,
     unused: AtomicU32,
     /// Has a copy in each [`Hold`].
@@ -37,16 +37,16 @@ struct Known<T> {
 /// Keeps a list cached.
 pub struct Hold(#[allow(dead_code, reason = "its copies are counted")] Arc<()>);
 
-impl<T> Known<T> {
+impl<T> CacheEntry<T> {
     /// Asked at each reading.
     fn is_needed(&self) -> bool {
-        Arc::strong_count(&self.holds) > 1 || self.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_LOOKS_MAX
+        Arc::strong_count(&self.holds) > 1 || self.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_REFRESHES_MAX
     }
 }
 
 /// The lists of one kind that this node has cached.
 pub struct SiteLists<T> {
-    sites: RwLock<HashMap<SiteId, Known<T>>>,
+    sites: RwLock<HashMap<SiteId, CacheEntry<T>>>,
 }
 
 impl<T> Default for SiteLists<T> {
@@ -87,7 +87,7 @@ impl<T: SiteList> SiteLists<T> {
             Some(known) => known.list = list.clone(),
             None if has_room => {
                 let (unused, holds) = (AtomicU32::new(0), Arc::default());
-                sites.insert(site, Known { list: list.clone(), unused, holds });
+                sites.insert(site, CacheEntry { list: list.clone(), unused, holds });
             }
             None => {}
         }
@@ -120,7 +120,7 @@ async fn fetch<T: SiteList>(router: &Arc<Router>, site: SiteId) -> Option<T> {
 /// Reads the cached lists again every few seconds, until the node is gone.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(router) = hub.router() else { continue };
         hub.blocklists.refresh(&router).await;
@@ -134,11 +134,11 @@ mod tests {
 
     #[test]
     fn a_list_is_kept_while_a_socket_holds_it() {
-        let known = Known { list: Arc::new(()), unused: AtomicU32::new(0), holds: Arc::default() };
+        let known = CacheEntry { list: Arc::new(()), unused: AtomicU32::new(0), holds: Arc::default() };
         let reads = |count: u32| (0..count).filter(|_| known.is_needed()).count();
         let hold = Hold(known.holds.clone());
         assert_eq!(reads(1_000), 1_000);
         drop(hold);
-        assert_eq!(reads(1_000), UNUSED_LOOKS_MAX as usize);
+        assert_eq!(reads(1_000), UNUSED_REFRESHES_MAX as usize);
     }
 }

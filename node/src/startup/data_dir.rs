@@ -42,7 +42,7 @@ impl DataDir {
     /// Keeps nodes from starting in a directory while it is read. Changes nothing in it.
     /// # Errors
     /// `InUse`: a node runs there. `NotADirectory`, `Io`.
-    pub fn hold_still(dir: &Path) -> Result<Option<DataDir>, ClaimError> {
+    pub fn lock_for_reading(dir: &Path) -> Result<Option<DataDir>, ClaimError> {
         let io = |cause| ClaimError::Io { dir: dir.to_owned(), cause };
         if !dir.is_dir() {
             return Err(ClaimError::NotADirectory(dir.to_owned()));
@@ -93,9 +93,9 @@ mod tests {
         let claim = DataDir::claim(&dir).unwrap();
         let told = DataDir::claim(&dir).err().unwrap().to_string();
         assert!(told.contains("is in use") && told.ends_with(&format!("(pid {})", std::process::id())), "{told}");
-        assert!(matches!(DataDir::hold_still(&dir), Err(ClaimError::InUse { .. })));
+        assert!(matches!(DataDir::lock_for_reading(&dir), Err(ClaimError::InUse { .. })));
         drop(claim);
-        let still = DataDir::hold_still(&dir).unwrap();
+        let still = DataDir::lock_for_reading(&dir).unwrap();
         assert!(still.is_some() && DataDir::claim(&dir).is_err());
         drop(still);
         assert!(DataDir::claim(&dir).is_ok());

@@ -19,8 +19,8 @@ use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
 
 /// Longest wait for the new cluster before the next steps are printed anyway.
-const READY_WITHIN: Duration = Duration::from_secs(10);
-const LOOK_EVERY: Duration = Duration::from_millis(300);
+const READY_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// The file for the password when standard output is not a terminal.
 const PASSWORD_FILE: &str = "admin-password";
 
@@ -81,7 +81,7 @@ pub fn announce(
 /// Creates the link for the first owner, and returns it once it is valid.
 async fn store_link(node: &ClusterNode) -> Result<SetupLink, String> {
     let link = SetupLink::new().map_err(|error| error.to_string())?;
-    match node.meta_propose(link.command(), READY_WITHIN).await {
+    match node.meta_propose(link.command(), READY_TIMEOUT).await {
         MetaReply::Done => Ok(link),
         MetaReply::Refused { reason } => Err(reason),
         _ => Err("the request to the meta group timed out".to_owned()),
@@ -103,9 +103,9 @@ fn save_link(dir: &Path, link: &str) -> anyhow::Result<String> {
 
 /// Prints a text below the log lines of the start, so that people see it.
 async fn print_when_ready(node: Weak<ClusterNode>, text: String) {
-    let until = Instant::now() + READY_WITHIN;
+    let until = Instant::now() + READY_TIMEOUT;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         let Some(node) = node.upgrade() else { return };
         let status = node.upgrade_status();
         // Each shard logs when it gets the newest version, and that would follow the text.
@@ -152,7 +152,7 @@ pub fn password_line(dir: &Path, password: &Secret, is_terminal: bool) -> anyhow
 }
 
 /// Creates a new credential for the commands on this machine when the one in the data directory was the founder's token and that was replaced.
-pub async fn follow_credential(app: Data<App>, dir: std::path::PathBuf) {
+pub async fn watch_credential(app: Data<App>, dir: std::path::PathBuf) {
     loop {
         let Some(mut changes) = app.cluster.watch_meta() else {
             // A node that is joining has no replica of the meta group yet.
@@ -160,8 +160,9 @@ pub async fn follow_credential(app: Data<App>, dir: std::path::PathBuf) {
             continue;
         };
         loop {
-            let is_void = app.cluster.with_meta(|state| state.is_void(&app.local_token.lock())) == Some(true);
-            if is_void && let Err(error) = replace_credential(&app, &dir) {
+            let is_revoked_founder_token =
+                app.cluster.with_meta(|state| state.is_revoked_founder_token(&app.local_token.lock())) == Some(true);
+            if is_revoked_founder_token && let Err(error) = replace_credential(&app, &dir) {
                 tracing::error!(%error, "cannot write a new token to {CREDENTIAL}: use --api-token for commands on this machine");
             }
             if changes.changed().await.is_err() {

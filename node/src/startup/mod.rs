@@ -17,7 +17,7 @@ use crate::http::listener::{Capacity, KEEP_ALIVE, protect};
 use crate::push::{Hub, SocketLimits};
 use crate::rate_limits;
 use crate::search::Indexes;
-use crate::shard_calls::{NodeHooks, Outside};
+use crate::shard_calls::{ExternalServices, NodeHooks};
 use crate::util::egress::Allowed;
 use crate::util::geo::{self, Geo};
 use crate::util::secrets::{self, Secret};
@@ -40,14 +40,14 @@ use tokio::runtime::{Builder, Handle};
 /// Open files that a process may have when the system does not say.
 const FILES_DEFAULT: u64 = 1_024;
 /// Longest time from the signal until the replicas have stopped. The process has 10 s in all.
-const STOP_WITHIN: Duration = Duration::from_secs(8);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 /// Time over which clients are disconnected when the node stops.
-const STOP_OVER: Duration = Duration::from_secs(1);
+const SHUTDOWN_DRAIN_PERIOD: Duration = Duration::from_secs(1);
 /// Longest time for moving the shard leaders to other nodes.
-const HAND_OVER_WITHIN: Duration = Duration::from_secs(2);
+const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
 /// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the periodic work would keep
 /// hundreds alive after a peak, each with a stack and the allocators' caches.
-const IDLE_THREAD_ENDS_AFTER: Duration = Duration::from_secs(1);
+const IDLE_THREAD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs a node until it is told to stop.
 /// # Errors
@@ -79,12 +79,12 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let runtime = Builder::new_multi_thread()
         .worker_threads(config.raft_threads.unwrap_or_else(half_the_cores))
         .thread_name("raft")
-        .thread_keep_alive(IDLE_THREAD_ENDS_AFTER)
+        .thread_keep_alive(IDLE_THREAD_TIMEOUT)
         .enable_all()
         .build()?;
     let (handle, hub) = (runtime.handle().clone(), Hub::new(runtime.handle().clone()));
     hub.limit_sockets(SocketLimits { all: capacity.sockets, of_address: config.sockets_per_address });
-    let token = match (kept_credential(&config), &config.admin_token_file) {
+    let token = match (saved_credential(&config), &config.admin_token_file) {
         (Some(kept), _) => kept,
         (None, Some(file)) => secrets::read_admin_token(file)?,
         (None, None) => secrets::mint_plain_token("admin")?,
@@ -95,7 +95,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let mailer = Mailer::new(&config.smtp, &handle).map_err(anyhow::Error::msg)?;
     let aging = Aging::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
     let archive = aging.archive.clone();
-    let outside = Outside { allowed: allowed.clone(), mailer: mailer.clone(), aging };
+    let outside = ExternalServices { allowed: allowed.clone(), mailer: mailer.clone(), aging };
     let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, outside)?;
     hub.attach(&cluster);
     let app = Data::new(App {
@@ -148,7 +148,7 @@ fn capacity() -> Capacity {
 }
 
 /// Prints the node's addresses, for people who start it by hand.
-fn say_where(address: &NodeAddress) {
+fn print_addresses(address: &NodeAddress) {
     println!(
         "everdesk {}: clients http://{} peers {} admin http://{}",
         env!("CARGO_PKG_VERSION"),
@@ -168,7 +168,7 @@ fn start_cluster(
     handle: &Handle,
     hub: Arc<Hub>,
     token: &Secret,
-    outside: Outside,
+    outside: ExternalServices,
 ) -> anyhow::Result<Arc<ClusterNode>> {
     // Only founding a cluster uses the password. If that was interrupted, this start continues it.
     let password = secrets::mint_password()?;
@@ -206,7 +206,7 @@ fn start_cluster(
 }
 
 /// The token of an earlier start. It must not change, because the founder's is valid at every node.
-fn kept_credential(config: &Config) -> Option<Secret> {
+fn saved_credential(config: &Config) -> Option<Secret> {
     let text = std::fs::read_to_string(config.data_dir.join(CREDENTIAL)).ok()?;
     let body: serde_json::Value = serde_json::from_str(&text).ok()?;
     body["token"].as_str().filter(|token| !token.is_empty()).map(|token| Secret::new(token.to_owned()))
@@ -218,7 +218,7 @@ pub(crate) fn save_credential(dir: &Path, admin: &str, token: &Secret) -> anyhow
     Ok(cluster::atomic_file::replace(dir, CREDENTIAL, &[body.to_string().as_bytes()])?)
 }
 
-fn operators_server(app: Data<App>, listener: TcpListener) -> std::io::Result<actix_web::dev::Server> {
+fn admin_server(app: Data<App>, listener: TcpListener) -> std::io::Result<actix_web::dev::Server> {
     let server = HttpServer::new(move || {
         HttpApp::new()
             .app_data(app.clone())
@@ -245,15 +245,15 @@ fn serve(
     system.block_on(async move {
         // Before anybody can learn that the node is ready: until then, a signal ends the process like a crash.
         let signalled = catch_signals().context("cannot install signal handlers")?;
-        say_where(address);
+        print_addresses(address);
         let threads = (workers, capacity.per_worker(workers));
         let server = clients_server::start(&app, clients, threads)?;
-        let admin = operators_server(app.clone(), admin)?;
+        let admin = admin_server(app.clone(), admin)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
-        let follower = actix_web::rt::spawn(follow_wanted(app.clone()));
-        actix_web::rt::spawn(settings::follow_log_filter(app.clone()));
-        actix_web::rt::spawn(crate::startup::setup_link::end_after_first_owner(app.clone(), data_dir.clone()));
-        actix_web::rt::spawn(founding::follow_credential(app.clone(), data_dir));
+        let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));
+        actix_web::rt::spawn(settings::watch_log_filter(app.clone()));
+        actix_web::rt::spawn(crate::startup::setup_link::revoke_after_first_owner(app.clone(), data_dir.clone()));
+        actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));
         actix_web::rt::spawn(geo::watch(Arc::downgrade(&app.geo)));
         // Not on the cluster's runtime: each look makes some hundred system calls, for which messages would wait.
         actix_web::rt::spawn(crate::health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
@@ -261,18 +261,18 @@ fn serve(
             tokio::select! {
                 () = signalled => tracing::info!("stopping"),
                 () = removed(&app) => tracing::warn!("this node was removed from the cluster and is shutting down"),
-                () = must_end(&app) => {}
+                () = wait_for_forced_stop(&app) => {}
             }
-            let deadline = tokio::time::Instant::now() + STOP_WITHIN;
+            let deadline = tokio::time::Instant::now() + SHUTDOWN_TIMEOUT;
             // A node that is stopping cannot be told to serve again.
             follower.abort();
             app.draining.store(true, Ordering::Release);
             let cluster = app.cluster.clone();
-            let handed = app.on_raft(async move { cluster.hand_over(HAND_OVER_WITHIN, true).await }).await;
+            let handed = app.on_raft(async move { cluster.hand_over(LEADER_TRANSFER_TIMEOUT, true).await }).await;
             if let Some(HandedOver { moved, kept }) = handed {
                 tracing::info!(moved, kept, "transferred shard leadership");
             }
-            app.hub.drain(drain_retry(&app), STOP_OVER).await;
+            app.hub.drain(drain_retry(&app), SHUTDOWN_DRAIN_PERIOD).await;
             stop_clients.stop(true).await;
             stop_admin.stop(true).await;
             let cluster = app.cluster.clone();
@@ -304,7 +304,7 @@ fn drain_retry(app: &App) -> Duration {
     Duration::from_millis(settings::number(&app.cluster, settings::DRAIN_RETRY))
 }
 
-async fn must_end(app: &App) {
+async fn wait_for_forced_stop(app: &App) {
     let mut end = app.cluster.watch_end();
     if end.wait_for(Option::is_some).await.is_err() {
         std::future::pending::<()>().await;
@@ -319,7 +319,7 @@ async fn removed(app: &App) {
 }
 
 /// Disconnects the clients while this node is being drained, and accepts them again afterwards.
-async fn follow_wanted(app: Data<App>) {
+async fn watch_desired_state(app: Data<App>) {
     let mut wanted = app.cluster.watch_wanted();
     // A node that was drained and restarted already has its state, and would see no change.
     wanted.mark_changed();

@@ -21,7 +21,7 @@ const SETTING: &str = "setup_link";
 /// The file with the link of the first start, when that start had no terminal.
 pub const FILE: &str = "setup-link";
 /// Longest wait for the meta group.
-const META_WITHIN: Duration = Duration::from_secs(10);
+const META_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A link that was just created.
 pub struct SetupLink {
@@ -75,7 +75,7 @@ pub fn has_owner(state: &MetaState) -> bool {
 
 /// Ends the link and removes its file once the cluster has an owner, however that owner was created. Otherwise the link would work again after the
 /// owner got another role.
-pub async fn end_after_first_owner(app: Data<App>, dir: PathBuf) {
+pub async fn revoke_after_first_owner(app: Data<App>, dir: PathBuf) {
     let mut file = Some(dir.join(FILE));
     loop {
         let Some(mut changes) = app.cluster.watch_meta() else {
@@ -96,7 +96,7 @@ pub async fn end_after_first_owner(app: Data<App>, dir: PathBuf) {
             if is_over && is_stored {
                 let node = app.cluster.clone();
                 // Without an answer, the next change of the meta state leads here again.
-                let _ = app.on_raft(async move { node.meta_propose(revoke(), META_WITHIN).await }).await;
+                let _ = app.on_raft(async move { node.meta_propose(revoke(), META_TIMEOUT).await }).await;
             }
             if changes.changed().await.is_err() {
                 break;

@@ -148,7 +148,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
 
 /// Counters with a label. Each value of the label exists from the start. Otherwise a rate misses the first fault, and an alert that compares two
 /// series does not fire while one of them is missing.
-fn labelled() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
+fn labeled_counters() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
     let codes = ErrorCode::ALL.iter().map(|code| code.as_str());
     vec![
         ("chat_errors_sent_total", "code", codes.collect()),
@@ -218,7 +218,7 @@ fn register() {
         }
     }
     crate::rate_limits::register_metrics();
-    for (name, label, values) in labelled() {
+    for (name, label, values) in labeled_counters() {
         for value in values {
             metrics::counter!(name, label => value).absolute(0);
         }

@@ -108,7 +108,7 @@ fn every_label_that_is_emitted_is_registered() {
     let mut found = BTreeSet::new();
     calls_below(Path::new("src"), &mut found);
     let known: BTreeSet<(String, String)> =
-        labelled().into_iter().map(|(name, label, _)| (name.to_owned(), label.to_owned())).collect();
+        labeled_counters().into_iter().map(|(name, label, _)| (name.to_owned(), label.to_owned())).collect();
     assert_eq!(found, known);
 }
 

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
 /// Measurements vary, so a warning ends only this long after the last bad one.
-const CALM_FOR: Duration = Duration::from_secs(5);
+const CLEAR_AFTER: Duration = Duration::from_secs(5);
 
 /// How soon a second bad measurement confirms the first.
-const SECOND_WITHIN: Duration = Duration::from_secs(2);
+const CONFIRM_WINDOW: Duration = Duration::from_secs(2);
 
 /// A problem that needs an operator's attention. The fields allow clients to localize the message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -173,12 +173,12 @@ impl Debounce {
         let since_bad = self.last_bad.map_or(Duration::MAX, |last| now.duration_since(last));
         match warning {
             Some(warning) => {
-                if self.current.is_some() || !self.needs_second || since_bad <= SECOND_WITHIN {
+                if self.current.is_some() || !self.needs_second || since_bad <= CONFIRM_WINDOW {
                     self.current = Some(warning);
                 }
                 self.last_bad = Some(now);
             }
-            None if since_bad >= CALM_FOR => self.current = None,
+            None if since_bad >= CLEAR_AFTER => self.current = None,
             None => {}
         }
         self.current.clone()

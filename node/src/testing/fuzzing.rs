@@ -6,7 +6,7 @@ pub use channels::email::fuzz as email;
 
 use crate::backup::chunk::Chunk;
 use crate::backup::{Manifest, Place};
-use crate::connection::frame_limit::Heads;
+use crate::connection::frame_limit::HeaderScanner;
 use crate::startup::config::Config;
 use crate::util::secrets::{self, Bearer};
 use clap::Parser;
@@ -16,8 +16,8 @@ use std::net::SocketAddr;
 /// # Panics
 /// The two readings do not stop at the same byte.
 pub fn heads(bytes: &[u8], piece: usize) {
-    let whole = Heads::default().take(bytes);
-    let (mut heads, mut before) = (Heads::default(), 0);
+    let whole = HeaderScanner::default().take(bytes);
+    let (mut heads, mut before) = (HeaderScanner::default(), 0);
     let cut = bytes.chunks(piece.max(1)).find_map(|piece| {
         let found = heads.take(piece).map(|at| before + at);
         before += piece.len();

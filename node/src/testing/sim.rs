@@ -5,7 +5,7 @@ use crate::connection::{Socket, take};
 use crate::gateway::{NewLogin, new_token, new_visitor};
 use crate::push::Hub;
 use crate::search::Indexes;
-use crate::shard_calls::{NodeHooks, Outside};
+use crate::shard_calls::{ExternalServices, NodeHooks};
 use crate::util::secrets;
 use anyhow::Context;
 use cluster::node::{ClusterNode, NodeConfig, Storage};
@@ -99,7 +99,7 @@ impl SimNode {
         let for_hooks = hub.clone();
         let no_indexes = Indexes::new(None);
         let make_hooks = move |weak| {
-            NodeHooks::new(weak, for_hooks, Handle::current(), false, Outside::nowhere(), no_indexes) as Arc<_>
+            NodeHooks::new(weak, for_hooks, Handle::current(), false, ExternalServices::nowhere(), no_indexes) as Arc<_>
         };
         let no_password = || Ok(NO_PASSWORD.to_owned());
         let cluster = ClusterNode::start(config, Some(storage), peers, make_hooks, no_password).await?;

@@ -2,7 +2,7 @@
 
 use crate::push::Hub;
 use crate::search::Indexes;
-use crate::shard_calls::{NodeHooks, Outside};
+use crate::shard_calls::{ExternalServices, NodeHooks};
 use cluster::config::RaftTimings;
 use cluster::node::{ClusterNode, NodeConfig};
 use proto::log::command::NodeAddress;
@@ -12,11 +12,11 @@ use tokio::runtime::Handle;
 
 /// Starts the node with one shard. Keep the directory for as long as the node runs.
 pub(crate) async fn alone() -> (Arc<ClusterNode>, tempfile::TempDir) {
-    alone_with(Outside::nowhere()).await
+    alone_with(ExternalServices::nowhere()).await
 }
 
 /// The same, with access to receivers outside of the cluster.
-pub(crate) async fn alone_with(outside: Outside) -> (Arc<ClusterNode>, tempfile::TempDir) {
+pub(crate) async fn alone_with(outside: ExternalServices) -> (Arc<ClusterNode>, tempfile::TempDir) {
     let data = tempfile::tempdir().unwrap();
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peer = listener.local_addr().unwrap().to_string();

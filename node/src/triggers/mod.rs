@@ -8,7 +8,7 @@ mod rule;
 mod speak;
 
 pub use rule::{Known, Page, Rule, Staff};
-pub use speak::{Silent, Told, look, speak};
+pub use speak::{NotFired, PageTriggers, look, speak};
 
 use crate::api::desk::{DeskView, State};
 use crate::calls::ask::{Ask, ask_leader};
@@ -26,33 +26,33 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// How often the triggers are read again, and so the longest delay until a change takes effect.
-const LOOK_EVERY: Duration = Duration::from_secs(3);
+const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// After this many reads without a visitor, a site's triggers are dropped.
-const UNUSED_LOOKS_MAX: u32 = 40;
+const UNUSED_REFRESHES_MAX: u32 = 40;
 /// Sites whose triggers a node keeps. Those of further sites are read at each visit.
 const SITES_MAX: usize = 10_000;
 
 /// The triggers of a site, and which of its agents are online.
 #[derive(Debug, Default)]
-pub struct OfSite {
+pub struct SiteTriggers {
     /// The enabled triggers, highest priority first.
     pub rules: Vec<(String, Rule)>,
     pub staff: Staff,
 }
 
-struct Kept {
-    of_site: Arc<OfSite>,
+struct CacheEntry {
+    of_site: Arc<SiteTriggers>,
     unused: AtomicU32,
 }
 
 /// The triggers of the sites whose visitors are connected to this node.
 #[derive(Default)]
 pub struct Triggers {
-    sites: RwLock<HashMap<SiteId, Kept>>,
+    sites: RwLock<HashMap<SiteId, CacheEntry>>,
 }
 
 impl Triggers {
-    fn get(&self, site: SiteId) -> Option<Arc<OfSite>> {
+    fn get(&self, site: SiteId) -> Option<Arc<SiteTriggers>> {
         let sites = self.sites.read();
         let kept = sites.get(&site)?;
         kept.unused.store(0, Ordering::Relaxed);
@@ -60,7 +60,7 @@ impl Triggers {
     }
 
     /// The triggers of a site, read from its desk if necessary. Empty when the desk cannot be read.
-    async fn ensure(&self, node: &Arc<ClusterNode>, site: SiteId) -> Arc<OfSite> {
+    async fn ensure(&self, node: &Arc<ClusterNode>, site: SiteId) -> Arc<SiteTriggers> {
         if let Some(kept) = self.get(site) {
             return kept;
         }
@@ -68,13 +68,15 @@ impl Triggers {
         self.put(site, of_site)
     }
 
-    fn put(&self, site: SiteId, of_site: OfSite) -> Arc<OfSite> {
+    fn put(&self, site: SiteId, of_site: SiteTriggers) -> Arc<SiteTriggers> {
         let of_site = Arc::new(of_site);
         let mut sites = self.sites.write();
         let has_room = sites.len() < SITES_MAX;
         match sites.get_mut(&site) {
             Some(kept) => kept.of_site = of_site.clone(),
-            None if has_room => drop(sites.insert(site, Kept { of_site: of_site.clone(), unused: AtomicU32::new(0) })),
+            None if has_room => {
+                drop(sites.insert(site, CacheEntry { of_site: of_site.clone(), unused: AtomicU32::new(0) }))
+            }
             None => {}
         }
         of_site
@@ -83,12 +85,12 @@ impl Triggers {
     /// The sites whose triggers were used lately. Those of other sites are dropped.
     fn used(&self) -> Vec<SiteId> {
         let mut sites = self.sites.write();
-        sites.retain(|_, kept| kept.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_LOOKS_MAX);
+        sites.retain(|_, kept| kept.unused.fetch_add(1, Ordering::Relaxed) < UNUSED_REFRESHES_MAX);
         sites.keys().copied().collect()
     }
 }
 
-async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<OfSite> {
+async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
     let (shard, kind) = (node.router.shard_of(Target::Desk(site)), ItemKind::Trigger);
     let ShardReply::Resources(items) = node.router.call(shard, ShardCall::Resources { site, kind }).await else {
         return None;
@@ -99,7 +101,7 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<OfSite> {
     rules.sort_by(|(one, a), (other, b)| (Reverse(a.priority), one).cmp(&(Reverse(b.priority), other)));
     let asks_for_staff = rules.iter().any(|(_, rule)| rule.when.online.is_some() || rule.when.open.is_some());
     let staff = if asks_for_staff { staff_of(node, site).await? } else { Staff::default() };
-    Some(OfSite { rules, staff })
+    Some(SiteTriggers { rules, staff })
 }
 
 async fn staff_of(node: &Arc<ClusterNode>, site: SiteId) -> Option<Staff> {
@@ -115,7 +117,7 @@ async fn staff_of(node: &Arc<ClusterNode>, site: SiteId) -> Option<Staff> {
 /// Reads the triggers of the used sites again and again, until the node stops.
 pub async fn watch(hub: Weak<Hub>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         for site in hub.triggers.used() {

@@ -181,12 +181,12 @@ impl Rule {
         let visits = visit.visits.unwrap_or(1);
         let (here_now, from) = (readable(&now.url), readable(visit.referrer.as_deref().unwrap_or_default()));
         let is_at = |address: &str, patterns: &[String]| {
-            patterns.is_empty() || patterns.iter().any(|pattern| is_like(address, &readable(pattern)))
+            patterns.is_empty() || patterns.iter().any(|pattern| matches_pattern(address, &readable(pattern)))
         };
         self.enabled
             && is_at(&here_now, pages)
             && is_at(&from, referrer)
-            && campaign.iter().all(|(name, value)| said.get(name).is_some_and(|said| is_like(said, value)))
+            && campaign.iter().all(|(name, value)| said.get(name).is_some_and(|said| matches_pattern(said, value)))
             && visits_min.is_none_or(|min| visits >= min)
             && visits_max.is_none_or(|max| visits <= max)
             && (country.is_empty() || here.is_some_and(|here| country.iter().any(|one| one.eq_ignore_ascii_case(here))))
@@ -196,7 +196,7 @@ impl Rule {
     }
 
     /// Whether it may be shown to this visitor, by what the session knows.
-    pub fn fits_visitor(&self, known: &Known<'_>) -> bool {
+    pub fn matches_visitor(&self, known: &Known<'_>) -> bool {
         let When { language, attributes, .. } = &self.when;
         let speaks = |wanted: &String| known.language.is_some_and(|spoken| is_language(spoken, wanted));
         (language.is_empty() || language.iter().any(speaks))
@@ -231,7 +231,7 @@ fn is_language(spoken: &str, wanted: &str) -> bool {
 }
 
 /// Whether a text matches a pattern in which `*` stands for any text.
-fn is_like(text: &str, pattern: &str) -> bool {
+fn matches_pattern(text: &str, pattern: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return text == pattern };
     let Some(mut text) = text.strip_prefix(first) else { return false };
     let mut parts: Vec<&str> = rest.split('*').collect();
@@ -275,7 +275,7 @@ mod tests {
             ("", "*", true),
             ("x", "**", true),
         ] {
-            assert_eq!(is_like(text, pattern), like, "{text} {pattern}");
+            assert_eq!(matches_pattern(text, pattern), like, "{text} {pattern}");
         }
     }
 
@@ -348,11 +348,11 @@ mod tests {
             (r#"{"attributes":{"plan":"free"}}"#, false),
             (r#"{"attributes":{"age":"9"}}"#, false),
         ] {
-            assert_eq!(rule(&format!(r#"{{"text":"x","when":{when}}}"#)).fits_visitor(&known), fits, "{when}");
+            assert_eq!(rule(&format!(r#"{{"text":"x","when":{when}}}"#)).matches_visitor(&known), fits, "{when}");
         }
         let nobody = Known { language: None, attributes: &BTreeMap::new() };
-        assert!(rule(r#"{"text":"x"}"#).fits_visitor(&nobody));
-        assert!(!rule(r#"{"text":"x","when":{"language":["de"]}}"#).fits_visitor(&nobody));
+        assert!(rule(r#"{"text":"x"}"#).matches_visitor(&nobody));
+        assert!(!rule(r#"{"text":"x","when":{"language":["de"]}}"#).matches_visitor(&nobody));
     }
 
     #[test]

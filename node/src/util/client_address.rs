@@ -12,7 +12,7 @@ const FORWARDED: &str = "x-forwarded-for";
 pub fn of(request: &HttpRequest, trusted: &[IpNet]) -> Option<IpAddr> {
     let values = request.headers().get_all(FORWARDED).filter_map(|value| value.to_str().ok());
     let hops: Vec<&str> = values.flat_map(|value| value.split(',')).collect();
-    Some(behind(request.peer_addr()?.ip(), &hops, trusted))
+    Some(first_untrusted(request.peer_addr()?.ip(), &hops, trusted))
 }
 
 /// Whether the request says that a proxy forwarded it.
@@ -34,7 +34,7 @@ pub fn public_network(address: IpAddr) -> Option<IpAddr> {
 }
 
 /// The nearest address that is not a trusted proxy. `hops`: the addresses as they were written, the nearest last.
-fn behind(peer: IpAddr, hops: &[&str], trusted: &[IpNet]) -> IpAddr {
+fn first_untrusted(peer: IpAddr, hops: &[&str], trusted: &[IpNet]) -> IpAddr {
     let mut address = peer.to_canonical();
     for hop in hops.iter().rev() {
         let hop = hop.trim();
@@ -72,7 +72,7 @@ mod tests {
             ("10.0.0.1", vec![], "10.0.0.1"),
             ("::ffff:192.0.2.1", vec![], "192.0.2.1"),
         ] {
-            assert_eq!(behind(peer.parse().unwrap(), &hops, &ours).to_string(), client, "{peer} {hops:?}");
+            assert_eq!(first_untrusted(peer.parse().unwrap(), &hops, &ours).to_string(), client, "{peer} {hops:?}");
         }
     }
 }

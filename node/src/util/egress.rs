@@ -159,9 +159,9 @@ fn is_public(address: IpAddr) -> bool {
 }
 
 /// Resolves names, and returns only addresses that may be called.
-struct Guarded(Arc<Allowed>);
+struct GuardedResolver(Arc<Allowed>);
 
-impl Resolve for Guarded {
+impl Resolve for GuardedResolver {
     fn resolve(&self, name: Name) -> Resolving {
         let allowed = self.0.clone();
         Box::pin(async move {
@@ -237,7 +237,7 @@ impl Egress {
             .connect_timeout(CONNECT_WITHIN)
             .timeout(ANSWER_WITHIN)
             .pool_max_idle_per_host(IDLE_MAX)
-            .dns_resolver(Arc::new(Guarded(allowed.clone())))
+            .dns_resolver(Arc::new(GuardedResolver(allowed.clone())))
             .redirect(Policy::custom(move |attempt| redirected(&for_redirects, attempt)))
             .build();
         Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
@@ -277,7 +277,7 @@ impl Egress {
         let sent = self.client.post(url).headers(headers).body(body).send().await;
         let mut answer = sent.map_err(|error| failed(reason(&error)))?;
         let status = answer.status();
-        let wait = wait_of(status, answer.headers(), SystemTime::now());
+        let wait = retry_after_of(status, answer.headers(), SystemTime::now());
         let mut read = 0;
         while let Ok(Some(part)) = answer.chunk().await {
             read += part.len();
@@ -313,7 +313,7 @@ fn redirected(allowed: &Allowed, attempt: Attempt<'_>) -> reqwest::redirect::Act
 }
 
 /// How long a busy receiver asks for a pause (`Retry-After`), in seconds or until a date. Source: RFC 9110, section 10.2.3.
-fn wait_of(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> Duration {
+fn retry_after_of(status: StatusCode, headers: &HeaderMap, now: SystemTime) -> Duration {
     let asks = matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE);
     let text =
         headers.get(RETRY_AFTER).filter(|_| asks).and_then(|value| value.to_str().ok()).unwrap_or_default().trim();

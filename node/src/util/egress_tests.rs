@@ -107,8 +107,9 @@ async fn a_name_that_leads_within_is_not_dialled() {
 fn a_receiver_that_is_busy_says_for_how_long() {
     let headers = |value: &str| HeaderMap::from_iter([(RETRY_AFTER, value.parse().unwrap())]);
     let now = SystemTime::UNIX_EPOCH + Duration::from_secs(784_111_777);
-    let wait =
-        |status: u16, value: &str| wait_of(StatusCode::from_u16(status).unwrap(), &headers(value), now).as_secs();
+    let wait = |status: u16, value: &str| {
+        retry_after_of(StatusCode::from_u16(status).unwrap(), &headers(value), now).as_secs()
+    };
     assert_eq!((wait(429, "7"), wait(503, " 8 "), wait(503, "999999")), (7, 8, 3_600));
     assert_eq!((wait(500, "7"), wait(429, "soon"), wait(429, "-1")), (0, 0, 0));
     assert_eq!((wait(503, "Sun, 06 Nov 1994 08:50:37 GMT"), wait(429, "Sun, 06 Nov 1994 08:40:37 GMT")), (60, 0));

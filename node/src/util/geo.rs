@@ -11,7 +11,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, SystemTime};
 
 /// How often the file is checked for changes.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Largest file, in bytes. The largest on sale have a few hundred MiB.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 /// Longest name of a city that is used, in bytes.
@@ -27,7 +27,7 @@ pub struct Place {
 
 /// Shows whether the file has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Mark {
+struct FileStamp {
     modified: SystemTime,
     bytes: u64,
 }
@@ -36,7 +36,7 @@ struct Mark {
 pub struct Geo {
     path: Option<PathBuf>,
     reader: RwLock<Option<Arc<Reader<Vec<u8>>>>>,
-    mark: Mutex<Option<Mark>>,
+    mark: Mutex<Option<FileStamp>>,
 }
 
 /// Why the file cannot be used.
@@ -49,7 +49,7 @@ pub enum GeoError {
     #[error("is larger than {FILE_BYTES_MAX} bytes")]
     TooLarge,
     #[error("is compressed: extract it and use the .mmdb file inside")]
-    Packed,
+    Compressed,
 }
 
 /// The fields of an entry that are used: nested as MaxMind writes them, or flat as others do.
@@ -80,7 +80,7 @@ impl Geo {
     /// The file does not exist, is too large, or has another format.
     pub fn open(path: Option<&Path>) -> Result<Geo, GeoError> {
         let Some(path) = path else { return Ok(Geo::none()) };
-        let (mark, reader) = (mark_of(path)?, read(path)?);
+        let (mark, reader) = (stamp_of(path)?, read(path)?);
         Ok(Geo {
             path: Some(path.to_owned()),
             reader: RwLock::new(Some(Arc::new(reader))),
@@ -122,10 +122,10 @@ impl Geo {
     }
 
     /// Reads the file again if it has changed. If that fails, the last one stays in use.
-    fn look(&self) {
+    fn reload_if_changed(&self) {
         let Some(path) = &self.path else { return };
         // While the file is being replaced, there may be none.
-        let Ok(mark) = mark_of(path) else { return };
+        let Ok(mark) = stamp_of(path) else { return };
         if self.mark.lock().replace(mark) == Some(mark) {
             return;
         }
@@ -139,9 +139,9 @@ impl Geo {
     }
 }
 
-fn mark_of(path: &Path) -> std::io::Result<Mark> {
+fn stamp_of(path: &Path) -> std::io::Result<FileStamp> {
     let about = std::fs::metadata(path)?;
-    Ok(Mark { modified: about.modified()?, bytes: about.len() })
+    Ok(FileStamp { modified: about.modified()?, bytes: about.len() })
 }
 
 fn read(path: &Path) -> Result<Reader<Vec<u8>>, GeoError> {
@@ -151,7 +151,7 @@ fn read(path: &Path) -> Result<Reader<Vec<u8>>, GeoError> {
     let bytes = std::fs::read(path)?;
     // Files of places are sold as .gz, .tar.gz and .zip.
     if bytes.starts_with(b"\x1f\x8b") || bytes.starts_with(b"PK\x03\x04") {
-        return Err(GeoError::Packed);
+        return Err(GeoError::Compressed);
     }
     Ok(Reader::from_source(bytes)?)
 }
@@ -159,13 +159,13 @@ fn read(path: &Path) -> Result<Reader<Vec<u8>>, GeoError> {
 /// Checks the file for changes until the node is gone.
 pub async fn watch(geo: Weak<Geo>) {
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(geo) = geo.upgrade() else { return };
         if geo.path.is_none() {
             return;
         }
         // Reading a large file takes a moment, so it does not run on an async thread.
-        if tokio::task::spawn_blocking(move || geo.look()).await.is_err() {
+        if tokio::task::spawn_blocking(move || geo.reload_if_changed()).await.is_err() {
             tracing::error!("the check for GeoIP database changes panicked");
         }
     }
@@ -257,10 +257,10 @@ mod tests {
         let (_dir, path) = in_file(&SAMPLE[..SAMPLE.len() / 2]);
         assert!(matches!(Geo::open(Some(&path)), Err(GeoError::Broken(_))));
         std::fs::write(&path, b"\x1f\x8b\x08places").unwrap();
-        assert!(matches!(Geo::open(Some(&path)), Err(GeoError::Packed)));
+        assert!(matches!(Geo::open(Some(&path)), Err(GeoError::Compressed)));
         assert!(matches!(Geo::open(Some(&path.with_extension("gone"))), Err(GeoError::Unreadable(_))));
         let none = Geo::open(None).unwrap();
-        none.look();
+        none.reload_if_changed();
         assert_eq!(place(&none, "192.0.2.77"), (None, None));
     }
 
@@ -275,13 +275,13 @@ mod tests {
             std::fs::write(&path, bytes).unwrap();
             let file = std::fs::File::options().write(true).open(&path).unwrap();
             file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(seconds)).unwrap();
-            geo.look();
+            geo.reload_if_changed();
             place(&geo, "192.0.2.1").0.unwrap()
         };
         assert_eq!(write(&moved, 1), "AU");
         assert_eq!(write(&SAMPLE[..100], 2), "AU");
         std::fs::remove_file(&path).unwrap();
-        geo.look();
+        geo.reload_if_changed();
         assert_eq!(place(&geo, "192.0.2.1").0.unwrap(), "AU");
         assert_eq!(write(SAMPLE, 3), "NZ");
     }

@@ -65,7 +65,7 @@ pub fn secret(bytes: &[u8]) -> Result<String, NotUnicode> {
 }
 
 /// What to tell the person who saved this password, if it may not be the one they meant.
-pub fn hint_about(password: &str) -> Option<&'static str> {
+pub fn password_hint(password: &str) -> Option<&'static str> {
     let has_blanks = password.trim().len() != password.len();
     has_blanks.then_some("the password starts or ends with whitespace, which is treated as part of it")
 }
@@ -153,7 +153,7 @@ mod tests {
         assert_eq!(secret(b" a b \n").unwrap(), " a b ", "blanks belong to a password");
         assert_eq!(secret(b"a b\r\n  \r\n\n").unwrap(), "a b", "blank lines do not");
         assert_eq!(secret(b"\n").unwrap(), "");
-        assert_eq!((hint_about("a b"), hint_about("a b ").is_some()), (None, true));
+        assert_eq!((password_hint("a b"), password_hint("a b ").is_some()), (None, true));
     }
 
     #[test]

@@ -222,7 +222,7 @@ pub fn hash_password(password: &str) -> Result<String, AuthError> {
 /// `Hash` when the stored text is no argon2id hash.
 pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, AuthError> {
     let wrong = |error: argon2::password_hash::Error| AuthError::Hash(error.to_string());
-    let parsed = PasswordHash::new(stored.unwrap_or(&NOBODY)).map_err(wrong)?;
+    let parsed = PasswordHash::new(stored.unwrap_or(&DUMMY_HASH)).map_err(wrong)?;
     if parsed.algorithm != Ident::new_unwrap("argon2id") {
         return Err(AuthError::Hash("stored hash is not argon2id".into()));
     }
@@ -234,7 +234,7 @@ pub fn verify_password(password: &str, stored: Option<&str>) -> Result<bool, Aut
 }
 
 /// The hash that is checked for accounts that do not exist.
-static NOBODY: LazyLock<String> = LazyLock::new(|| hash_password("").expect("the system gave randomness at start"));
+static DUMMY_HASH: LazyLock<String> = LazyLock::new(|| hash_password("").expect("the system gave randomness at start"));
 
 /// The parameters that OWASP recommends for argon2id: 19 MiB, 2 passes, 1 lane.
 fn hasher() -> Argon2<'static> {

@@ -22,13 +22,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
 /// Time between two checks for new events when there were none.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// After this time a round starts no more deliveries, so that its progress is logged.
 const ROUND: Duration = Duration::from_secs(10);
 /// Time limit for one delivery.
 const DELIVERY_WITHIN: Duration = Duration::from_secs(20);
 /// Pause after rows could not be read or the log refused a change.
-const AFTER_A_FAULT: Duration = Duration::from_secs(1);
+const ERROR_BACKOFF: Duration = Duration::from_secs(1);
 /// Longest wait for a change to be logged.
 const LOGGED_WITHIN: Duration = Duration::from_secs(10);
 /// Bytes of events that are read at a time, approximately.
@@ -42,12 +42,12 @@ pub async fn run(shard: Arc<Shard>, epoch: Epoch, target: Arc<Target>) {
     while shard.serving() == Some(epoch) {
         match round(&shard, &target, &mut queue).await {
             Ok(true) => {}
-            Ok(false) => tokio::time::sleep(LOOK_EVERY).await,
+            Ok(false) => tokio::time::sleep(CHECK_INTERVAL).await,
             // A problem of the archive is reported to its readers. The feed waits until the archive is back.
             Err(error) => {
                 shard.unreadable(&error);
                 queue = None;
-                tokio::time::sleep(AFTER_A_FAULT).await;
+                tokio::time::sleep(ERROR_BACKOFF).await;
             }
         }
     }
@@ -86,13 +86,13 @@ async fn round(
         Ok(taken) => taken,
         Err(error) => {
             if is_trial {
-                target.breaker.lock().give_back(Instant::now());
+                target.breaker.lock().release_trial(Instant::now());
             }
             return Err(error);
         }
     };
     if is_trial && batches.iter().all(|batch| batch.events.is_empty()) {
-        target.breaker.lock().give_back(Instant::now());
+        target.breaker.lock().release_trial(Instant::now());
     }
     let until = Instant::now() + ROUND;
     let sent = batches.into_iter().map(|batch| deliver(target, batch, until, is_trial));
@@ -104,7 +104,7 @@ async fn round(
         metrics::counter!("chat_webhook_missed_total").increment(step.missed);
         if !log(shard, target, WebhookChange::Step(Box::new(step))).await {
             // Progress that was not logged is lost. The next round starts again from the logged state, and sends those events again.
-            tokio::time::sleep(AFTER_A_FAULT).await;
+            tokio::time::sleep(ERROR_BACKOFF).await;
             return Ok(false);
         }
     }
@@ -119,7 +119,7 @@ fn take(
     queue: &mut DeliveryQueue,
     is_trial: bool,
 ) -> Result<(Vec<EventBatch>, Vec<DeliveryResult>, bool), chat::ApplyError> {
-    let wants = |event: &Event| is_wanted(&target.row.rules.kinds, event);
+    let wants = |event: &Event| is_subscribed(&target.row.rules.kinds, event);
     let few = |limit: usize| if is_trial { 1 } else { limit };
     // Delayed events come first: with a slow receiver there may be no time for more.
     let (mut batches, mut lost, mut is_behind) = (Vec::new(), Vec::new(), false);
@@ -170,7 +170,7 @@ fn late(
 ) -> Result<Option<(EventBatch, bool)>, chat::ApplyError> {
     let read =
         |state: &mut chat::Shard, rows: &dyn chat::Rows| state.events_between(rows, session, (next, upto), limit);
-    let (found, is_lost) = match shard.peek_telling(read) {
+    let (found, is_lost) = match shard.peek_reporting_loss(read) {
         Err(chat::ApplyError::Archived(_)) => return Ok(None),
         found => found?,
     };
@@ -201,8 +201,8 @@ async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: b
 
 /// Logs a change. False when it was refused, or when the result is not known.
 async fn log(shard: &Arc<Shard>, target: &Target, change: WebhookChange) -> bool {
-    let (tell, told) = oneshot::channel();
-    shard.propose(&Command::Webhook { webhook: target.id, change }, ReplyTo::Once(tell));
+    let (record_result, told) = oneshot::channel();
+    shard.propose(&Command::Webhook { webhook: target.id, change }, ReplyTo::Once(record_result));
     matches!(tokio::time::timeout(LOGGED_WITHIN, told).await, Ok(Ok(ShardReply::Done)))
 }
 
@@ -223,7 +223,7 @@ struct Body<'a> {
 }
 
 /// Whether a webhook for these kinds gets the event. Without any kinds, it gets all.
-pub(crate) fn is_wanted(kinds: &[String], event: &Event) -> bool {
+pub(crate) fn is_subscribed(kinds: &[String], event: &Event) -> bool {
     // Most webhooks want every kind. Finding out an event's kind would cost a copy.
     if kinds.is_empty() {
         return true;
@@ -262,7 +262,7 @@ impl Target {
             Ok(url) => self.egress.post(url, headers, body).await,
             Err(_) => Err(failed("the address is no URL")),
         };
-        self.breaker.lock().tell(Instant::now(), sent.is_ok(), is_trial);
+        self.breaker.lock().record_result(Instant::now(), sent.is_ok(), is_trial);
         let result = if sent.is_ok() { "delivered" } else { "failed" };
         metrics::counter!("chat_webhook_deliveries_total", "result" => result).increment(1);
         let took = started.elapsed();

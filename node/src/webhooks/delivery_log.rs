@@ -1,7 +1,7 @@
 //! Remembers the last deliveries of each webhook, so that people see what was sent and how the receiver answered.
 //! Invariant: memory is bounded, and nothing is kept of what people wrote.
 
-use crate::api::webhooks::{OfWebhook, find};
+use crate::api::webhooks::{WebhookPath, find};
 use crate::app::App;
 use crate::calls::ask::{Ask, ask_all};
 use crate::http::extractors::Answer;
@@ -72,7 +72,7 @@ fn newest(mut deliveries: Vec<Delivery>) -> Vec<Delivery> {
 /// The last deliveries of a webhook, from all nodes. Nodes that do not answer are left out.
 /// # Errors
 /// 404: there is no such webhook.
-pub async fn list(app: Data<App>, Tenant(site): Tenant, of: Path<OfWebhook>) -> Answer<Deliveries> {
+pub async fn list(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<Deliveries> {
     let webhook = find(&app, site, &of.name)?.webhook;
     let found: Vec<(_, Vec<Delivery>)> = ask_all(&app, || Ask::Deliveries { webhook }).await;
     Ok(Json(Deliveries { deliveries: newest(found.into_iter().flat_map(|(_, found)| found).collect()) }))

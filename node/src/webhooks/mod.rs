@@ -7,7 +7,7 @@ pub(crate) mod delivery_log;
 /// The signature that proves where a delivery comes from.
 mod signature;
 
-pub(crate) use delivery::is_wanted;
+pub(crate) use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
 pub use signature::{SECRET_BYTES, secret_text};
 
@@ -30,7 +30,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Time between two checks of the webhooks and of the shards that this node leads.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Deliveries from this node to one webhook at the same time.
 const IN_FLIGHT_MAX: usize = 8;
 /// How long to wait for the newest state of the meta group before a webhook counts as removed.
@@ -63,7 +63,7 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
     let mut senders = Senders::default();
     let mut forgotten = None;
     loop {
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let known = node.with_meta(|state| {

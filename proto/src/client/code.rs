@@ -6,7 +6,7 @@ use std::fmt;
 use super::party::Text;
 
 macro_rules! codes {
-    ($($(#[$doc:meta])* $name:ident = $text:literal, $http:literal, $fate:ident;)*) => {
+    ($($(#[$doc:meta])* $name:ident = $text:literal, $http:literal, $disposition:ident;)*) => {
         /// Why a frame or an HTTP request was refused. The list is closed: a later protocol version may add to it, v1 does not.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum ErrorCode { $($(#[$doc])* $name,)* }
@@ -23,15 +23,15 @@ macro_rules! codes {
             pub const fn http_status(self) -> u16 {
                 match self { $(ErrorCode::$name => $http,)* }
             }
-            const fn fate(self) -> Fate {
-                match self { $(ErrorCode::$name => Fate::$fate,)* }
+            const fn disposition(self) -> Disposition {
+                match self { $(ErrorCode::$name => Disposition::$disposition,)* }
             }
         }
     };
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum Disposition {
     /// The same frame will be refused again.
     Refused,
     /// The same frame may be sent again after `retry_after_ms`.
@@ -88,11 +88,11 @@ codes! {
 impl ErrorCode {
     /// Whether the node closes the socket after this error frame.
     pub const fn disconnects(self) -> bool {
-        matches!(self.fate(), Fate::Disconnect)
+        matches!(self.disposition(), Disposition::Disconnect)
     }
     /// Whether the same frame, with the same `cid`, is worth sending again.
     pub const fn retryable(self) -> bool {
-        matches!(self.fate(), Fate::Retry)
+        matches!(self.disposition(), Disposition::Retry)
     }
     /// The close code that follows the error frame, for the codes that disconnect.
     pub const fn close_code(self) -> Option<CloseCode> {

@@ -329,7 +329,7 @@ fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
 fn own_channel(reader: &mut Reader<'_>) -> Result<Channel, Fault> {
     let (field, what) = ("about.channel", "web or app");
     let channel: Channel = reader.parsed(field, what)?;
-    if channel.is_said_by_visitors() { Ok(channel) } else { Err(Fault::wanted(field, what)) }
+    if channel.is_visitor_selectable() { Ok(channel) } else { Err(Fault::wanted(field, what)) }
 }
 
 fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {

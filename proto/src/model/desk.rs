@@ -24,7 +24,7 @@ impl Channel {
     }
 
     /// True for the channels that visitors may claim themselves. Only integrations may set the others.
-    pub fn is_said_by_visitors(self) -> bool {
+    pub fn is_visitor_selectable(self) -> bool {
         self == Channel::WEB || self == Channel::APP
     }
 }

@@ -140,7 +140,7 @@ pub enum EmailOutcome {
 }
 
 /// The reason shown for an e-mail that waits because its receiver has not confirmed the address.
-pub const ASKED_TEXT: &str = "the receiver has not confirmed the address yet";
+pub const AWAITING_CONFIRMATION_TEXT: &str = "the receiver has not confirmed the address yet";
 
 /// A change of the e-mails of a shard.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]

@@ -86,7 +86,7 @@ pub struct WebhookStep {
     pub after: u64,
     /// All sessions that lag now, ascending by session.
     pub lags: Vec<Lag>,
-    pub given_up: Vec<GivenUp>,
+    pub given_up: Vec<AbandonedDelivery>,
     /// Dead letters that were tried again, by number, and why they failed; `None`: delivered.
     pub again: Vec<(u64, Option<String>)>,
     pub missed: u64,
@@ -94,7 +94,7 @@ pub struct WebhookStep {
 
 /// An event that becomes a dead letter.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct GivenUp {
+pub struct AbandonedDelivery {
     pub session: SessionId,
     pub seq: u64,
     pub why: String,

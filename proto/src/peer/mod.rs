@@ -18,8 +18,8 @@ use crate::model::email::Email;
 use crate::model::resources::{Item, ItemKind};
 use crate::model::webhook::WebhookState;
 use crate::peer::feed::FeedPage;
-use crate::peer::report::{ReportAsk, ReportPage};
-use crate::peer::search::{SearchAsk, SearchPage};
+use crate::peer::report::{ReportPage, ReportRequest};
+use crate::peer::search::{SearchPage, SearchRequest};
 use bincode::{Decode, Encode};
 
 pub use crate::peer::hello::{Hello, HelloReply};
@@ -229,16 +229,16 @@ pub enum ShardCall {
         number: u32,
     },
     /// Searches the messages of the shard's sessions. All results are committed; the newest messages may be missing.
-    Search(Box<SearchAsk>),
+    Search(Box<SearchRequest>),
     /// Sums of report figures, including everything acknowledged before the call.
-    Report(Box<ReportAsk>),
+    Report(Box<ReportRequest>),
     /// A site's e-mails in the shard that wait or could not be delivered; at most `limit`.
     Emails {
         site: SiteId,
         limit: u32,
     },
     /// As `Report`, by quarters of an hour. Since version 3.
-    ReportByQuarters(Box<ReportAsk>),
+    ReportByQuarters(Box<ReportRequest>),
 }
 
 impl ShardCall {
@@ -270,7 +270,7 @@ pub struct Waiting {
 
 /// The position of a conversation in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct PlaceInQueue {
+pub struct QueuedPosition {
     pub session: SessionId,
     /// 1 is the next of its team. 0: an agent has the offer.
     pub position: u64,
@@ -344,7 +344,7 @@ pub enum ShardReply {
         total: u64,
     },
     /// The positions of the sessions that wait or are offered, in the order of the call.
-    Places(Vec<PlaceInQueue>),
+    Places(Vec<QueuedPosition>),
     /// When the site opens, in milliseconds since 1970; 0: unknown. `None`: it is open now.
     Hours {
         closed: Option<u64>,

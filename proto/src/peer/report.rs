@@ -62,7 +62,7 @@ fn place_ms(place: u8) -> u64 {
 }
 
 impl Times {
-    fn is_sound(&self) -> bool {
+    fn is_well_formed(&self) -> bool {
         let is_place = |(place, count): &(u8, u64)| *place <= SPREAD_PLACE_MAX && *count <= COUNT_MAX;
         self.count <= COUNT_MAX
             && self.spread.iter().all(is_place)
@@ -162,7 +162,7 @@ pub struct Figures {
 
 impl Figures {
     /// True if the figures can be real counts, and not damaged data.
-    pub fn is_sound(&self) -> bool {
+    pub fn is_well_formed(&self) -> bool {
         let counts = [
             self.opened,
             self.reopened,
@@ -184,7 +184,7 @@ impl Figures {
         let times = [&self.first_response, &self.response, &self.resolution, &self.wait, &self.abandonment];
         counts.iter().all(|count| *count <= COUNT_MAX)
             && self.scores.iter().all(|score| score.unsigned_abs() <= COUNT_MAX)
-            && times.iter().all(|times| times.is_sound())
+            && times.iter().all(|times| times.is_well_formed())
     }
 
     pub fn merge(&mut self, other: &Figures) {
@@ -225,7 +225,7 @@ pub enum ReportKind {
 
 /// Asks a shard for sums of figures. In `ShardCall::ReportByQuarters` and its answer, quarters of an hour since 1970 stand in place of hours.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct ReportAsk {
+pub struct ReportRequest {
     pub site: SiteId,
     pub kind: ReportKind,
     /// Only figures of this team or agent, by its number.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 /// A search at one site. A filter that is `None` matches everything.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct SearchAsk {
+pub struct SearchRequest {
     pub site: SiteId,
     /// Words and quoted phrases that a message must all contain. Empty: every message matches.
     pub text: String,
@@ -28,7 +28,7 @@ pub struct SearchAsk {
     /// The channel through which the session's visitor writes.
     pub channel: Option<Channel>,
     /// Only results after this place; results go from the newest to the oldest.
-    pub after: Option<SearchPlace>,
+    pub after: Option<SearchPosition>,
     pub limit: u32,
 }
 
@@ -60,7 +60,7 @@ pub enum Standing {
 
 /// The position of a message in the results: by time, and the same on every replica.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct SearchPlace {
+pub struct SearchPosition {
     pub ts_ms: u64,
     pub session: SessionId,
     pub seq: u64,
@@ -69,7 +69,7 @@ pub struct SearchPlace {
 /// A message that was found.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SearchHit {
-    pub place: SearchPlace,
+    pub place: SearchPosition,
     pub visitor: VisitorId,
     pub from: Party,
     pub by: SaidBy,
@@ -86,7 +86,7 @@ pub struct SearchHit {
 pub struct SearchPage {
     pub hits: Vec<SearchHit>,
     /// More results follow after this place. A page may be short or even empty although more follow.
-    pub next: Option<SearchPlace>,
+    pub next: Option<SearchPosition>,
     /// Events of the shard that are not indexed yet.
     pub behind: u64,
 }

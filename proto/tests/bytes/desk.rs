@@ -8,7 +8,7 @@ use proto::ids::*;
 use proto::log::command::{Carried, Command, Mail};
 use proto::model::action::{Act, Whose};
 use proto::model::desk::*;
-use proto::peer::{PlaceInQueue, Waiting};
+use proto::peer::{QueuedPosition, Waiting};
 
 pub fn command() -> impl Strategy<Value = Command> {
     let answer = (0..3_u8, site(), agent(), session(), any::<u64>());
@@ -188,9 +188,9 @@ pub fn waiting() -> impl Strategy<Value = Waiting> {
     )
 }
 
-pub fn place() -> impl Strategy<Value = PlaceInQueue> {
+pub fn place() -> impl Strategy<Value = QueuedPosition> {
     (session(), any::<u64>(), any::<(Option<u64>, Option<u64>)>())
-        .prop_map(|(session, position, (wait_ms, opens_ms))| PlaceInQueue { session, position, wait_ms, opens_ms })
+        .prop_map(|(session, position, (wait_ms, opens_ms))| QueuedPosition { session, position, wait_ms, opens_ms })
 }
 
 pub fn ask() -> impl Strategy<Value = Box<Ask>> {

@@ -5,15 +5,15 @@ use super::samples::{NOW_MS, SITE};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
-use proto::peer::report::{Figures, ReportAsk, ReportKind, ReportPage, ReportSum, Times};
+use proto::peer::report::{Figures, ReportKind, ReportPage, ReportRequest, ReportSum, Times};
 use proto::peer::{ShardCall, ShardReply};
 
 const KINDS: [ReportKind; 4] = [ReportKind::Site, ReportKind::Team, ReportKind::Agent, ReportKind::Label];
 
-fn ask() -> Box<ReportAsk> {
+fn ask() -> Box<ReportRequest> {
     let (id, label, starts) = (Some(300), Some("vip".into()), vec![489_900, 489_924]);
     let (kind, end, from, now_ms) = (ReportKind::Label, 489_948, 489_910, NOW_MS);
-    Box::new(ReportAsk { site: SITE, kind, id, label, starts, end, from, now_ms })
+    Box::new(ReportRequest { site: SITE, kind, id, label, starts, end, from, now_ms })
 }
 
 pub fn call() -> (&'static str, ShardCall) {
@@ -36,7 +36,7 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
     let hours = (vec(any::<u32>(), 0..9), any::<(u32, u32, u64)>());
     let of = (prop::sample::select(KINDS.to_vec()), any::<Option<u64>>(), option::of(text()));
     (site(), of, hours).prop_map(|(site, (kind, id, label), (starts, (end, from, now_ms)))| {
-        let ask = Box::new(ReportAsk { site, kind, id, label, starts, end, from, now_ms });
+        let ask = Box::new(ReportRequest { site, kind, id, label, starts, end, from, now_ms });
         if now_ms % 2 == 0 { ShardCall::Report(ask) } else { ShardCall::ReportByQuarters(ask) }
     })
 }

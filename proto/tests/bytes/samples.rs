@@ -450,7 +450,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.extend(younger);
     let waiting = Waiting { session: SESSION, conversation: 3, team: TeamId(2), priority: 1, since_ms: NOW_MS };
     replies.push(("queue", ShardReply::Queue { waiting: vec![waiting], total: 300 }));
-    let place = |wait_ms| PlaceInQueue { session: SESSION, position: 7, wait_ms, opens_ms: wait_ms.map(|_| NOW_MS) };
+    let place = |wait_ms| QueuedPosition { session: SESSION, position: 7, wait_ms, opens_ms: wait_ms.map(|_| NOW_MS) };
     replies.push(("places", ShardReply::Places(vec![place(Some(60_000)), place(None)])));
     replies.push(("hours", ShardReply::Hours { closed: Some(NOW_MS) }));
     let event = Event { seq: 251, ts_ms: NOW_MS, body: bodies().remove(1).1 };

@@ -8,13 +8,13 @@ use proptest::prelude::*;
 use proto::ids::{TeamId, VisitorId};
 use proto::log::command::Party;
 use proto::model::desk::Channel;
-use proto::peer::search::{SaidBy, SearchAsk, SearchHit, SearchPage, SearchPlace, Standing};
+use proto::peer::search::{SaidBy, SearchHit, SearchPage, SearchPosition, SearchRequest, Standing};
 use proto::peer::{ShardCall, ShardReply};
 
-const PLACE: SearchPlace = SearchPlace { ts_ms: NOW_MS, session: SESSION, seq: 9 };
+const PLACE: SearchPosition = SearchPosition { ts_ms: NOW_MS, session: SESSION, seq: 9 };
 
 pub fn call() -> (&'static str, ShardCall) {
-    let ask = SearchAsk {
+    let ask = SearchRequest {
         site: SITE,
         text: "\"申请退款\" parcel".into(),
         by: Some(SaidBy::Note),
@@ -54,8 +54,8 @@ fn standing() -> impl Strategy<Value = Standing> {
     prop::sample::select(vec![Standing::Open, Standing::Waiting, Standing::Closed, Standing::Snoozed])
 }
 
-fn place() -> impl Strategy<Value = SearchPlace> {
-    (any::<u64>(), session(), any::<u64>()).prop_map(|(ts_ms, session, seq)| SearchPlace { ts_ms, session, seq })
+fn place() -> impl Strategy<Value = SearchPosition> {
+    (any::<u64>(), session(), any::<u64>()).prop_map(|(ts_ms, session, seq)| SearchPosition { ts_ms, session, seq })
 }
 
 pub fn shard_call() -> impl Strategy<Value = ShardCall> {
@@ -66,8 +66,21 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
         let (site, text, by, (from_ms, to_ms)) = words;
         let ((agent, team, label, standing), rating, channel) = facts;
         let team = team.map(TeamId);
-        let ask =
-            SearchAsk { site, text, by, from_ms, to_ms, agent, team, label, standing, rating, channel, after, limit };
+        let ask = SearchRequest {
+            site,
+            text,
+            by,
+            from_ms,
+            to_ms,
+            agent,
+            team,
+            label,
+            standing,
+            rating,
+            channel,
+            after,
+            limit,
+        };
         ShardCall::Search(Box::new(ask))
     })
 }

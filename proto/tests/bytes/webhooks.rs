@@ -22,7 +22,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
         version: 7,
         after: 70_000,
         lags: vec![lag()],
-        given_up: vec![GivenUp { session: SESSION, seq: 249, why: "status 410".into() }],
+        given_up: vec![AbandonedDelivery { session: SESSION, seq: 249, why: "status 410".into() }],
         again: vec![(1, None), (2, Some("timed out".into()))],
         missed: 250,
     };
@@ -90,7 +90,8 @@ fn lags() -> impl Strategy<Value = Vec<Lag>> {
 }
 
 fn step() -> impl Strategy<Value = WebhookStep> {
-    let given_up = (session(), any::<u64>(), text()).prop_map(|(session, seq, why)| GivenUp { session, seq, why });
+    let given_up =
+        (session(), any::<u64>(), text()).prop_map(|(session, seq, why)| AbandonedDelivery { session, seq, why });
     (any::<(u64, u64, u64)>(), lags(), vec(given_up, 0..4), vec((any::<u64>(), option::of(text())), 0..4)).prop_map(
         |((version, after, missed), lags, given_up, again)| WebhookStep {
             version,

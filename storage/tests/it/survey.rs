@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
-use storage::{ReplicaRemains, StoppedNode};
+use storage::{SalvagedReplica, StoppedNode};
 
 use crate::support::{LogExt, Node, REPLICA, entries};
 
@@ -26,7 +26,7 @@ fn stopped(state: bool) -> tempfile::TempDir {
     dir
 }
 
-fn survey(dir: &Path) -> (StoppedNode, ReplicaRemains, Vec<u64>) {
+fn survey(dir: &Path) -> (StoppedNode, SalvagedReplica, Vec<u64>) {
     let disk = StoppedNode::open(dir).unwrap();
     assert_eq!(disk.replicas().unwrap(), [REPLICA]);
     let mut seen = Vec::new();

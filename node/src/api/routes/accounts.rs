@@ -6,7 +6,7 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Viewer};
 
-pub fn of_accounts() -> Vec<Route<Access>> {
+pub fn account_routes() -> Vec<Route<Access>> {
     let own = Access::new(Viewer, Scope::Nothing);
     let people = Access::new(Admin, Scope::WritePeople);
     vec![

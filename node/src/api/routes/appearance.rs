@@ -7,13 +7,13 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Viewer};
 
-pub fn of_looks() -> Vec<Route<Access>> {
-    let mut table = of_the_site();
-    table.extend(of_agents());
+pub fn appearance_routes() -> Vec<Route<Access>> {
+    let mut table = site_routes();
+    table.extend(agent_routes());
     table
 }
 
-fn of_the_site() -> Vec<Route<Access>> {
+fn site_routes() -> Vec<Route<Access>> {
     vec![
         Route::get(
             "/v1/appearance",
@@ -45,7 +45,7 @@ fn of_the_site() -> Vec<Route<Access>> {
     ]
 }
 
-fn of_agents() -> Vec<Route<Access>> {
+fn agent_routes() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     let write = Access::new(Admin, Scope::WritePeople);
     vec![

@@ -6,7 +6,7 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Supervisor, Viewer};
 
-pub(crate) fn of_labels() -> Vec<Route<Access>> {
+pub(crate) fn label_routes() -> Vec<Route<Access>> {
     let write = Access::new(Supervisor, Scope::WriteDesk);
     vec![
         Route::get(

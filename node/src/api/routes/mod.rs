@@ -20,30 +20,30 @@ use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 
 /// Every route. Of two paths that match, the one with fixed words must come first.
 pub fn table() -> Vec<Route<Access>> {
-    let mut table = of_lists();
-    table.extend(of_conversations());
-    table.extend(seats::of_one_s_seat());
-    table.extend(seats::of_notices());
-    table.extend(of_files());
-    table.extend(of_search());
-    table.extend(of_the_desk());
-    table.extend(of_people());
-    table.extend(accounts::of_accounts());
-    table.extend(of_resources());
-    table.extend(labels::of_labels());
-    table.extend(visitors::of_visitors());
-    table.extend(visitors::of_reach());
-    table.extend(visitors::of_the_site());
-    table.extend(visitors::of_settings());
-    table.extend(visitors::of_mail());
-    table.extend(visitors::of_replies());
-    table.extend(webhooks::of_webhooks());
-    table.extend(reports::of_reports());
-    table.extend(appearance::of_looks());
+    let mut table = list_routes();
+    table.extend(conversation_routes());
+    table.extend(seats::own_seat_routes());
+    table.extend(seats::notification_routes());
+    table.extend(file_routes());
+    table.extend(search_routes());
+    table.extend(desk_routes());
+    table.extend(people_routes());
+    table.extend(accounts::account_routes());
+    table.extend(resource_routes());
+    table.extend(labels::label_routes());
+    table.extend(visitors::visitor_routes());
+    table.extend(visitors::outreach_routes());
+    table.extend(visitors::site_routes());
+    table.extend(visitors::settings_routes());
+    table.extend(visitors::mail_routes());
+    table.extend(visitors::mail_reply_routes());
+    table.extend(webhooks::webhook_routes());
+    table.extend(reports::report_routes());
+    table.extend(appearance::appearance_routes());
     table
 }
 
-fn of_lists() -> Vec<Route<Access>> {
+fn list_routes() -> Vec<Route<Access>> {
     let read = Access::new(Viewer, Scope::ReadConversations);
     vec![
         Route::get("/v1/conversations", read, "conversations list", "List conversations", || {
@@ -72,7 +72,7 @@ fn of_lists() -> Vec<Route<Access>> {
     ]
 }
 
-fn of_conversations() -> Vec<Route<Access>> {
+fn conversation_routes() -> Vec<Route<Access>> {
     let read = Access::new(Viewer, Scope::ReadConversations);
     let write = Access::new(Agent, Scope::WriteConversations);
     vec![
@@ -136,7 +136,7 @@ fn of_conversations() -> Vec<Route<Access>> {
     ]
 }
 
-fn of_files() -> Vec<Route<Access>> {
+fn file_routes() -> Vec<Route<Access>> {
     let write = Access::new(Agent, Scope::WriteConversations);
     vec![
         Route::post(
@@ -144,7 +144,7 @@ fn of_files() -> Vec<Route<Access>> {
             write,
             "conversations upload",
             "Upload an attachment (send the file as the body)",
-            || web::post().to(crate::attachments::of_agent),
+            || web::post().to(crate::attachments::from_agent),
         )
         .query::<crate::attachments::UploadQuery>()
         .takes_file()
@@ -154,7 +154,7 @@ fn of_files() -> Vec<Route<Access>> {
     ]
 }
 
-fn of_search() -> Vec<Route<Access>> {
+fn search_routes() -> Vec<Route<Access>> {
     let read = Access::new(Viewer, Scope::ReadConversations);
     let write = Access::new(Agent, Scope::WriteDesk);
     vec![
@@ -179,11 +179,11 @@ fn of_search() -> Vec<Route<Access>> {
             web::delete().to(views::remove)
         })
         .audited()
-        .query::<views::WhoseQuery>(),
+        .query::<views::OwnerQuery>(),
     ]
 }
 
-fn of_the_desk() -> Vec<Route<Access>> {
+fn desk_routes() -> Vec<Route<Access>> {
     let read = Access::new(Viewer, Scope::ReadDesk);
     let write = Access::new(Admin, Scope::WriteDesk);
     vec![
@@ -242,7 +242,7 @@ fn of_the_desk() -> Vec<Route<Access>> {
     ]
 }
 
-fn of_resources() -> Vec<Route<Access>> {
+fn resource_routes() -> Vec<Route<Access>> {
     let read = Access::new(Agent, Scope::ReadDesk);
     let write = Access::new(Agent, Scope::WriteDesk);
     let shared = Access::new(Supervisor, Scope::WriteDesk);
@@ -266,7 +266,7 @@ fn of_resources() -> Vec<Route<Access>> {
             web::delete().to(canned::remove)
         })
         .audited()
-        .query::<canned::WhoseQuery>(),
+        .query::<canned::OwnerQuery>(),
         Route::get(
             "/v1/conversations/{session}/canned/{shortcut}",
             Access::new(Agent, Scope::ReadConversations),
@@ -296,7 +296,7 @@ fn of_resources() -> Vec<Route<Access>> {
     ]
 }
 
-fn of_people() -> Vec<Route<Access>> {
+fn people_routes() -> Vec<Route<Access>> {
     let me = Access::new(Viewer, Scope::ReadConversations);
     vec![
         Route::get("/v1/me", me, "me show", "Get the current agent or API key", || web::get().to(people::me))
@@ -352,7 +352,7 @@ fn of_people() -> Vec<Route<Access>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::http::route::{guide_holds, names_are_of_one_form};
+    use crate::http::route::{assert_routes_documented, assert_unique_schema_names};
     use std::collections::BTreeSet;
 
     #[test]
@@ -366,12 +366,12 @@ mod tests {
 
     #[test]
     fn no_two_forms_of_the_document_have_one_name() {
-        names_are_of_one_form(&table());
+        assert_unique_schema_names(&table());
     }
 
     #[test]
     fn the_guide_holds_the_table_of_routes() {
-        guide_holds("ROUTES.md", &table(), |route| {
+        assert_routes_documented("ROUTES.md", &table(), |route| {
             let scope = route.access.scope.name().map_or("-".to_owned(), |name| format!("`{name}`"));
             format!("{} | {} | {scope}", route.about, route.access.role_text())
         });

@@ -6,9 +6,9 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::Viewer;
 
-pub fn of_reports() -> Vec<Route<Access>> {
+pub fn report_routes() -> Vec<Route<Access>> {
     // Figures about colleagues are for supervisors and those above them, and for viewers.
-    let read = Access::new(Viewer, Scope::ReadReports).but_agents();
+    let read = Access::new(Viewer, Scope::ReadReports).except_agents();
     vec![
         Route::get("/v1/reports/summary", read, "reports summary", "Get a report as JSON or CSV", || {
             web::get().to(reports::summary)

@@ -6,7 +6,7 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::Agent;
 
-pub fn of_one_s_seat() -> Vec<Route<Access>> {
+pub fn own_seat_routes() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     vec![
         Route::get("/v1/me/seat", own, "me seat", "Get your status, conversations, offers and mentions", || {
@@ -72,7 +72,7 @@ pub fn of_one_s_seat() -> Vec<Route<Access>> {
 }
 
 /// The notices that an agent gets in a browser without an open page.
-pub fn of_notices() -> Vec<Route<Access>> {
+pub fn notification_routes() -> Vec<Route<Access>> {
     let own = Access::new(Agent, Scope::Nothing);
     vec![
         Route::get("/v1/me/push", own, "me push", "Get the public key for push notifications", || {

@@ -9,7 +9,7 @@ use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Agent, Supervisor, Viewer};
 
-pub fn of_visitors() -> Vec<Route<Access>> {
+pub fn visitor_routes() -> Vec<Route<Access>> {
     let write = Access::new(Agent, Scope::WriteConversations);
     let mut routes = vec![
         Route::put(
@@ -51,12 +51,12 @@ pub fn of_visitors() -> Vec<Route<Access>> {
         .query::<online::OnlineQuery>()
         .answers::<online::OnlineView>(200),
     ];
-    routes.extend(of_what_is_kept());
+    routes.extend(visitor_data_routes());
     routes
 }
 
 /// The routes for what is stored about visitors, and for their logins.
-fn of_what_is_kept() -> Vec<Route<Access>> {
+fn visitor_data_routes() -> Vec<Route<Access>> {
     let erase = Access::new(Admin, Scope::ErasePeople);
     vec![
         Route::get(
@@ -91,7 +91,7 @@ fn of_what_is_kept() -> Vec<Route<Access>> {
 }
 
 /// The routes for writing to visitors first: invitations and triggers.
-pub fn of_reach() -> Vec<Route<Access>> {
+pub fn outreach_routes() -> Vec<Route<Access>> {
     let write = Access::new(Agent, Scope::WriteConversations);
     vec![
         Route::post(
@@ -134,7 +134,7 @@ pub fn of_reach() -> Vec<Route<Access>> {
     ]
 }
 
-pub fn of_the_site() -> Vec<Route<Access>> {
+pub fn site_routes() -> Vec<Route<Access>> {
     let write = Access::new(Admin, Scope::WriteDesk);
     vec![
         Route::get(
@@ -188,7 +188,7 @@ pub fn of_the_site() -> Vec<Route<Access>> {
     ]
 }
 
-pub fn of_settings() -> Vec<Route<Access>> {
+pub fn settings_routes() -> Vec<Route<Access>> {
     let write = Access::new(Admin, Scope::WriteSettings);
     vec![
         Route::get(
@@ -232,7 +232,7 @@ pub fn of_settings() -> Vec<Route<Access>> {
     ]
 }
 
-pub fn of_mail() -> Vec<Route<Access>> {
+pub fn mail_routes() -> Vec<Route<Access>> {
     let read = Access::new(Admin, Scope::ReadDesk);
     let write = Access::new(Admin, Scope::WriteSettings);
     vec![
@@ -281,7 +281,7 @@ pub fn of_mail() -> Vec<Route<Access>> {
     ]
 }
 
-pub fn of_replies() -> Vec<Route<Access>> {
+pub fn mail_reply_routes() -> Vec<Route<Access>> {
     vec![
         Route::post(
             mail_replies::PATH,

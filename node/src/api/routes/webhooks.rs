@@ -7,7 +7,7 @@ use crate::webhooks::delivery_log;
 use actix_web::web;
 use proto::log::command::AgentRole::Admin;
 
-pub(super) fn of_webhooks() -> Vec<Route<Access>> {
+pub(super) fn webhook_routes() -> Vec<Route<Access>> {
     let read = Access::new(Admin, Scope::ReadWebhooks);
     let write = Access::new(Admin, Scope::WriteWebhooks);
     vec![

@@ -13,7 +13,7 @@ use proto::peer::{ShardCall, ShardReply};
 use std::sync::Arc;
 
 /// Handles a request that only agents may make.
-pub fn carry_out(socket: &Arc<Socket>, who: Who, id: u64, verb: &Verb<'_>) {
+pub fn dispatch(socket: &Arc<Socket>, who: Who, id: u64, verb: &Verb<'_>) {
     let Who::Agent { agent, site } = who else { return socket.error(Some(id), forbidden()) };
     let call = match *verb {
         Verb::Accept(of) => Command::Accept { site, agent, session: of.session, offer: of.offer },

@@ -40,12 +40,12 @@ pub fn erase(media: &str, bytes: &mut [u8]) {
         return;
     }
     let intact_chunks = png_metadata(bytes);
-    for at in TIFF_HEADERS.map(|header| places_of(bytes, header, HEADERS_MAX)).concat() {
+    for at in TIFF_HEADERS.map(|header| find_offsets(bytes, header, HEADERS_MAX)).concat() {
         // `None`: this is no TIFF header, or it ends early.
         let _ = erase_tiff(&mut bytes[at..]);
     }
     for name in XMP_NAMES {
-        for at in places_of(bytes, name, usize::MAX) {
+        for at in find_offsets(bytes, name, usize::MAX) {
             // After the name comes `="`, `='` or `>`.
             let value = bytes[at + name.len()..].iter_mut().take(XMP_VALUE_BYTES_MAX);
             value
@@ -61,7 +61,7 @@ pub fn erase(media: &str, bytes: &mut [u8]) {
     }
 }
 
-fn places_of(bytes: &[u8], part: &[u8], limit: usize) -> Vec<usize> {
+fn find_offsets(bytes: &[u8], part: &[u8], limit: usize) -> Vec<usize> {
     memchr::memmem::find_iter(bytes, part).take(limit).collect()
 }
 

@@ -11,14 +11,14 @@ use std::time::Duration;
 type Key = (SessionId, EmailKind, u64);
 
 #[derive(Default)]
-pub struct UnderWay {
+pub struct InFlight {
     sending: FuturesUnordered<BoxFuture<'static, EmailResult>>,
     /// Results that are not in the log yet.
     ended: Vec<EmailResult>,
     keys: BTreeSet<Key>,
 }
 
-impl UnderWay {
+impl InFlight {
     pub fn begin(&mut self, email: Email, sending: impl Future<Output = EmailResult> + Send + 'static) {
         self.keys.insert((email.session, email.kind, email.number));
         self.sending.push(sending.boxed());
@@ -47,7 +47,7 @@ impl UnderWay {
     }
 
     /// Removes the emails whose results are now in the log.
-    pub fn forget_ended(&mut self) {
+    pub fn clear_finished(&mut self) {
         for told in self.ended.drain(..) {
             self.keys.remove(&key_of(&told));
         }

@@ -5,31 +5,31 @@ use parking_lot::Mutex;
 use proto::ids::SiteId;
 
 /// Emails that a node receives at the same time.
-const PLACES_MAX: usize = 8;
+const SLOTS_MAX: usize = 8;
 
 /// The site of each email that is being received.
-pub struct Places(Mutex<Vec<SiteId>>);
+pub struct InboundSlots(Mutex<Vec<SiteId>>);
 
 /// Frees its place when it is dropped.
-pub struct Place<'a>(&'a Places, SiteId);
+pub struct InboundSlot<'a>(&'a InboundSlots, SiteId);
 
-impl Places {
-    pub const fn new() -> Places {
-        Places(Mutex::new(Vec::new()))
+impl InboundSlots {
+    pub const fn new() -> InboundSlots {
+        InboundSlots(Mutex::new(Vec::new()))
     }
 
     /// Returns `None` if the site has used up its share.
-    pub fn take(&self, site: SiteId) -> Option<Place<'_>> {
+    pub fn take(&self, site: SiteId) -> Option<InboundSlot<'_>> {
         let mut taken = self.0.lock();
         let own = taken.iter().filter(|other| **other == site).count();
-        (own < PLACES_MAX - taken.len()).then(|| {
+        (own < SLOTS_MAX - taken.len()).then(|| {
             taken.push(site);
-            Place(self, site)
+            InboundSlot(self, site)
         })
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for InboundSlot<'_> {
     fn drop(&mut self) {
         let mut taken = self.0.0.lock();
         if let Some(at) = taken.iter().position(|site| *site == self.1) {
@@ -44,7 +44,7 @@ mod tests {
 
     #[test]
     fn slow_emails_of_one_site_leave_places_for_others() {
-        let places = Places::new();
+        let places = InboundSlots::new();
         let all_of = |site| std::iter::from_fn(|| places.take(SiteId(site))).collect::<Vec<_>>();
         let held = [1, 2, 3, 4, 5].map(all_of);
         assert_eq!(held.each_ref().map(Vec::len), [4, 2, 1, 1, 0]);
