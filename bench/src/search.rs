@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use hdrhistogram::Histogram;
-use node::search::{AttachmentRequest, Index, IndexedMessage, Progress, Search};
+use node::search::{Index, IndexedMessage, ParsedQuery, Progress, Search};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 
@@ -116,7 +116,7 @@ fn measure(index: &Index, talk: &mut Talk, kind: &str, queries: usize) -> anyhow
     for nth in 0..queries {
         let text = talk.query(kind, nth);
         let started = Instant::now();
-        let wanted = AttachmentRequest::read(&text).with_context(|| text.clone())?;
+        let wanted = ParsedQuery::read(&text).with_context(|| text.clone())?;
         let search = Search {
             site: SITE,
             wanted: wanted.as_ref(),
