@@ -31,9 +31,13 @@ export function App({ nodes, locale }: AppProps) {
   const [site, setSite] = useState<Site | null>(null)
   const [problem, setProblem] = useState<Problem | null>(null)
   const [startLink, setStartLink] = useState(startLinkInAddress)
+  const [wasSignedOut, setSignedOut] = useState(false)
   useTheme()
   const open = (account: Account) => {
-    const opened = new Site(account, nodes, () => setSite(null))
+    const opened = new Site(account, nodes, isForced => {
+      setSignedOut(isForced)
+      setSite(null)
+    })
     setProblem(null)
     opened.start().then(
       () => setSite(opened),
@@ -69,7 +73,7 @@ export function App({ nodes, locale }: AppProps) {
   if (startLink) return <Start nodes={nodes} link={startLink} onLogin={begin} />
   const account = keptAccount()
   if (problem && account) return <Retry problem={problem} onRetry={() => open(account)} />
-  if (!site) return account ? null : <AgentLogin nodes={nodes} onLogin={open} />
+  if (!site) return account ? null : <AgentLogin nodes={nodes} wasSignedOut={wasSignedOut} onLogin={open} />
   const isAdmin = site.me?.role === 'admin' || site.me?.role === 'owner'
   return <SiteContext.Provider value={site}>{isAdmin ? <Frame /> : <NotYours />}</SiteContext.Provider>
 }

@@ -40,6 +40,9 @@ export function Start({ nodes, link, onLogin }: Props) {
         const weakness = await passwordProblem(error)
         if (weakness) return { text: say(weakness), fields: ['password'] }
         const { detail, text } = await problemOf(error)
+        // The server names the invalid field first.
+        const field = /^(site|name):/.exec(detail)?.[1]
+        if (field) return { text: say('start.bad_name'), fields: [field] }
         return { text: detail || say(text) }
       }}
     >

@@ -28,10 +28,12 @@ export function App({ nodes, locale, parts }: AppProps) {
   const [say, setSpoken] = useState<ConsoleSay | null>(null)
   const [screen, setScreen] = useState<Screen | null>(null)
   const [link, setLink] = useState(linkInAddress)
+  const [wasSignedOut, setSignedOut] = useState(false)
   const isOpen = useRef(false)
   useTheme()
   const open = (account: Account) => {
-    const onLogout = () => {
+    const onLogout = (isForced: boolean) => {
+      setSignedOut(isForced)
       isOpen.current = false
       setScreen(null)
       // Whoever logs in next here has not allowed notices.
@@ -71,5 +73,9 @@ export function App({ nodes, locale, parts }: AppProps) {
     }
     return <SetPassword nodes={nodes} link={link} onLogin={enter} />
   }
-  return screen ? <Workplace screen={screen} /> : <AgentLogin nodes={nodes} onLogin={open} />
+  return screen ? (
+    <Workplace screen={screen} />
+  ) : (
+    <AgentLogin nodes={nodes} wasSignedOut={wasSignedOut} onLogin={open} />
+  )
 }

@@ -19,7 +19,7 @@ beforeAll(async () => {
   ;({ page, errors } = await openPage(await browser.newContext({ locale: 'en-GB', acceptDownloads: true })))
   await page.goto(`${base}admin/`)
   await page.getByLabel('Site').fill('demo')
-  await page.getByLabel('Name').fill('fern')
+  await page.getByLabel('Username').fill('fern')
   await page.getByLabel('Password').fill(PASSWORD)
   await page.keyboard.press('Enter')
   await page.getByRole('heading', { name: 'Appearance' }).waitFor()
@@ -39,10 +39,14 @@ const saved = () => until('the dialog closes', 10_000, async () => (await page.g
 
 test('visitors see the appearance once it is published', async () => {
   await page.getByLabel('Name', { exact: true }).fill('Pinemoss')
-  await page.getByLabel('Another colour').fill('#a8431f')
+  await page.getByLabel('Custom color').fill('#a8431f')
   await page.getByLabel('Greeting').fill('Hello from the preview')
   await page.frameLocator('iframe').getByText('Hello from the preview').waitFor()
   expect(await ask('appearance')).toEqual({})
+  await page.getByLabel('Privacy policy URL').fill('www.shop.example')
+  await button('Publish').click()
+  await page.getByText('Enter a full URL').waitFor()
+  await page.getByLabel('Privacy policy URL').fill('https://shop.example/privacy')
   await button('Publish').click()
   await page.getByText('Saved').waitFor()
   expect(await ask('appearance')).toMatchObject({ name: 'Pinemoss', color: '#a8431f' })
@@ -50,35 +54,35 @@ test('visitors see the appearance once it is published', async () => {
 
 test('leaving with unsaved changes asks first', async () => {
   await page.getByLabel('Greeting').fill('Not published')
-  await open('Teams and people')
+  await open('Teams and teammates')
   await button('Keep editing').click()
   expect(await page.getByLabel('Greeting').inputValue()).toBe('Not published')
-  await open('Teams and people')
+  await open('Teams and teammates')
   await button('Discard changes').click()
-  await page.getByRole('heading', { name: 'People' }).waitFor()
+  await page.getByRole('heading', { name: 'Teammates' }).waitFor()
 })
 
 test('a colleague chooses a password by a link, and is in the console', async () => {
   await open('Teams')
-  await button('Team').click()
+  await button('New team').click()
   await dialog().getByLabel('Name').fill('Returns')
   await dialog().getByLabel('fern').check()
   await button('Save').click()
   await saved()
-  await open('People')
-  await button('Invite a colleague').click()
-  await dialog().getByLabel('Name of the login').fill('clover')
+  await open('Teammates')
+  await button('Invite teammate').click()
+  await dialog().getByLabel('Username').fill('clover')
   await dialog().getByLabel('Returns').check()
-  await button('Make the link').click()
+  await button('Create invite link').click()
   const link = await dialog().locator('pre').innerText()
   await button('Done').click()
   const { page: theirs } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await theirs.goto(link)
   await theirs.getByLabel('Password').fill(PASSWORD)
   await theirs.keyboard.press('Enter')
-  await theirs.getByText('All answered').waitFor()
+  await theirs.getByText("You're all caught up").waitFor()
   await theirs.goto(`${base}admin/`)
-  await theirs.getByRole('heading', { name: 'Administration is for admins and owners' }).waitFor()
+  await theirs.getByRole('heading', { name: "You don't have access to admin settings" }).waitFor()
   await theirs.context().close()
   const { seats } = await ask('desk')
   expect(seats).toContainEqual(expect.objectContaining({ agent: 'a2', teams: ['t1'], capacity: 6 }))
@@ -87,10 +91,10 @@ test('a colleague chooses a password by a link, and is in the console', async ()
 test('rules keep their order, and a newer change of a colleague is not lost', async () => {
   await open('Routing and hours')
   for (const language of ['zh', 'de']) {
-    await button('Rule').click()
-    await dialog().getByLabel('Fact', { exact: true }).fill('language')
+    await button('New rule').click()
+    await dialog().getByLabel('Field', { exact: true }).fill('language')
     await dialog().getByLabel('Value', { exact: true }).fill(language)
-    await dialog().getByLabel('Give it to').selectOption('Returns')
+    await dialog().getByLabel('Assign to').selectOption('Returns')
     await button('Save').click()
     await saved()
   }
@@ -100,7 +104,7 @@ test('rules keep their order, and a newer change of a colleague is not lost', as
   const reloaded = page.waitForResponse(
     answer => answer.url().endsWith('/v1/rules') && answer.request().method() === 'GET',
   )
-  await button(/^Move rule 2/).press('Alt+ArrowUp')
+  await button(/move rule 2/).press('Alt+ArrowUp')
   await reloaded
   await until('the rules have changed places', 10_000, async () => (await languages()).join() === 'de,zh')
   await fetch(`${base}v1/rules`, {
@@ -108,26 +112,26 @@ test('rules keep their order, and a newer change of a colleague is not lost', as
     headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
     body: JSON.stringify({ sticky_s: 3600 }),
   })
-  await page.getByLabel('Time without a connection').selectOption('10 minutes')
-  await button('Load the new version').click()
+  await page.getByLabel('Timeout for disconnected agents').selectOption('10 minutes')
+  await button('Load latest version').click()
   await until('the new version is there', 10_000, async () => {
-    return (await page.getByLabel('Time to come back').inputValue()) === '3600'
+    return (await page.getByLabel('Time limit for returning visitors').inputValue()) === '3600'
   })
 })
 
 test('the rules tell who would get a visitor', async () => {
   await open('Routing and hours')
-  await page.getByLabel('language', { exact: true }).fill('de')
-  await button('Try it').click()
-  await page.getByText('Rule 1 fits.').waitFor()
+  await page.getByLabel('Language', { exact: true }).fill('de')
+  await button('Run test').click()
+  await page.getByText('Rule 1 matches.').waitFor()
   await page.getByText(/^Returns: /).waitFor()
-  await page.getByLabel('language', { exact: true }).fill('fr')
-  await button('Try it').click()
-  await page.getByText('No rule fits.').waitFor()
+  await page.getByLabel('Language', { exact: true }).fill('fr')
+  await button('Run test').click()
+  await page.getByText('No rules match.').waitFor()
 })
 
 test('opening hours are set, and can be taken away', async () => {
-  await button('Set hours').click()
+  await button('Set business hours').click()
   await dialog().getByLabel('Time zone').fill('Asia/Shanghai')
   await button('Save').click()
   await page.getByText('Mon to Fri').waitFor()
@@ -150,25 +154,25 @@ test('canned replies come from a spreadsheet', async () => {
 
 test('triggers, macros, labels and attributes are made', async () => {
   await open('Triggers')
-  await button('Trigger').click()
+  await button('New trigger').click()
   await dialog().getByLabel('Name', { exact: true }).fill('Shoes')
-  await dialog().getByLabel('What it says').fill('Which size?')
-  await dialog().getByLabel('Pages').fill('*/shoes')
+  await dialog().getByLabel('Message').fill('Which size?')
+  await dialog().getByLabel('Page URLs').fill('*/shoes')
   await button('Save').click()
   await saved()
   await open('Macros')
-  await button('Macro').click()
+  await button('New macro').click()
   await dialog().getByLabel('Name', { exact: true }).fill('solved')
   await dialog().getByRole('textbox', { name: 'Reply' }).fill('Goodbye!')
   await button('Save').click()
   await saved()
   await open('Labels and attributes')
-  await button('Label').click()
+  await button('New label').click()
   await dialog().getByLabel('Name', { exact: true }).fill('refund')
   await button('Save').click()
   await saved()
   await open('Attributes')
-  await button('Attribute').click()
+  await button('New attribute').click()
   await dialog().getByLabel('Name', { exact: true }).fill('plan')
   await button('Save').click()
   await saved()
@@ -181,7 +185,7 @@ test('triggers, macros, labels and attributes are made', async () => {
 test('keys are shown once, and can be revoked', async () => {
   await open('Webhooks and keys')
   await open('API keys')
-  await button('Key').click()
+  await button('New key').click()
   await dialog().getByLabel('Name', { exact: true }).fill('crm')
   await dialog().getByLabel('desk:read').check()
   await button('Create').click()
@@ -196,9 +200,9 @@ test('keys are shown once, and can be revoked', async () => {
 
 test('every other page shows what the node answers', async () => {
   for (const [name, title] of [
-    ['E-mail', 'E-mail'],
+    ['Email', 'Email'],
     ['Data and audit log', 'Audit log'],
-    ['Retention and logins', 'Retention and logins'],
+    ['Retention and sign-in', 'Retention and sign-in'],
     ['Export and erase', 'Export and erase'],
     ['Blocklist', 'Blocklist'],
     ['Reports', 'Reports'],

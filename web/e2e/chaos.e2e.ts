@@ -101,13 +101,13 @@ function isShown({ kind, nodes }: Fault, { tone, up, down, drained, warnings }: 
   const named = (text: RegExp) => warnings.some(each => text.test(each) && nodes.some(node => each.includes(node)))
   if (kind.startsWith('clock-')) return named(/clock/)
   if (kind === 'fsync-slow') return named(/disk/)
-  if (['delay', 'loss'].includes(kind)) return named(/network/)
+  if (['delay', 'loss'].includes(kind)) return named(/network|packet loss/i)
   if (kind === 'clients-cut') return named(/clients/)
   if (kind === 'drain') return nodes.some(node => drained.includes(node))
   if (kind === 'joined') return nodes.some(node => up.includes(node))
   if (kind === 'disk-full' && named(/disk/)) return true
-  if (kind === 'flapping' && named(/network/)) return true
-  return tone === 'bad' || nodes.some(node => down.includes(node)) || named(/cannot reach/)
+  if (kind === 'flapping' && named(/network|packet loss/i)) return true
+  return tone === 'bad' || nodes.some(node => down.includes(node)) || named(/can't reach/)
 }
 
 const whatItSays = async (page: Page): Promise<Said> => {

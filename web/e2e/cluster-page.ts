@@ -21,7 +21,7 @@ export function shownLeaders(page: Page): Promise<Leaders> {
 export async function openCluster(page: Page, address: string, credential: string): Promise<void> {
   await page.goto(address)
   await page.getByLabel('Admin password or API token').fill(credential)
-  await page.getByRole('button', { name: 'Log in' }).click()
+  await page.getByRole('button', { name: 'Sign in' }).click()
   await page.getByRole('columnheader', { name: 'n3', exact: true }).waitFor()
 }
 

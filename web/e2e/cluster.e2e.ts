@@ -110,7 +110,7 @@ test('a node that hangs is shown like a dead one, and is back when it goes on', 
 })
 
 test('without a majority the page says that chats stand still, until there is one again', async () => {
-  const line = page.getByRole('status').filter({ hasText: 'lost the majority' })
+  const line = page.getByRole('status').filter({ hasText: 'lost quorum' })
   cluster.freeze(at(1))
   cluster.freeze(at(2))
   await line.waitFor({ timeout: 10_000 })
@@ -126,9 +126,9 @@ test('the demo is erased once nobody needs it', async () => {
   await page.getByRole('link', { name: 'Sites' }).click()
   await page.getByRole('button', { name: 'Erase demo' }).click()
   const dialog = page.getByRole('dialog')
-  await dialog.getByLabel('Type demo to go on').fill('demo')
+  await dialog.getByLabel('Type demo to confirm').fill('demo')
   await dialog.getByRole('button', { name: 'Erase' }).click()
-  await page.getByText(/^demo is erased/).waitFor({ timeout: 20_000 })
-  await page.getByRole('button', { name: 'Open demo' }).waitFor()
+  await page.getByText(/^Erased demo/).waitFor({ timeout: 20_000 })
+  await page.getByRole('button', { name: 'Reopen demo' }).waitFor()
   await until('the demo is gone', 10_000, async () => (await fetch(demo)).status === 404)
 })

@@ -40,7 +40,7 @@ const storedRows = () =>
 async function open(name: string): Promise<Customer> {
   const customer = await node.customer(name)
   await page.locator(`#row-${customer.session}`).click()
-  await page.getByRole('textbox', { name: `Write to ${name}` }).waitFor()
+  await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return customer
 }
 
@@ -81,7 +81,7 @@ test('a note refuses files, and they never join a reply', async () => {
   await click('Note')
   await bringFile(page, 'drop', 'dropped.txt')
   await bringFile(page, 'paste', 'pasted.txt')
-  await page.getByText('Notes cannot have attachments').waitFor()
+  await page.getByText("Notes can't have attachments").waitFor()
   await click('Reply')
   await send('Hello')
   await expectSent(dan, ['message: Hello'])
@@ -97,7 +97,7 @@ test('macros run only from a reply, and list every step', async () => {
   await expectSent(eve, ['note: \\ref'])
   await click('Reply')
   await page.keyboard.type('\\ref')
-  await page.getByText('Resolve the conversation').waitFor()
+  await page.getByText('Resolve conversation').waitFor()
   expect(await page.locator('.suggestions .keys-line').textContent()).toContain('↵run')
   await page.keyboard.press('Enter')
   await expect.poll(() => stateOf(eve), { timeout: WITHIN_MS }).toMatchObject({ state: 'closed' })
@@ -117,7 +117,7 @@ test('tabs share a draft, and sending it clears both', async () => {
   const gus = await open('Gus')
   const other = await page.context().newPage()
   await other.goto(page.url())
-  await other.getByRole('textbox', { name: 'Write to Gus' }).waitFor()
+  await other.getByRole('textbox', { name: 'Reply to Gus' }).waitFor()
   await field().fill('Only once')
   await expectDraft('Only once', other)
   await field(other).press('Enter')

@@ -11,7 +11,7 @@ import type { Front } from './front.ts'
 const EQUAL_WITHIN_MS = 20_000
 
 /** The field for a reply to the visitor. Until the conversation is the agent's, the one for notes stands in its place. */
-export const replyField = (page: Page) => page.getByRole('textbox', { name: /^Write to (?!your team)/ })
+export const replyField = (page: Page) => page.getByRole('textbox', { name: /^Reply to / })
 
 export class Desks {
   #pages: ViteDevServer
@@ -51,10 +51,10 @@ export class Desks {
     const { page } = opened
     await page.goto(`${this.#pages.resolvedUrls?.local[0]}console/index.html?lang=en`)
     await page.getByLabel('Site').fill('demo')
-    await page.getByLabel('Name').fill(name)
+    await page.getByLabel('Username').fill(name)
     await page.getByLabel('Password').fill(PASSWORD)
     await page.keyboard.press('Enter')
-    await page.getByRole('heading', { name: 'Mine' }).waitFor()
+    await page.getByRole('heading', { name: 'Your inbox' }).waitFor()
     return opened
   }
 
@@ -90,8 +90,8 @@ export class Desks {
   async expectTrue(page: Page): Promise<void> {
     if (sessionIn(page)) await this.expectTrueLog(page)
     await this.expectTrueList(page, 'All open', 'state=open,waiting')
-    await this.expectTrueList(page, 'Waiting', 'state=waiting')
-    await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Mine' }).click()
+    await this.expectTrueList(page, 'Queue', 'state=waiting')
+    await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Your inbox' }).click()
   }
 
   async expectTrueLog(page: Page): Promise<void> {

@@ -39,12 +39,16 @@ test('a new user answers a visitor within two minutes', async () => {
   })
   const { page, errors } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await page.goto(link)
-  await page.getByLabel('Name of your site').fill('tents')
-  await page.getByLabel('Name', { exact: true }).fill('fern')
+  await page.getByLabel('Site name').fill('tents')
+  await page.getByLabel('Username').fill('Fern Lee')
   await page.getByLabel('Password').fill(PASSWORD)
-  await page.getByRole('button', { name: 'Create the site' }).click()
-  await page.getByRole('heading', { name: 'Put the chat on your page' }).waitFor()
-  await page.getByRole('link', { name: 'Next: Colleagues' }).waitFor()
+  await page.getByRole('button', { name: 'Create site' }).click()
+  await page.getByText('Use up to 64 letters').waitFor()
+  expect(await page.getByLabel('Username').getAttribute('aria-invalid')).toBe('true')
+  await page.getByLabel('Username').fill('fern')
+  await page.getByRole('button', { name: 'Create site' }).click()
+  await page.getByRole('heading', { name: 'Install the chat widget' }).waitFor()
+  await page.getByRole('link', { name: 'Next: Teammates' }).waitFor()
   const snippet = await until('the snippet is there', 10_000, async () =>
     (await page.locator('pre, textarea').allTextContents()).find(text => text.includes('widget.js')),
   )
@@ -52,10 +56,10 @@ test('a new user answers a visitor within two minutes', async () => {
   shop.pages['/'] = { body: `<!doctype html><title>Tents</title><p>Tents</p>${snippet}` }
   const { page: tents } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await tents.goto(shop.origin)
-  await page.getByText('There it is!').waitFor()
-  await tents.getByRole('button', { name: 'Open the chat' }).click()
+  await page.getByText('Widget installed').waitFor()
+  await tents.getByRole('button', { name: 'Open chat' }).click()
   const chat = tents.frameLocator('iframe')
-  await chat.getByRole('button', { name: 'Send a message' }).click()
+  await chat.getByRole('button', { name: 'Send us a message' }).click()
   await chat.getByRole('textbox', { name: 'Write a message' }).fill('Is the tent in stock?')
   await chat.getByRole('textbox', { name: 'Write a message' }).press('Enter')
 
@@ -65,13 +69,14 @@ test('a new user answers a visitor within two minutes', async () => {
   await replyField(page).press('Enter')
   await chat.getByText('Yes, in green.').waitFor()
   expect(Date.now() - begun).toBeLessThan(TWO_MINUTES_MS)
-  expect(errors).toEqual([])
+  // The browser logs the refused username.
+  expect(errors.filter(error => !error.includes('422'))).toEqual([])
 
   // The link has done its work.
   const { page: second } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await second.goto(link)
-  await second.getByLabel('Name', { exact: true }).fill('alder')
+  await second.getByLabel('Username').fill('alder')
   await second.getByLabel('Password').fill(PASSWORD)
-  await second.getByRole('button', { name: 'Create the site' }).click()
+  await second.getByRole('button', { name: 'Create site' }).click()
   await second.getByText('already has an owner').waitFor()
 })

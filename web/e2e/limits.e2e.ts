@@ -25,7 +25,7 @@ async function startChat(text: string) {
   const frames: string[] = []
   page.on('websocket', socket => socket.on('framereceived', ({ payload }) => frames.push(String(payload))))
   const panel = await openWidget(page)
-  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
   await writeInWidget(panel, text)
   await panel.getByText('Delivered').waitFor({ timeout: 3 * WITHIN_MS })
   const session = /"session":"(\w+)"/.exec(frames.join())?.[1] ?? ''
@@ -63,7 +63,7 @@ test("an agent's limited replies arrive once and in order", async () => {
     if (response.status() === 429) refusals++
   })
   await page.locator(`#row-${session}`).click()
-  const field = page.getByRole('textbox', { name: 'Write to Ann' })
+  const field = page.getByRole('textbox', { name: 'Reply to Ann' })
   for (const text of TEXTS) {
     await field.fill(text)
     await field.press('Enter')
@@ -112,5 +112,5 @@ test('a full quota refuses uploads, and the admin page shows it', async () => {
   await attach('more.txt')
   await panel.getByText('Storage is full').waitFor()
   const page = await node.logIn('/desk/admin/#retention')
-  await page.getByText('The quota is used up').waitFor()
+  await page.getByText('Storage is full').waitFor()
 })

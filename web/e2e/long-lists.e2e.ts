@@ -96,7 +96,7 @@ test.runIf(process.env.MEASURE)(
     console.log(`the API answers 50 lines of ${COUNT} after ${(await firstLines()).toFixed(1)} ms`)
     const { page } = await desks.logIn(browser, 'fern')
     const begun = Date.now()
-    await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Waiting' }).click()
+    await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Queue' }).click()
     await page.locator('.options .row').first().waitFor()
     console.log(`first rows after ${Date.now() - begun} ms`)
     for (let turn = 0; turn < 2; turn++) {

@@ -12,9 +12,9 @@ test('an invitation explains a refused password, and still works', async () => {
   const { link } = await node.api<{ link: string }>('POST', `agents/${agent}/link`)
   const page = await node.open(`/desk/console/#${link}`)
   for (const [password, result] of [
-    ['x'.repeat(1025), 'must have at least 8 characters'],
+    ['x'.repeat(1025), 'must be at least 8 characters'],
     ['password', 'too easy to guess'],
-    [PASSWORD, 'All answered'],
+    [PASSWORD, "You're all caught up"],
   ] as const) {
     await page.getByLabel('Password').fill(password)
     await page.keyboard.press('Enter')
@@ -25,7 +25,7 @@ test('an invitation explains a refused password, and still works', async () => {
 test('the profile tells a wrong password from a common one', async () => {
   const page = await node.logIn()
   await page.keyboard.press('Control+k')
-  await page.getByRole('option', { name: 'You', exact: true }).click()
+  await page.getByRole('option', { name: 'Profile', exact: true }).click()
   for (const [old, next, result] of [
     ['not my password', 'purple tent pegs', 'The current password is incorrect'],
     [PASSWORD, '12345678', 'too easy to guess'],
@@ -40,14 +40,14 @@ test('the profile tells a wrong password from a common one', async () => {
 test('the console warns of a password link, and revokes it', async () => {
   const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'kim', password: PASSWORD })
   const page = await node.logIn('/desk/console/', 'kim')
-  const notice = page.getByRole('alert').filter({ hasText: 'A password link was created' })
-  await page.getByText('All answered').waitFor()
+  const notice = page.getByRole('alert').filter({ hasText: 'A password reset link was created' })
+  await page.getByText("You're all caught up").waitFor()
   expect(await notice.count()).toBe(0)
   const { link } = await node.api<{ link: string }>('POST', `agents/${agent}/link`)
   // An open console checks once a minute.
   await page.clock.setSystemTime(Date.now() + 61_000)
   expect(await notice.innerText()).toMatch(/until \w+day \d+:\d\d/)
-  await notice.getByRole('button', { name: 'Revoke link and log out' }).click()
+  await notice.getByRole('button', { name: 'Revoke link and sign out' }).click()
   await page.getByLabel('Site').waitFor()
   const answer = await fetch(`${node.base}v1/agents/password`, {
     method: 'POST',

@@ -51,9 +51,9 @@ async function openShop(): Promise<{ page: Page; panel: FrameLocator; ways: Set<
   })
   page.on('websocket', socket => socket.on('framereceived', () => ways.add('websocket')))
   await page.goto(front.origin)
-  await page.getByRole('button', { name: 'Open the chat' }).click()
+  await page.getByRole('button', { name: 'Open chat' }).click()
   const panel = page.frameLocator('iframe')
-  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
   return { page, panel, ways }
 }
 

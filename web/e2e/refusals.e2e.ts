@@ -21,7 +21,7 @@ const limit = (route: Route, more = {}) =>
 async function open(name: string): Promise<string> {
   const { session } = await node.customer(name)
   await page.locator(`#row-${session}`).click()
-  await page.getByRole('textbox', { name: `Write to ${name}` }).waitFor()
+  await page.getByRole('textbox', { name: `Reply to ${name}` }).waitFor()
   return session
 }
 
@@ -65,7 +65,7 @@ test('the widget loads its solver for a challenge, and solves it', async () => {
     return isSolved ? route.continue({ postData: '{}' }) : limit(route, { challenge })
   })
   const panel = await openWidget(shop)
-  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
   await writeInWidget(panel, 'Hello')
   await panel.getByText('Delivered').waitFor()
   expect(steps).toEqual(['challenged', 'solver', 'solved'])

@@ -12,9 +12,9 @@ test('a lower role is not offered for a colleague with the same role', async () 
   const page = await node.logIn('/desk/admin/#people')
   const dialog = page.getByRole('dialog')
   for (const [name, roles, hint] of [
-    ['olive', 1, 'You cannot lower the role'],
-    ['adam', 5, 'also changes the site'],
-    ['fern', 5, 'also makes admins'],
+    ['olive', 1, "You can't demote someone"],
+    ['adam', 5, 'also manage site settings'],
+    ['fern', 5, 'also add admins'],
   ] as const) {
     await page.getByRole('button', { name: `Edit ${name}` }).click()
     await dialog.getByText(hint).waitFor()

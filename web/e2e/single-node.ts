@@ -96,7 +96,7 @@ export class SingleNode {
   async logIn(path = '/desk/console/', name = 'fern'): Promise<Page> {
     const page = await this.open(path)
     await page.getByLabel('Site').fill('demo')
-    await page.getByLabel('Name').fill(name)
+    await page.getByLabel('Username').fill(name)
     await page.getByLabel('Password').fill(PASSWORD)
     await page.keyboard.press('Enter')
     await page.getByRole('navigation').first().waitFor()
@@ -105,7 +105,7 @@ export class SingleNode {
 }
 
 export async function openWidget(page: Page): Promise<FrameLocator> {
-  await page.getByRole('button', { name: 'Open the chat' }).click()
+  await page.getByRole('button', { name: 'Open chat' }).click()
   return page.frameLocator('iframe')
 }
 

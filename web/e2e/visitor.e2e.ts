@@ -47,7 +47,7 @@ afterAll(async () => {
 async function openShop(where = context, path = '/'): Promise<{ page: Page; panel: FrameLocator }> {
   const { page } = await openPage(where)
   await page.goto(front.origin + path)
-  await page.getByRole('button', { name: 'Open the chat' }).click()
+  await page.getByRole('button', { name: 'Open chat' }).click()
   return { page, panel: page.frameLocator('iframe') }
 }
 
@@ -70,7 +70,7 @@ async function expectAllSaid(within_ms = 15_000) {
 
 test('a visitor asks, waits, and gets an agent', async () => {
   ;({ page, panel } = await openShop())
-  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
   await write('My tent leaks')
   await expectAllSaid()
   await agent.say('Which one is it?')
@@ -134,7 +134,7 @@ test('the talk ends, is rated, and is kept as a page', async () => {
   await agent.do('close', {})
   await panel.getByRole('radio', { name: 'Great' }).check()
   await panel.getByRole('button', { name: 'Send', exact: true }).click()
-  await panel.getByText('Thank you').waitFor()
+  await panel.getByText('Thanks for your feedback').waitFor()
   const saving = page.waitForEvent('download')
   await panel.getByRole('button', { name: 'Transcript' }).click()
   const kept = await readFile(await (await saving).path(), 'utf8')
@@ -152,7 +152,7 @@ test('on a phone the chat fills the screen, and goes on after ten minutes in a p
   const opened = await openShop(phone)
   const place = () => opened.page.locator('iframe').boundingBox()
   await expect.poll(place).toEqual({ x: 0, y: 0, width: 375, height: 667 })
-  await opened.panel.getByRole('button', { name: 'Send a message' }).tap()
+  await opened.panel.getByRole('button', { name: 'Send us a message' }).tap()
   await write('Sent from a phone', opened.panel)
   await opened.panel.getByText('Delivered').waitFor()
   await until('the agent has it', 15_000, () => agent.texts.includes('Sent from a phone'))
@@ -173,7 +173,7 @@ test('another node is talked to directly when the page has its address', async (
       <script async src="${front.origin}/desk/widget.js"></script>`,
   }
   const opened = await openShop(await browser.newContext(), '/nodes')
-  await opened.panel.getByRole('button', { name: 'Send a message' }).click()
+  await opened.panel.getByRole('button', { name: 'Send us a message' }).click()
   await composer(opened.panel).fill('Hello')
   await composer(opened.panel).press('Enter')
   await opened.panel.getByText('Delivered').waitFor()
@@ -201,7 +201,7 @@ test('a browser that stores nothing for the chat can still use it', async () => 
     Object.defineProperty(navigator, 'locks', { value: { request: async () => refuse() } })
   })
   const opened = await openShop(strict)
-  await opened.panel.getByRole('button', { name: 'Send a message' }).click()
+  await opened.panel.getByRole('button', { name: 'Send us a message' }).click()
   await composer(opened.panel).fill('Stored nowhere')
   await composer(opened.panel).press('Enter')
   await opened.panel.getByText('Delivered').waitFor()

@@ -29,7 +29,7 @@ async function startChat(text: string, path = '/'): Promise<Page> {
 /** Starts a new conversation, and returns its session. */
 async function write(page: Page, text: string): Promise<string> {
   const panel = await openWidget(page)
-  await panel.getByRole('button', { name: 'Send a message' }).click()
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
   await writeInWidget(panel, text)
   return sessionOf(text)
 }
@@ -97,7 +97,7 @@ test.each([
   await page.goto(`${node.front.origin}/framing`)
   await page
     .frameLocator('iframe')
-    .getByText(/Send a message|not set up/)
+    .getByText(/Send us a message|isn't set up/)
     .waitFor()
   expect([...asked]).toEqual(expected)
   await page.context().close()
@@ -125,7 +125,7 @@ test.each([
   })
   await page.goto(`${node.front.origin}/welcome`)
   await until('the node offers the trigger', WITHIN_MS, () => isOffered)
-  await page.getByRole('button', { name: `Open the chat (${hasFired ? 2 : 1})` }).click()
+  await page.getByRole('button', { name: `Open chat (${hasFired ? 2 : 1})` }).click()
   await page.frameLocator('iframe').getByRole('log').getByText('Your refund is on its way').waitFor()
   const { events } = await node.api<{ events: { kind: string }[] }>('GET', `conversations/${session}/events`)
   expect(events.some(({ kind }) => kind === 'prompt')).toBe(hasFired)

@@ -43,13 +43,13 @@ async function visit(body: string, policy = ''): Promise<{ page: Page; errors: s
   return opened
 }
 
-const bubble = (page: Page) => page.getByRole('button', { name: 'Open the chat' })
+const bubble = (page: Page) => page.getByRole('button', { name: 'Open chat' })
 
 test('the bubble opens the panel and gets the focus back', async () => {
   const { page, errors } = await visit(snippet())
   await bubble(page).click()
   const panel = page.frameLocator('iframe')
-  await panel.getByRole('button', { name: 'Send a message' }).waitFor()
+  await panel.getByRole('button', { name: 'Send us a message' }).waitFor()
   await panel.locator('body').press('Escape')
   await bubble(page).waitFor()
   expect(await page.evaluate(() => document.activeElement?.shadowRoot?.activeElement?.tagName)).toBe('BUTTON')
@@ -59,7 +59,7 @@ test('the bubble opens the panel and gets the focus back', async () => {
 test('nothing is stored before the visitor acts', async () => {
   const { page } = await visit(snippet())
   await bubble(page).click()
-  await page.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   const frame = page.frames().find(each => each.url().includes('/widget/'))
   const stored = await frame?.evaluate(async () => {
     const rows: unknown[] = []
@@ -82,9 +82,9 @@ test('a strict policy of the host forbids nothing that the loader does', async (
   const policy = `${STRICT}; script-src 'nonce-n' ${chat.origin}; frame-src ${chat.origin}`
   const { page, errors } = await visit(snippet(), policy)
   await bubble(page).click()
-  await page.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   const size = await bubble(page)
-    .or(page.getByRole('button', { name: /Close the chat/ }))
+    .or(page.getByRole('button', { name: /Close chat/ }))
     .boundingBox()
   expect(size).toMatchObject({ width: 56, height: 56 })
   expect(errors).toEqual([])
@@ -125,7 +125,7 @@ test('libraries that change the language itself do no harm', async () => {
   </script>`
   const { page, errors } = await visit(`${old}${snippet('["boot",{site:"demo",facts:{plan:"pro"}}]')}`)
   await bubble(page).click()
-  await page.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   expect(errors).toEqual([])
 })
 
@@ -133,8 +133,8 @@ test('a page in a frame has its chat there', async () => {
   host.pages['/inner'] = { body: `<!doctype html><title>Shop</title>${snippet()}` }
   const { page } = await visit('<iframe src="/inner" style="width:500px;height:700px"></iframe>')
   const inner = page.frameLocator('iframe')
-  await inner.getByRole('button', { name: 'Open the chat' }).click()
-  await inner.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await inner.getByRole('button', { name: 'Open chat' }).click()
+  await inner.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
 })
 
 test('an app that changes its address without loading tells its pages', async () => {
@@ -145,7 +145,7 @@ test('an app that changes its address without loading tells its pages', async ()
   </script>`
   const { page } = await visit(`${ears}${snippet()}`)
   await bubble(page).click()
-  await page.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => history.pushState(null, '', '/tents/ridgeline'))
   const visits = () =>
     page.evaluate(() => {
@@ -165,7 +165,7 @@ test('commands and events go through, also those from before the loader', async 
   await page.evaluate(() => window.$everdesk?.push(['close'], ['hide']))
   expect(await bubble(page).count()).toBe(0)
   await page.evaluate(() => window.$everdesk?.push(['show'], ['toggle']))
-  await page.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => window.$everdesk?.push(['shutdown']))
   await page.waitForFunction(() => !document.documentElement.lastElementChild?.shadowRoot)
 })
@@ -181,7 +181,7 @@ test('the npm package loads the same, once, and stops listening when told', asyn
     const stop = on('open', () => { window.heard.push('open'); stop() })
     everdesk('open')
   </script>`)
-  await page.frameLocator('iframe').getByRole('button', { name: 'Send a message' }).waitFor()
+  await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => window.$everdesk?.push(['close'], ['open']))
   expect(await page.evaluate(() => (window as unknown as { heard: string[] }).heard)).toEqual(['open'])
   expect(await page.locator('script[src$="widget.js"]').count()).toBe(1)

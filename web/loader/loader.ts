@@ -23,7 +23,7 @@ let badge: HTMLElement
 let frame: HTMLIFrameElement | undefined
 let port: MessagePort | undefined
 let view: View = 'closed'
-let labels: readonly [string, string] = ['Open the chat', 'Close the chat']
+let labels: readonly [string, string] = ['Open chat', 'Close chat']
 const waiting: ToPanel[] = []
 /** Commands that wait for a shutdown to finish; undefined when none is in progress. */
 let afterShutdown: Said[] | undefined

@@ -10,11 +10,13 @@ const AUTOCOMPLETE = { site: 'organization', name: 'username', password: 'curren
 
 interface AgentLoginProps {
   nodes: readonly string[]
+  /** The server ended the previous login. */
+  wasSignedOut: boolean
   onLogin: (account: Account) => void
 }
 
 /** The sign-in form of the console and the admin pages. It remembers the last site and username. */
-export function AgentLogin({ nodes, onLogin }: AgentLoginProps) {
+export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
   const say = useWords()
   const [last] = useState(lastLogin)
   const focused = last.name ? 'password' : last.site ? 'name' : 'site'
@@ -36,6 +38,12 @@ export function AgentLogin({ nodes, onLogin }: AgentLoginProps) {
         const key = ERRORS[error instanceof Refused ? error.status : 0] ?? 'in.nobody'
         return { text: say(key), fields: key === 'in.wrong' ? FIELDS : [] }
       }}
-    />
+    >
+      {wasSignedOut && (
+        <p class="quiet" role="status">
+          {say('in.ended')}
+        </p>
+      )}
+    </LoginForm>
   )
 }

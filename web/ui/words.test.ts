@@ -43,8 +43,8 @@ it('picks the language of the reader, or English', () => {
 describe('speaker', () => {
   it('puts numbers and names in, whatever they hold', () => {
     const say = speaker(en, 'en')
-    expect(say('home.pace', { n: 1 })).toBe('Answers in about a minute')
-    expect(say('home.pace', { n: 1200 })).toBe('Answers in about 1,200 minutes')
+    expect(say('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
+    expect(say('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
     expect(say('talk.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
   })
 

@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
@@ -10,7 +10,7 @@ import { useWords } from '../words.ts'
 import './appearance.css'
 import { ColorField } from './color-field.tsx'
 import { Preview } from './preview.tsx'
-import { type AppearanceSettings, cleaned, languageName, withField } from './settings.ts'
+import { type AppearanceSettings, cleaned, hasValidPrivacyUrl, languageName, withField } from './settings.ts'
 
 const PATH = 'appearance'
 const TOPICS_MAX = 4
@@ -32,10 +32,15 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   const [language, setLanguage] = useState(say.language)
   const teams = useKnown<{ teams: readonly { team: string; name: string }[] }>('desk').value?.teams ?? []
   const { act, problem, state, clear } = useAct()
+  const [wasSubmitted, setSubmitted] = useState(false)
+  const form = useRef<HTMLDivElement>(null)
   const settings = draft ?? published
   useUnsaved(draft !== null)
   const change = (part: AppearanceSettings) => setDraft({ ...settings, ...part })
   const publish = async () => {
+    const isValid = hasValidPrivacyUrl(settings)
+    setSubmitted(!isValid)
+    if (!isValid) return form.current?.querySelector<HTMLElement>('[type=url]')?.focus()
     if (await act(() => site.write('PUT', PATH, cleaned(settings), { tag }))) setDraft(null)
   }
   const loadNewer = () => {
@@ -49,7 +54,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   const languages = [...new Set(['en', 'zh-CN', ...Object.keys({ ...settings.greeting, ...settings.topics })])]
   return (
     <div class="edit">
-      <div class="edit-form">
+      <div class="edit-form" ref={form}>
         <Title of={say('nav.appearance')}>
           {draft === null && <SavedMark state={state} />}
           <button
@@ -145,6 +150,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
         )}
         <TextField
           label={say('look.privacy')}
+          fault={wasSubmitted && !hasValidPrivacyUrl(settings) ? say('look.bad_privacy') : undefined}
           type="url"
           placeholder="https://"
           value={settings.privacy_url ?? ''}

@@ -23,6 +23,15 @@ export function cleaned(settings: AppearanceSettings): AppearanceSettings {
   return { ...Object.fromEntries(known), greeting: Object.fromEntries(greeting), topics: Object.fromEntries(topics) }
 }
 
+/** Whether the server accepts the privacy policy URL: none, or an absolute HTTP or HTTPS one. */
+export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean {
+  try {
+    return !privacy_url || /^https?:$/.test(new URL(privacy_url).protocol)
+  } catch {
+    return false
+  }
+}
+
 /** What the widget would be told once this is published. */
 export const shownAs = (settings: AppearanceSettings) => cleaned(settings) as Shown
 

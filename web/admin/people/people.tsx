@@ -87,7 +87,7 @@ export function People() {
                           </span>
                         </span>
                       </td>
-                      <td>
+                      <td class="no-wrap">
                         {say(`role.${person.role}`)}
                         {person.suspended && <span class="tag warn">{say('who.suspended')}</span>}
                       </td>

@@ -185,7 +185,7 @@ function StepText({ step, onText }: { step: Step; onText: (text: string) => void
       type="text"
       {...(isLabel && { list: 'labels' })}
       required={isLabel}
-      placeholder={isLabel ? say('labels.one') : say('macro.reason')}
+      placeholder={isLabel ? say('do.label') : say('macro.reason')}
       onInput={event => onText(event.currentTarget.value)}
     />
   )

@@ -1,17 +1,17 @@
 import { expect, it } from 'vitest'
-import { adminEn } from '../../ui/words/admin-en.ts'
+import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import { speaker } from '../../ui/words.ts'
 import type { AdminSay } from '../words.ts'
 import { duration, periodOf, stepsOf } from './report.ts'
 
-const say = speaker(adminEn, 'en', 'en-GB') as unknown as AdminSay
+const say = speaker(adminSystemsEn, 'en', 'en-GB') as unknown as AdminSay
 
-it('times are said as short as they can be', () => {
+it('durations are shown with their units', () => {
   expect([null, 38_000, 130_000, 3_720_000, 172_800_000].map(ms => duration(ms, say))).toEqual([
     '–',
-    '38 secs',
-    '2:10',
-    '1:02 h',
+    '38 s',
+    '2 min 10 s',
+    '1 h 2 min',
     '2 days',
   ])
 })

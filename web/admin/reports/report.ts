@@ -41,20 +41,16 @@ export function queryOf(more: Readonly<Record<string, string | number>>): string
   return `reports/summary?${new URLSearchParams(query.map(([name, value]) => [name, String(value)]))}`
 }
 
-/** `38 s`, `2:10`, `1:02 h` */
+/** `38 s`, `2 min 10 s`, `1 h 2 min`, `2 days` */
 export function duration(ms: number | null, say: AdminSay): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)
-  if (seconds < 60) return unit(seconds, 'second', say)
-  const two = (count: number) => String(count).padStart(2, '0')
-  if (seconds < 3600) return `${Math.floor(seconds / 60)}:${two(seconds % 60)}`
-  return seconds < 86_400
-    ? `${Math.floor(seconds / 3600)}:${two(Math.floor((seconds % 3600) / 60))} h`
-    : unit(Math.round(seconds / 86_400), 'day', say)
+  const minutes = Math.floor(seconds / 60)
+  if (seconds < 60) return say('rep.seconds', { s: seconds })
+  if (seconds < 3600) return say('rep.minutes', { min: minutes, s: seconds % 60 })
+  if (seconds < 86_400) return say('rep.hours', { h: Math.floor(minutes / 60), min: minutes % 60 })
+  return new Intl.NumberFormat(say.locale, { style: 'unit', unit: 'day' }).format(Math.round(seconds / 86_400))
 }
-
-const unit = (count: number, name: string, say: AdminSay) =>
-  new Intl.NumberFormat(say.locale, { style: 'unit', unit: name, unitDisplay: 'short' }).format(count)
 
 /** `share`: 0 to 1; null where there is nothing to divide. */
 export const percent = (share: number | null, say: AdminSay, more: Intl.NumberFormatOptions = {}) =>

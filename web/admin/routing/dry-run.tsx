@@ -6,6 +6,7 @@ import { Sentence, Val } from '../parts/sentence.tsx'
 import { type TeamSettings, useNames } from '../people/people-data.ts'
 import { useAct, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { useFactName } from './fact-names.ts'
 import type { Route } from './rules.ts'
 
 interface DryRun {
@@ -27,6 +28,7 @@ interface Props {
 export function DryRunPart({ routes, teams }: Props) {
   const say = useWords()
   const site = useSite()
+  const factName = useFactName()
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
   const [told, setTold] = useState<{ answer: DryRun; routes: readonly Route[] } | null>(null)
   const { act, problem, state } = useAct()
@@ -58,7 +60,7 @@ export function DryRunPart({ routes, teams }: Props) {
           fact === CHANNEL ? (
             <SelectField
               key={fact}
-              label={fact}
+              label={factName(fact)}
               value={values[fact] ?? 'web'}
               options={CHANNELS.map(name => [name, name] as const)}
               onPick={value => set(fact, value)}
@@ -66,7 +68,7 @@ export function DryRunPart({ routes, teams }: Props) {
           ) : (
             <TextField
               key={fact}
-              label={fact.replace(/^attribute\./, '')}
+              label={factName(fact)}
               value={values[fact] ?? ''}
               onText={value => set(fact, value)}
             />

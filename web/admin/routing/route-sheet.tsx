@@ -8,10 +8,12 @@ import { Sheet } from '../parts/sheet.tsx'
 import { listOf, type TeamSettings } from '../people/people-data.ts'
 import { useKnown } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { useFactName } from './fact-names.ts'
 import { type Condition, type Route, type Test, testOf } from './rules.ts'
 
 interface Props {
   route: Route
+  isNew: boolean
   teams: readonly TeamSettings[]
   save: (route: Route) => Promise<unknown>
   onClose: () => void
@@ -35,9 +37,10 @@ const conditionOf = ({ fact, test, text }: Row): Condition => ({
   [test]: test === 'is' ? listOf(text) : text,
 })
 
-export function RouteSheet({ route, teams, save, onClose }: Props) {
+export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
   const say = useWords()
   const attributes = useKnown<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
+  const factName = useFactName()
   const [rows, setRows] = useState(() => (route.when ?? []).map(rowOf))
   const [team, setTeam] = useState(route.team ?? '')
   const [skills, setSkills] = useState((route.skills ?? []).join(', '))
@@ -51,7 +54,7 @@ export function RouteSheet({ route, teams, save, onClose }: Props) {
   ]
   return (
     <Sheet
-      title={say('route.one')}
+      title={say(isNew ? 'route.one' : 'route.edit')}
       isWide
       onClose={onClose}
       isChanged={isChanged}
@@ -63,7 +66,7 @@ export function RouteSheet({ route, teams, save, onClose }: Props) {
         <legend class="label">{say('route.if')}</legend>
         <datalist id="facts">
           {facts.map(fact => (
-            <option key={fact} value={fact} />
+            <option key={fact} value={fact} label={factName(fact)} />
           ))}
         </datalist>
         {rows.map((row, at) => (

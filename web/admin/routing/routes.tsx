@@ -8,6 +8,7 @@ import { arrowDown, arrowUp, grip } from '../icons.ts'
 import { Sentence, Val } from '../parts/sentence.tsx'
 import type { TeamSettings } from '../people/people-data.ts'
 import { useWords } from '../words.ts'
+import { useFactName } from './fact-names.ts'
 import { type Condition, type Route, testOf } from './rules.ts'
 
 interface Props {
@@ -137,6 +138,7 @@ function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSet
 
 function Conditions({ when }: { when: readonly Condition[] }) {
   const say = useWords()
+  const factName = useFactName()
   return when.map((condition, at) => {
     const value = condition.is?.join(` ${say('say.or')} `) ?? condition.starts_with ?? condition.contains
     return (
@@ -144,7 +146,7 @@ function Conditions({ when }: { when: readonly Condition[] }) {
         {at > 0 && ` ${say('say.and')} `}
         <Sentence
           of={SENTENCES[testOf(condition)]}
-          places={{ fact: <Val>{condition.fact.replace(/^attribute\./, '')}</Val>, value: <Val>{value}</Val> }}
+          places={{ fact: <Val>{factName(condition.fact)}</Val>, value: <Val>{value}</Val> }}
         />
       </Fragment>
     )

@@ -111,6 +111,7 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
       {opened && (
         <RouteSheet
           route={opened.route}
+          isNew={opened.at === rules.routes.length}
           teams={teams}
           onClose={() => open(null)}
           save={route => write({ routes: rules.routes.toSpliced(opened.at, 1, route) })}

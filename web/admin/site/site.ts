@@ -30,7 +30,7 @@ const NOTHING: Known = { value: null, problem: null, tag: null }
 export class Site {
   readonly api: SiteApi
   readonly account: Account
-  readonly onLogout: () => void
+  readonly onLogout: (isForced: boolean) => void
   me: AgentView | null = null
   /** What is open and not saved yet. */
   readonly unsaved = new Set<symbol>()
@@ -38,14 +38,15 @@ export class Site {
   #listeners = new Map<string, Set<() => void>>()
   #asked: ((question: Question) => Promise<boolean>) | undefined
 
-  constructor(account: Account, nodes: readonly string[], onLogout: () => void) {
+  /** `isForced`: the server ended the login, not the user. */
+  constructor(account: Account, nodes: readonly string[], onLogout: (isForced: boolean) => void) {
     this.account = account
-    this.onLogout = () => {
+    this.onLogout = isForced => {
       this.api.stop()
       forgetAccount(account.token)
-      onLogout()
+      onLogout(isForced)
     }
-    this.api = new SiteApi(nodes, account.token, this.onLogout)
+    this.api = new SiteApi(nodes, account.token, () => this.onLogout(true))
   }
 
   /** Rejects with `Refused`. */
@@ -55,7 +56,7 @@ export class Site {
 
   async logout(): Promise<void> {
     await this.api.write('DELETE', 'me/logins/current').catch(() => {})
-    this.onLogout()
+    this.onLogout(false)
   }
 
   known<Value>(path: string): Known<Value> {

@@ -61,5 +61,5 @@ it('marks only the keys that can still set passwords', async () => {
 it('shows the storage use, and warns when the quota is used up', async () => {
   const { page } = await screens.window(WIDE)
   await screens.show(page, { state: 'retention' })
-  expect(await page.getByText('uses 102 MiB of its 100 MiB').textContent()).toContain('The quota is used up')
+  expect(await page.getByText('uses 102 MiB of its 100 MiB').textContent()).toContain('Storage is full')
 })

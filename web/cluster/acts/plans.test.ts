@@ -14,7 +14,7 @@ it('a drain says what will happen', () => {
     asked: { method: 'PUT', body: { state: 'draining' } },
   })
   expect(plan.text).toBe(
-    'Its 2 shards get new leaders first. Then its 6,187 open pages move to other nodes within seconds. It keeps its replicas and votes until you stop it.',
+    'First, leadership of 2 shards moves to other nodes. Then its 6,187 connections move to other nodes within seconds. The node keeps its replicas and continues to vote until you stop it.',
   )
 })
 
@@ -22,7 +22,7 @@ it('a drain is refused when a shard would lose its majority', () => {
   const cluster = new FakeCluster(3)
   cluster.kill('n2')
   expect(drain('n3', 0)(cluster.view, say).refusal).toBe(
-    'n2 is down. Without n3, every shard would lose its majority, and nobody could write.',
+    'n2 is down. Without n3, all shards would lose quorum and stop accepting writes.',
   )
   const more = new FakeCluster(4, 1)
   more.kill('n4')
@@ -30,7 +30,7 @@ it('a drain is refused when a shard would lose its majority', () => {
 })
 
 it('a removal is refused when fewer than three active nodes would be left', () => {
-  expect(remove('n3')(new FakeCluster(3).view, say).refusal).toMatch(/^Only 2 active nodes would be left/)
+  expect(remove('n3')(new FakeCluster(3).view, say).refusal).toMatch(/^Only 2 active nodes would remain/)
   expect(remove('n3')(new FakeCluster(4).view, say).refusal).toBeNull()
 })
 
@@ -39,7 +39,7 @@ it('only a node that is up and has caught up can lead', () => {
   expect(lead('g1', 'n1')(cluster.view, say).refusal).toBeNull()
   const replica = cluster.view.shards[1]?.replicas[0]
   if (replica) replica.lag = 48_211
-  expect(lead('g1', 'n1')(cluster.view, say).refusal).toBe('n1 has not caught up yet. Try again later.')
+  expect(lead('g1', 'n1')(cluster.view, say).refusal).toBe('n1 is still catching up. Try again later.')
   cluster.kill('n2')
   expect(lead('g1', 'n2')(cluster.view, say).refusal).toBe('n2 is down.')
 })
@@ -51,5 +51,5 @@ it('a replica moves only to a node that has none of its shard', () => {
   if (!shard || !replica) throw new Error('no shard')
   expect(targets(shard, view.nodes)).toEqual(['n4'])
   expect(move(shard, replica, 'n4')(view, say)).toMatchObject({ refusal: null, path: 'replicas/r1/move' })
-  expect(move(shard, replica, 'n2')(view, say).refusal).toMatch(/^Every active node has a replica of g0/)
+  expect(move(shard, replica, 'n2')(view, say).refusal).toMatch(/^Every active node already has a replica of g0/)
 })

@@ -24,7 +24,7 @@ it('a healthy cluster says that everything works', () => {
   const cluster = new FakeCluster()
   expect(verdict(seen(cluster), say)).toEqual({
     tone: 'good',
-    title: 'Everything works',
+    title: 'All systems operational',
     text: 'All 3 nodes are up, and every shard has a leader.',
   })
 })
@@ -34,10 +34,10 @@ it('with a node down every chat goes on, after a time that is told', () => {
   cluster.kill('n2', 90_000)
   expect(verdict(seen(cluster), say)).toEqual({
     tone: 'warn',
-    title: 'n2 is down. Every chat goes on.',
-    text: '2 shards have new leaders, after 47 ms at most. Start n2 again before another node stops.',
+    title: 'n2 is down. Conversations are not affected.',
+    text: '2 shards elected new leaders within 47 ms. Restart n2 before another node goes down.',
   })
-  expect(verdict(seen(cluster), chinese)?.title).toBe('n2 已宕机，所有对话不受影响')
+  expect(verdict(seen(cluster), chinese)?.title).toBe('n2 已宕机，对话不受影响')
 })
 
 it('nobody reads that chats go on while a shard has no leader', () => {
@@ -60,8 +60,8 @@ it('a lost majority says which nodes to start', () => {
   cluster.kill('n2')
   cluster.kill('n3')
   const said = verdict(seen(cluster), say)
-  expect(said).toMatchObject({ tone: 'bad', title: 'All chats have stopped' })
-  expect(said?.text).toMatch(/Acknowledged messages are kept\. Start n2 or n3 again\.$/)
+  expect(said).toMatchObject({ tone: 'bad', title: 'All conversations are unavailable' })
+  expect(said?.text).toMatch(/Acknowledged messages are safe\. Restart n2 or n3\.$/)
 })
 
 it('without a majority of the meta group chats go on', () => {
@@ -72,7 +72,7 @@ it('without a majority of the meta group chats go on', () => {
     for (const [at, replica] of meta.replicas.entries()) replica.node = ['n1', 'n4', 'n5'][at] ?? ''
   }
   for (const node of cluster.view.nodes) node.up = !['n4', 'n5'].includes(node.node)
-  expect(verdict(seen(cluster), say)?.title).toBe('Every chat goes on, but the cluster cannot be changed')
+  expect(verdict(seen(cluster), say)?.title).toBe('Cluster changes are unavailable. Conversations are not affected')
 })
 
 it('a clock that is off needs attention', () => {
@@ -80,6 +80,6 @@ it('a clock that is off needs attention', () => {
   cluster.health.warnings.push('n2: the clock is 4.2 s ahead')
   expect(verdict(seen(cluster), say)).toMatchObject({
     tone: 'warn',
-    title: 'Every chat goes on. Something needs attention',
+    title: 'The cluster needs attention. Conversations are still available',
   })
 })

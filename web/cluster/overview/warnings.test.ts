@@ -15,7 +15,7 @@ const health = {
 
 it('warnings are in the language of the reader, and unknown ones as the node says them', async () => {
   expect(warningsOf(health, await speakCluster('zh-CN'))).toEqual([
-    { text: 'n2 的时钟比其他节点慢 1:28，消息时间以它为准，请用 NTP 校准', language: 'zh-CN' },
+    { text: 'n2 的时钟比其他节点慢 1:28，会影响消息时间戳，请用 NTP 校准', language: 'zh-CN' },
     { text: unknown, language: 'en' },
   ])
   expect(warningsOf({ warnings: [clock] }, await speakCluster('en'))).toEqual([{ text: clock, language: 'en' }])
@@ -32,11 +32,11 @@ it('disks, links and clients are told with their figures', async () => {
   ] as WarningCause[]
   const told = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await speakCluster('en'))
   expect(told.map(warning => warning.text)).toEqual([
-    'The disk of n2 is slow: an fsync took 480 ms. Messages wait for it.',
-    'The disk of n3 has only 734 MB left. A node without space stops: delete what is not needed, or enlarge the disk.',
-    'The network from n1 to n2 and n3 is slow: an answer took 210 ms.',
-    'n2 cannot reach n3, although other nodes can. Check the network between them.',
-    'The network from n1 to n2 loses 12 % of the packets. Messages wait for them.',
-    '40 clients do not answer n3. Check the network between them.',
+    'The disk on n2 is slow: an fsync took 480 ms. Messages may be delayed.',
+    'n3 has only 734 MB of disk space left and will stop if it runs out. Free up space or expand the disk.',
+    'Network latency from n1 to n2 and n3 is high: a round trip took 210 ms.',
+    "n2 can't reach n3, but other nodes can. Check the network between them.",
+    'Packet loss from n1 to n2 is 12%. Messages may be delayed.',
+    "40 clients aren't responding to n3. Check the network between them.",
   ])
 })

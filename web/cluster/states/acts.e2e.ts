@@ -35,7 +35,7 @@ it('the page goes on when its own node dies, and tells through which one', async
     cluster.kill('n1')
     cluster.unreachable.add('n1')
   })
-  await page.getByText('This page goes on with n2.').waitFor({ timeout: 2000 })
+  await page.getByText('This page is now connected to n2.').waitFor({ timeout: 2000 })
 })
 
 it('a node is drained by keyboard', async () => {
@@ -46,11 +46,11 @@ it('a node is drained by keyboard', async () => {
     await page.keyboard.press('Enter')
     await page.getByRole('dialog', { name: 'Drain n3?' }).waitFor()
   }
-  await page.getByRole('button', { name: 'Change n3' }).focus()
+  await page.getByRole('button', { name: 'Actions for n3' }).focus()
   await askToDrain()
   await page.keyboard.press('Escape')
   await page.waitForSelector('dialog', { state: 'detached' })
-  expect(await focused(page)).toBe('Change n3')
+  expect(await focused(page)).toBe('Actions for n3')
   await askToDrain()
   await page.keyboard.press('Tab')
   await page.keyboard.press('Enter')

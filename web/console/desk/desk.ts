@@ -4,7 +4,15 @@
 import { type Account, forgetAccount, keepAccount } from '../../api/account.ts'
 import { askPeople } from '../../api/people.ts'
 import { isTemporary, SiteApi } from '../../api/site-api.ts'
-import type { ConversationView, DeskView, LabelView, Person, ProfileView, Role } from '../../api/types.ts'
+import type {
+  AttributeView,
+  ConversationView,
+  DeskView,
+  LabelView,
+  Person,
+  ProfileView,
+  Role,
+} from '../../api/types.ts'
 import type { InboxChanges, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
 import { Fallback } from '../../protocol/fallback.ts'
@@ -46,6 +54,7 @@ export interface DeskState {
   people: readonly Person[]
   /** Those with a colour; agents may put others on conversations, too. */
   labels: readonly LabelView[]
+  attributes: readonly AttributeView[]
   /** An offer passed, so the agent is away now. */
   hasMissed: boolean
   /** `mine` is known. */
@@ -65,7 +74,8 @@ export interface DeskParts {
   nodes: readonly string[]
   store?: Store
   connect?: Connect
-  onLogout(): void
+  /** `isForced`: the server ended the login, not the agent. */
+  onLogout(isForced: boolean): void
 }
 
 export class Desk extends Observable<DeskState> {
@@ -87,6 +97,7 @@ export class Desk extends Observable<DeskState> {
   #state: DeskState
   #look: ReturnType<typeof setTimeout> | undefined
   #peopleAt = 0
+  #isLoggingOut = false
   #stopNetwork = () => {}
 
   constructor(account: Account, parts: DeskParts) {
@@ -122,6 +133,7 @@ export class Desk extends Observable<DeskState> {
       site: null,
       people: [],
       labels: [],
+      attributes: [],
       hasMissed: false,
       isSeated: false,
       passwordLinkExpiresMs: null,
@@ -170,7 +182,7 @@ export class Desk extends Observable<DeskState> {
   #end() {
     this.stop()
     forgetAccount(this.api.token)
-    this.#parts.onLogout()
+    this.#parts.onLogout(!this.#isLoggingOut)
   }
 
   async #endUnlessRenewed() {
@@ -194,13 +206,20 @@ export class Desk extends Observable<DeskState> {
   }
 
   async logout(): Promise<void> {
+    this.#isLoggingOut = true
     await this.api.write('DELETE', 'me/logins/current').catch(() => {})
     this.#end()
   }
 
   /** Also revokes an open password link. Rejects with `Refused`. */
   async logoutEverywhere(): Promise<void> {
-    await this.api.writeUntilDone('DELETE', 'me/logins')
+    this.#isLoggingOut = true
+    try {
+      await this.api.writeUntilDone('DELETE', 'me/logins')
+    } catch (error) {
+      this.#isLoggingOut = false
+      throw error
+    }
     this.#end()
   }
 
@@ -290,10 +309,11 @@ export class Desk extends Observable<DeskState> {
   async lookAround(): Promise<void> {
     clearTimeout(this.#look)
     const isToAskPeople = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
-    const [site, people, named, account] = await Promise.all([
+    const [site, people, named, defined, account] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
       isToAskPeople ? askPeople(this.api).catch(() => null) : null,
       isToAskPeople ? this.api.get<{ labels: LabelView[] }>('labels').catch(() => null) : null,
+      isToAskPeople ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
       isToAskPeople ? this.api.get<{ password_link_expires_ms?: number }>('me').catch(() => null) : null,
     ])
     if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
@@ -302,7 +322,7 @@ export class Desk extends Observable<DeskState> {
     for (const talk of this.#talks.values()) {
       if ((talk.isMine && talk.line?.unread) || (talk.isNeeded && talk.hasOldFiles)) void talk.refresh()
     }
-    this.#set({ ...(site && { site }), ...named, ...(people && { people, me: this.#meIn(people) }) })
+    this.#set({ ...(site && { site }), ...named, ...defined, ...(people && { people, me: this.#meIn(people) }) })
     clearTimeout(this.#look)
     this.#look = setTimeout(() => void this.lookAround(), paced(LOOK_EVERY_MS))
   }

@@ -24,6 +24,11 @@ const unsent = (body: Unsent['body'], more: Partial<Unsent> = {}): Unsent => ({
   ...more,
 })
 
+it('hides the attributes that are recorded at sign-in', () => {
+  const events = eventsOf(...['user', 'name', 'email', 'plan'].map(name => ({ kind: 'attribute', name, value: 'x' })))
+  expect((read(events) as Happened[]).map(({ event }) => event.name)).toEqual(['plan'])
+})
+
 it('shows messages as they are now', () => {
   const items = read(
     eventsOf(

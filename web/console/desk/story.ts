@@ -104,7 +104,8 @@ export function story(facts: StoryFacts): StoryItem[] {
       // To open it again is to let it wait again.
       const isSaid = what === 'queued' && isReopening(items.at(-1))
       const isSame = (what === 'assigned' && agent === holder) || isSaid
-      if (!isSame) items.push(happenedOf(event, what, agent, what === 'assigned' ? holder : null))
+      if (!isSame && !isIdentityAttribute(event))
+        items.push(happenedOf(event, what, agent, what === 'assigned' ? holder : null))
       if (what === 'assigned') holder = agent
       else if (['queued', 'closed', 'snoozed'].includes(what)) holder = null
     }
@@ -113,6 +114,12 @@ export function story(facts: StoryFacts): StoryItem[] {
   for (const entry of waiting) addUnsent(items, said, entry, facts)
   return items
 }
+
+const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
+
+/** The server records these when a visitor signs in. The visitor panel already shows them. */
+const isIdentityAttribute = ({ kind, name = '', by, from }: SessionEvent) =>
+  kind === 'attribute' && IDENTITY_ATTRIBUTES.includes(name) && (by ?? from)?.kind !== 'agent'
 
 const isReopening = (item: StoryItem | undefined) => item?.kind === 'happened' && item.what === 'reopened'
 

@@ -44,7 +44,7 @@ export function SaveView() {
           {words.join(' · ')}
         </p>
         <label class="field">
-          <span>{say('in.name')}</span>
+          <span>{say('view.name')}</span>
           <input
             class="in"
             name="name"

@@ -56,12 +56,12 @@ it('Escape leaves the composer, also beside an empty list', async () => {
   const page = await show('queued')
   await page.keyboard.press('g')
   await page.keyboard.press('s')
-  await page.getByText('Nothing is laid aside').waitFor()
+  await page.getByText('No snoozed conversations').waitFor()
   await field(page).focus()
   await page.keyboard.press('Escape')
   await page.keyboard.press('g')
   await page.keyboard.press('m')
-  await page.getByRole('heading', { name: 'Mine' }).waitFor()
+  await page.getByRole('heading', { name: 'Your inbox' }).waitFor()
   expect(await field(page).inputValue()).toBe('')
 })
 
@@ -76,7 +76,7 @@ it('what is begun stays with its conversation', async () => {
   await page.keyboard.press('k')
   await expect.poll(() => field(page).inputValue()).toBe('for the visitor')
   await page.getByRole('button', { name: 'Note' }).click()
-  expect(await field(page).inputValue()).toBe('for the team')
+  await expect.poll(() => field(page).inputValue()).toBe('for the team')
 })
 
 it('a note that is being written stays one when the conversation is given to its author', async () => {
@@ -109,6 +109,7 @@ it('Enter picks a word while an input method composes', async () => {
 
 it('a canned reply is found by its beginning and put where the caret is', async () => {
   const page = await show('talk')
+  await page.locator('#suggestion-2').waitFor()
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('ArrowDown')
   expect(await field(page).getAttribute('aria-activedescendant')).toBe('suggestion-2')
@@ -131,10 +132,10 @@ it('dialogs close by Escape and give the focus back', async () => {
   const page = await show('attributes')
   await field(page).focus()
   await page.keyboard.press('Control+k')
-  await page.getByRole('combobox', { name: 'Search or do' }).fill('trans')
+  await page.getByRole('combobox', { name: 'Search or run a command' }).fill('trans')
   await page.getByRole('option', { name: 'Transfer' }).waitFor()
   await page.keyboard.press('Enter')
-  await page.getByRole('dialog', { name: 'Give this to…' }).waitFor()
+  await page.getByRole('dialog', { name: 'Transfer to…' }).waitFor()
   await page.keyboard.press('Escape')
   expect(await page.getByRole('dialog').count()).toBe(0)
 })
@@ -151,7 +152,7 @@ it('a list is narrowed, kept as a view and let go by keyboard', async () => {
   await page.keyboard.type('My advice: open')
   await page.keyboard.press('Enter')
   await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'My advice: open 1' }).waitFor()
-  await page.getByRole('button', { name: 'Remove view' }).press('Enter')
+  await page.getByRole('button', { name: 'Delete view' }).press('Enter')
   await page.getByRole('button', { name: 'Save view' }).waitFor()
   expect(await rows.count()).toBe(1)
 })

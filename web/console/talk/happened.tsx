@@ -1,4 +1,4 @@
-import type { Person } from '../../api/types.ts'
+import type { AttributeView, Person } from '../../api/types.ts'
 import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { memo } from '../../ui/memo.ts'
 import { personName } from '../../ui/names.ts'
@@ -10,6 +10,7 @@ import { until } from '../when.ts'
 interface HappenedProps {
   item: Happened
   people: readonly Person[]
+  attributes: readonly AttributeView[]
   me: string
   visitor: string
 }
@@ -17,13 +18,14 @@ interface HappenedProps {
 const TEXT_CHARS_MAX = 300
 
 /** What was done in between, in one line. */
-export const HappenedLine = memo(({ item, people, me }: HappenedProps) => {
+export const HappenedLine = memo((props: HappenedProps) => {
+  const { item } = props
   const say = useWords()
   const comment = item.event.comment ?? (item.event.reason && say('did.reason', { text: item.event.reason }))
   return (
     <li class="sys">
       <span>
-        <span dir="auto">{wordsOf(item, people, me, say)}</span>
+        <span dir="auto">{wordsOf(props, say)}</span>
         {` · ${times(say.locale).clock(item.at)}`}
         {comment && (
           <span class="comment" dir="auto">
@@ -35,7 +37,7 @@ export const HappenedLine = memo(({ item, people, me }: HappenedProps) => {
   )
 })
 
-function wordsOf(item: Happened, people: readonly Person[], me: string, say: ConsoleSay): string {
+function wordsOf({ item, people, attributes, me }: HappenedProps, say: ConsoleSay): string {
   const { what, by, agent, before, event } = item
   const nameOf = (id: string | null) => (id === me ? say('did.you') : personName(people, id))
   const name = by === 'agent' || agent ? nameOf(agent) : say(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
@@ -55,10 +57,12 @@ function wordsOf(item: Happened, people: readonly Person[], me: string, say: Con
       return say(event.conversation === 0 ? 'did.began' : 'did.reopened', { name })
     case 'label':
       return say(event.on === false ? 'did.unlabel' : 'did.label', { name, label: own(event.label) })
-    case 'attribute':
+    case 'attribute': {
+      const fact = own(attributes.find(each => each.name === event.name)?.title || event.name)
       return event.value === undefined
-        ? say('did.no_attribute', { name, fact: own(event.name) })
-        : say('did.attribute', { name, fact: own(event.name), value: own(event.value) })
+        ? say('did.no_attribute', { name, fact })
+        : say('did.attribute', { name, fact, value: own(event.value) })
+    }
     case 'rated':
       return say('did.rated', { n: event.score ?? 0 })
     case 'merged':

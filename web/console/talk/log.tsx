@@ -16,7 +16,7 @@ import { thread } from './thread.ts'
 /** Everything that was said and done, oldest first. */
 export function Log({ talk, state, name }: { talk: Talk; state: TalkState; name: string }) {
   const say = useWords()
-  const { me, people } = useDesk()
+  const { me, people, attributes } = useDesk()
   const { items, visitorDraft } = state
   const parts = thread(items, me.agent)
   const bySeq = new Map(items.map(item => [item.seq, item]))
@@ -47,7 +47,14 @@ export function Log({ talk, state, name }: { talk: Talk; state: TalkState; name:
             {times(say.locale).day(part.at)}
           </li>
         ) : part.kind === 'happened' ? (
-          <HappenedLine key={part.key} item={part.item} people={people} me={me.agent} visitor={name} />
+          <HappenedLine
+            key={part.key}
+            item={part.item}
+            people={people}
+            attributes={attributes}
+            me={me.agent}
+            visitor={name}
+          />
         ) : (
           <Message
             key={part.key}

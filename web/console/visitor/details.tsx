@@ -1,9 +1,9 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import type { AttributeView, ConversationView, OnlineView } from '../../api/types.ts'
 import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { plainName } from '../../ui/text.ts'
 import type { Talk } from '../desk/talk.ts'
-import { useScreen } from '../use-screen.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Said elsewhere on the panel. */
 const KNOWN = new Set(['name', 'email', 'user', 'language', 'country', 'channel'])
@@ -13,15 +13,8 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
   const { view, online, talk } = props
   const say = useWords()
   const screen = useScreen()
-  const [attributes, setAttributes] = useState<readonly AttributeView[]>([])
+  const { attributes } = useDesk()
   const [isEditing, setEditing] = useState(false)
-  useEffect(() => {
-    const { api } = screen.desk
-    api.get<{ attributes: AttributeView[] }>('attributes').then(
-      told => setAttributes(told.attributes),
-      () => {},
-    )
-  }, [])
   const rows = rowsOf(view, online, attributes, say)
   const canEdit = attributes.length > 0 && screen.can('note')
   return (

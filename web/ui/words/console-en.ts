@@ -11,6 +11,7 @@ export const consoleEn = {
   'in.many': 'Too many attempts. Try again in a minute.',
   'in.nobody': "Couldn't reach the server. Try again in a moment.",
   'in.out': 'Sign out',
+  'in.ended': "You've been signed out. Sign in again to continue.",
 
   'new.title': 'Welcome! Set your password',
   'new.why': 'Use at least 8 characters, and avoid common passwords.',
@@ -87,6 +88,7 @@ export const consoleEn = {
   'channel.web': 'Website',
   'channel.app': 'App',
   'view.save': 'Save view',
+  'view.name': 'Name',
   'view.remove': 'Delete view',
   'view.whose': 'Visible to',
   'view.mine': 'Only me',

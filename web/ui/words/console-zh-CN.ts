@@ -11,6 +11,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'in.many': '尝试次数过多，请一分钟后重试',
   'in.nobody': '无法连接服务器，请稍后重试',
   'in.out': '退出登录',
+  'in.ended': '登录已失效，请重新登录',
 
   'new.title': '欢迎，请设置密码',
   'new.why': '至少 8 个字符，请勿使用常见密码',
@@ -85,6 +86,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'channel.web': '网站',
   'channel.app': 'App',
   'view.save': '保存视图',
+  'view.name': '名称',
   'view.remove': '删除视图',
   'view.whose': '可见范围',
   'view.mine': '仅自己',

@@ -7,7 +7,7 @@ export const en = {
 
   'home.title': 'Hi there! How can we help?',
   'home.here': "We're online",
-  'home.pace': { one: 'Answers in about a minute', other: 'Answers in about {n} minutes' },
+  'home.pace': { one: 'Usually replies in about a minute', other: 'Usually replies in about {n} minutes' },
   'home.start': 'Send us a message',
   'home.topics': 'Common questions',
   'home.earlier': 'Previous conversations',

@@ -44,7 +44,7 @@ about('fieldsOf', () => {
 })
 
 it('calls a field by our word or by the site’s own', () => {
-  expect(describe({ name: 'email' }, say).label).toBe('E-mail')
+  expect(describe({ name: 'email' }, say).label).toBe('Email')
   expect(describe({ name: 'order_number' }, say).label).toBe('Order number')
   expect(describe({ name: 'constructor' }, say).label).toBe('Constructor')
 })

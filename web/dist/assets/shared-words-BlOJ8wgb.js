@@ -1,0 +1,1 @@
+import{I as e}from"./admin-CSifK976.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{I as e}from"./admin-DzL7PuT2.js";var t=()=>e();export{t};
