@@ -141,6 +141,10 @@ verify: setup ## check format, lints, licences and tidiness; writes nothing in t
 web: setup ## build the web pages into web/dist, which is committed and compiled into the binary
 	@cd web && npm run --silent build
 
+.PHONY: api-types
+api-types: build setup ## regenerate the web pages' API types from the OpenAPI documents that the binary serves
+	@cd web && npm run --silent api-types
+
 .PHONY: fix
 fix: setup ## format the code and lower the numbers in scripts/tidy-exceptions.txt
 	cargo fmt --all
