@@ -1,5 +1,6 @@
 // Everybody who works at the site, under the names and with the pictures that visitors see of them.
 import { addressOf } from '../protocol/api.ts'
+import type { SiteResponse } from './schemas.ts'
 import type { SiteApi } from './site-api.ts'
 import type { AgentView, Person } from './types.ts'
 
@@ -8,9 +9,7 @@ const PAGE = 200
 export async function askPeople(api: SiteApi): Promise<Person[]> {
   const found: AgentView[] = []
   for (let next: string | null = ''; next !== null; ) {
-    const page: { agents: AgentView[]; next: string | null } = await api.get(
-      `agents?limit=${PAGE}${next && `&after=${next}`}`,
-    )
+    const page: SiteResponse<'Agents'> = await api.get(`agents?limit=${PAGE}${next && `&after=${next}`}`)
     found.push(...page.agents)
     next = page.next
   }

@@ -1,7 +1,8 @@
-// What the API of a site answers, as far as the console reads it: see docs/REST.md.
-import type { LineView, SessionState } from '../protocol/agent-frames.ts'
+// The responses of the site API that several pages read. See docs/REST.md.
+import type { LineView } from '../protocol/agent-frames.ts'
+import type { Override, SiteResponse, SiteSchema } from './schemas.ts'
 
-export type Role = 'viewer' | 'agent' | 'supervisor' | 'admin' | 'owner'
+export type Role = SiteSchema<'AgentRole'>
 
 export interface Person {
   agent: string
@@ -13,154 +14,52 @@ export interface Person {
   picture?: string | null
 }
 
-/** Somebody who works at the site, as a node tells it. */
-export interface AgentView {
-  agent: string
-  /** Of the login. */
-  name: string
-  /** As visitors know them. */
-  display_name: string | null
-  picture: string | null
-  role: Role
-  suspended: boolean
-}
-
-/** A label that the site wants to be used. */
-export interface LabelView {
-  label: string
-  /** `#b42318` */
-  color: string
-  about: string
-}
-
-/** Who an agent is to visitors. */
-export interface ProfileView {
-  agent: string
-  name: string | null
-  picture: string | null
-}
-
-export interface LoginView {
-  login: string
-  /** What logged in, as it called itself. */
-  device: string
-  created_ms: number | null
-  used_ms: number | null
-  current: boolean
-}
+export type AgentView = Omit<SiteResponse<'AgentView'>, 'site'>
+export type LabelView = SiteResponse<'LabelView'>
+export type ProfileView = SiteResponse<'ProfileView'>
+export type LoginView = SiteResponse<'LoginView'>
 
 /** One session and its conversation. */
-export interface ConversationView {
-  session: string
-  visitor: string
-  state: SessionState
-  /** Counted from 1 in the session; null while none is open. */
-  conversation: number | null
-  agent: string | null
-  last_agent: string | null
-  head: number
-  labels: readonly string[]
-  attributes: Readonly<Record<'visitor' | 'conversation', Readonly<Record<string, string>>>>
-  rating: { conversation: number; score: number } | null
-  identified: boolean
-  facts: readonly { name: string; value: string }[]
-  channel: string
-  snoozed_until_ms: number | null
-  visitor_cursor: { received: number; read: number }
-  agent_cursor: { received: number; read: number }
-}
+export type ConversationView = SiteResponse<
+  'Conversation',
+  | 'session'
+  | 'visitor'
+  | 'state'
+  | 'conversation'
+  | 'agent'
+  | 'last_agent'
+  | 'head'
+  | 'labels'
+  | 'attributes'
+  | 'rating'
+  | 'identified'
+  | 'facts'
+  | 'channel'
+  | 'snoozed_until_ms'
+  | 'visitor_cursor'
+  | 'agent_cursor'
+>
 
-export interface TeamView {
-  team: string
-  name: string
-}
+export type TeamView = SiteResponse<'TeamView', 'team' | 'name'>
+export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels'>
+export type DeskView = Override<
+  SiteResponse<'DeskView', 'teams' | 'seats' | 'queued' | 'aside'>,
+  { teams: readonly TeamView[]; seats: readonly SeatView[] }
+>
+export type WaitingView = SiteResponse<'WaitingView', 'session' | 'conversation'>
 
-export interface SeatView {
-  agent: string
-  state: 'offline' | 'online' | 'busy' | 'away'
-  /** Conversations given and offered. */
-  open: number
-  offered: number
-  capacity: number
-  teams: readonly string[]
-}
+/** Its lines have the same type as those that the socket sends. */
+export type InboxPage = Override<SiteResponse<'InboxView'>, { lines: readonly LineView[] }>
+export type CountsView = Override<
+  SiteResponse<'InboxCounts'>,
+  { agents: readonly SiteResponse<'AgentCount', 'agent' | 'open'>[] }
+>
+export type HitView = Omit<SiteResponse<'HitView'>, 'visitor' | 'labels'>
+export type CannedView = SiteResponse<'CannedView'>
 
-export interface DeskView {
-  teams: readonly TeamView[]
-  seats: readonly SeatView[]
-  queued: number
-  /** Laid aside. */
-  aside: number
-}
+/** The pages look up an action by its only key, which the schema's union does not allow. */
+export type MacroView = Override<SiteSchema<'MacroView'>, { actions: readonly Readonly<Record<string, unknown>>[] }>
 
-export interface WaitingView {
-  session: string
-  conversation: number
-}
-
-export interface InboxPage {
-  lines: readonly LineView[]
-  /** As `after` of the next page; null: there is none. */
-  next: string | null
-  /** Null when closed ones are asked for. */
-  total: number | null
-  /** Lines of a shard without a leader are missing. */
-  partial: boolean
-}
-
-export interface CountsView {
-  open: number
-  waiting: number
-  snoozed: number
-  agents: readonly { agent: string; open: number }[]
-  teams: readonly { team: string; open: number; waiting: number }[]
-  partial: boolean
-}
-
-export interface HitView {
-  session: string
-  seq: number
-  ts: number
-  by: 'visitor' | 'agent' | 'system' | 'note'
-  author: string | null
-  state: SessionState
-  agent: string | null
-  snippet: readonly { text: string; found: boolean }[]
-}
-
-export interface CannedView {
-  shortcut: string
-  text: string
-  team: string | null
-  mine: boolean
-}
-
-export interface MacroView {
-  name: string
-  actions: readonly Readonly<Record<string, unknown>>[]
-}
-
-export interface AttributeView {
-  whose: 'visitor' | 'conversation'
-  name: string
-  type: 'text' | 'number' | 'boolean' | 'date' | 'choice'
-  title: string
-  options: readonly string[]
-}
-
-export interface OnlineView {
-  session: string
-  visitor: string
-  identified: boolean
-  since_ms: number
-  visit: {
-    trail: readonly { url: string; title: string; at_ms: number }[]
-    referrer: string | null
-    visits: number | null
-  } | null
-  browser: string | null
-  system: string | null
-  device: string | null
-  country: string | null
-  city: string | null
-}
+/** The schema has a plain string for `whose`. */
+export type AttributeView = Override<SiteResponse<'AttributeView'>, { whose: keyof SiteSchema<'AttributesView'> }>
+export type OnlineView = Omit<SiteResponse<'Online'>, 'campaign' | 'tabs'>

@@ -1,6 +1,6 @@
 // What is open on the page, and what the agent does there. Everything by which the next conversation opens is decided here.
 
-import type { WaitingView } from '../api/types.ts'
+import type { SiteResponse } from '../api/schemas.ts'
 import { Observable } from '../protocol/observable.ts'
 import type { Desk } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
@@ -314,7 +314,7 @@ export class Screen extends Observable<ScreenState> {
 
   /** Whoever has waited longest. */
   async takeNext(): Promise<void> {
-    const { waiting } = await this.desk.api.get<{ waiting: WaitingView[] }>('queue?limit=1')
+    const { waiting } = await this.desk.api.get<SiteResponse<'QueueView'>>('queue?limit=1')
     if (waiting[0]) await this.take(waiting[0].session)
   }
 

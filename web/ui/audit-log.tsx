@@ -1,24 +1,12 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { Override, SiteResponse } from '../api/schemas.ts'
 import './audit-log.css'
 import { useSharedWords } from './shared-words.ts'
 
-interface Entry {
-  seq: number
-  ts_ms: number
-  phase: 'begun' | 'done' | 'refused' | 'told'
-  begun: number
-  status: number
-  who: string
-  address: string
-  method: string
-  target: string
-}
+/** Both APIs return the same entries. The schema has a plain string for `phase`. */
+type Entry = Override<SiteResponse<'EntryView'>, { phase: 'begun' | 'done' | 'refused' | 'told' }>
 
-export interface AuditPage {
-  head: { seq: number }
-  cut: { seq: number }
-  entries: readonly Entry[]
-}
+export type AuditPage = Override<SiteResponse<'AuditView'>, { entries: readonly Entry[] }>
 
 interface AuditLogProps {
   read: (query: string) => Promise<AuditPage>

@@ -1,4 +1,5 @@
 import { useRef, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
@@ -30,7 +31,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   const site = useSite()
   const [draft, setDraft] = useState<AppearanceSettings | null>(null)
   const [language, setLanguage] = useState(say.language)
-  const teams = useKnown<{ teams: readonly { team: string; name: string }[] }>('desk').value?.teams ?? []
+  const teams = useKnown<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
   const { act, problem, state, clear } = useAct()
   const [wasSubmitted, setSubmitted] = useState(false)
   const form = useRef<HTMLDivElement>(null)

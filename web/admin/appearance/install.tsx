@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { check, mail } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { times } from '../../ui/times.ts'
@@ -64,18 +65,12 @@ export function Install() {
   )
 }
 
-interface EmbeddingPage {
-  /** `null`: the browser does not tell it. */
-  url: string | null
-  at_ms: number
-}
-
 /** The page that loaded the widget last. */
 function SeenPage() {
   const say = useWords()
   const site = useSite()
   const path = `${PATH}/pages`
-  const { value } = useKnown<{ pages: readonly EmbeddingPage[] }>(path)
+  const { value } = useKnown<SiteResponse<'EmbeddingPagesView'>>(path)
   useEffect(() => {
     const timer = setInterval(() => document.hidden || void site.load(path), LOOK_EVERY_MS)
     return () => clearInterval(timer)

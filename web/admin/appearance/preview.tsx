@@ -1,4 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { down } from '../../ui/action-icons.ts'
 import { brandOf } from '../../ui/brand.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -14,9 +15,7 @@ interface Props {
   locale: string
 }
 
-interface Colleagues {
-  agents: readonly { agent: string; display_name?: string | null; picture?: string | null; suspended: boolean }[]
-}
+type Colleagues = SiteResponse<'Agents'>
 const FACES_MAX = 3
 
 /** The real widget, with what is being edited. */
@@ -26,7 +25,7 @@ export function Preview({ settings, locale }: Props) {
   const [isReady, setReady] = useState(false)
   const [screen, setScreen] = useState<Previewed['screen']>('home')
   const [theme, setTheme] = useState<Previewed['theme']>(shownTheme)
-  const teams = useKnown<{ teams: Previewed['teams'] }>('desk').value?.teams ?? []
+  const teams = useKnown<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
   const people = useKnown<Colleagues>('agents').value?.agents ?? []
   const agents = people
     .filter(({ display_name, suspended }) => display_name && !suspended)

@@ -1,17 +1,8 @@
 // The appearance of a site, as the API has it and as the form changes it.
+import type { SiteSchema } from '../../api/schemas.ts'
 import type { Appearance as Shown } from '../../protocol/state.ts'
 
-export interface AppearanceSettings {
-  name?: string | null
-  color?: string | null
-  corner?: 'left' | 'right' | null
-  greeting?: Readonly<Record<string, string>>
-  topics?: Readonly<Record<string, readonly string[]>>
-  fields?: readonly { name: string; required?: boolean }[]
-  privacy_url?: string | null
-  teams?: readonly string[]
-  origins?: readonly string[]
-}
+export type AppearanceSettings = SiteSchema<'Appearance'>
 
 /** Settings without empty texts: an empty field means that nothing is set. */
 export function cleaned(settings: AppearanceSettings): AppearanceSettings {

@@ -1,15 +1,14 @@
 import { useState } from 'preact/hooks'
+import type { SiteSchema } from '../../api/schemas.ts'
 import { SelectField, TextField } from '../parts/form.tsx'
 import { Rows } from '../parts/rows.tsx'
 import { Sheet } from '../parts/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-interface Blocked {
-  name: string
-  network?: string
-  word?: string
-}
+/** The schema is a union: an entry has either a network or a word. */
+type Blocked = Pick<SiteSchema<'BlockedView'>, 'name'> &
+  Partial<Extract<SiteSchema<'Blocked'>, { network: string }> & Extract<SiteSchema<'Blocked'>, { word: string }>>
 
 const pathOf = ({ name }: Pick<Blocked, 'name'>) => `blocklist/${encodeURIComponent(name)}`
 

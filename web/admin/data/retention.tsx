@@ -1,3 +1,4 @@
+import type { SiteResponse } from '../../api/schemas.ts'
 import { TextField } from '../parts/form.tsx'
 import { SaveForm } from '../parts/save-form.tsx'
 import { Loaded, Title } from '../parts/section.tsx'
@@ -6,13 +7,10 @@ import { useKnown, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
 import { StorageUse } from './storage-use.tsx'
 
-interface Settings {
-  retention_days: number
-  archive_after_days: number
-  archive_files_after_hours: number | null
-  login_idle_days: number
-  login_max_days: number
-}
+type Settings = SiteResponse<
+  'SettingsView',
+  'retention_days' | 'archive_after_days' | 'archive_files_after_hours' | 'login_idle_days' | 'login_max_days'
+>
 
 type Days = 'retention_days' | 'archive_after_days' | 'login_idle_days' | 'login_max_days'
 const DAYS_MAX = 36_500

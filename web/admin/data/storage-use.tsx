@@ -1,10 +1,8 @@
+import type { SiteResponse } from '../../api/schemas.ts'
 import { useKnown } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-interface Storage {
-  used_bytes: number | null
-  quota_bytes: number | null
-}
+type Storage = SiteResponse<'StorageView'>
 
 const MIB = 1 << 20
 

@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks'
+import type { SiteSchema } from '../../api/schemas.ts'
+import type { InboxPage } from '../../api/types.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { visitorName } from '../../ui/names.ts'
 import { saveFile } from '../../ui/save-file.ts'
@@ -10,12 +12,7 @@ import type { Site } from '../site/site.ts'
 import { useAct, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-interface Part {
-  session: object
-  earlier: readonly object[]
-  events: readonly object[]
-  next?: string | null
-}
+type Part = SiteSchema<'Export'>
 
 const FOUND_MAX = 20
 
@@ -43,7 +40,7 @@ export function Visitors() {
       state: 'open,waiting,snoozed,closed',
       limit: String(FOUND_MAX),
     })
-    const { lines } = await site.api.get<{ lines: readonly LineView[] }>(`inbox?${asked}`)
+    const { lines } = await site.api.get<InboxPage>(`inbox?${asked}`)
     setFound(lines)
   }
   const erase = async (line: LineView) => {

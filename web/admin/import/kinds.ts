@@ -1,4 +1,5 @@
 // What can be imported, and how a row becomes what it says.
+import type { SiteResponse } from '../../api/schemas.ts'
 import { seatBody, seatOf } from '../people/people-data.ts'
 import { type CannedRow, readCanned } from './canned-import.ts'
 import type { Kind } from './import-sheet.tsx'
@@ -26,12 +27,12 @@ export const peopleKind: Kind<PersonRow> = {
   draw: ({ name, shown, role }) => [name, [shown, role].filter(Boolean).join(' · ')],
   async write(site, { name, shown, role, teams, skills, capacity }) {
     const later = { changes: [] }
-    const { agent } = await site.write<{ agent: string }>('POST', 'agents', { name, role }, later)
+    const { agent } = await site.write<SiteResponse<'MadeAgent'>>('POST', 'agents', { name, role }, later)
     if (shown) await site.write('PUT', `agents/${agent}/profile`, { name: shown }, later)
     if (role !== 'viewer') {
       const seat = { ...seatOf(null, agent), teams, skills, capacity: capacity ?? CAPACITY }
       await site.write('PUT', `seats/${agent}`, seatBody(seat), later)
     }
-    return (await site.write<{ link: string }>('POST', `agents/${agent}/link`, undefined, later)).link
+    return (await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`, undefined, later)).link
   },
 }

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { TextField } from '../parts/form.tsx'
 import { Sheet } from '../parts/sheet.tsx'
 import { useKnown, useSite } from '../site/use-site.ts'
@@ -24,7 +25,8 @@ export function Invite({ onClose, onLink }: Props) {
   const invite = async () => {
     let agent = made?.name === name ? made.agent : null
     if (!agent) {
-      agent = (await site.write<{ agent: string }>('POST', 'agents', { name: name.trim(), role: draft.role })).agent
+      agent = (await site.write<SiteResponse<'MadeAgent'>>('POST', 'agents', { name: name.trim(), role: draft.role }))
+        .agent
       setMade({ agent, name })
     }
     if (draft.role !== 'viewer') {
@@ -32,7 +34,7 @@ export function Invite({ onClose, onLink }: Props) {
       const seat = { ...seatOf(null, agent), teams, capacity: Number(capacity), skills: listOf(skills) }
       await site.write('PUT', `seats/${agent}`, seatBody(seat), { changes: ['desk'] })
     }
-    const { link } = await site.write<{ link: string }>('POST', `agents/${agent}/link`)
+    const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
     // Behind the sheet's own closing.
     setTimeout(() => onLink(link, name.trim()))
   }

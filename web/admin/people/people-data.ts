@@ -1,34 +1,16 @@
 // People, their seats and their teams, as the API has them.
 
 import { peopleFrom } from '../../api/people.ts'
-import type { AgentView, Role } from '../../api/types.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
 import { useKnown } from '../site/use-site.ts'
 
-export interface TeamSettings {
-  team: string
-  name: string
-  /** Seconds in which somebody must accept; 0: they are not asked. */
-  accept_s: number
-  /** Also takes conversations of other teams that have nobody free. */
-  helps: boolean
-  /** Takes part in what no rule sends to a team. */
-  shares: boolean
-}
+export type TeamSettings = SiteResponse<'TeamView'>
 
-export interface SeatSettings {
-  agent: string
-  capacity: number
-  teams: readonly string[]
-  skills: readonly string[]
-  channels: readonly { channel: string; capacity: number }[]
-}
+export type SeatSettings = SiteResponse<'SeatView', 'agent' | 'capacity' | 'teams' | 'skills' | 'channels'>
 
-export interface Desk {
-  teams: readonly TeamSettings[]
-  seats: readonly (SeatSettings & { state: string; open: number })[]
-  queued: number
-}
+export type Desk = SiteResponse<'DeskView', 'teams' | 'seats' | 'queued'>
 
 export const ROLES: readonly Role[] = ['viewer', 'agent', 'supervisor', 'admin', 'owner']
 export const rankOf = (role: Role) => ROLES.indexOf(role)
@@ -49,7 +31,7 @@ export const seatBody = ({ capacity, teams, skills, channels }: SeatSettings) =>
 
 /** Everybody under the names by which colleagues know them. */
 export function useNames() {
-  const agents = useKnown<{ agents: readonly AgentView[] }>('agents').value?.agents ?? []
+  const agents = useKnown<SiteResponse<'Agents'>>('agents').value?.agents ?? []
   return peopleFrom(agents, undefined)
 }
 

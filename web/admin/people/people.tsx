@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { AgentView } from '../../api/types.ts'
 import { addressOf } from '../../protocol/api.ts'
 import { pen } from '../../ui/action-icons.ts'
@@ -29,7 +30,7 @@ export const nameOf = ({ display_name, name }: AgentView) => display_name || nam
 export function People() {
   const say = useWords()
   const site = useSite()
-  const known = useKnown<{ agents: readonly AgentView[] }>('agents')
+  const known = useKnown<SiteResponse<'Agents'>>('agents')
   const desk = useKnown<Desk>('desk').value
   const [opened, open] = useState<Opened | null>(null)
   const [query, setQuery] = useState('')

@@ -1,3 +1,4 @@
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { AgentView } from '../../api/types.ts'
 import { more, stop, undo } from '../../ui/action-icons.ts'
 import { logout } from '../../ui/console-icons.ts'
@@ -22,7 +23,7 @@ export function PersonMenu({ person, act, onLink }: Props) {
   const path = `agents/${person.agent}`
   const isMe = person.agent === site.me?.agent
   const makeLink = async () => {
-    const { link: made } = await site.write<{ link: string }>('POST', `${path}/link`)
+    const { link: made } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
     onLink(made)
   }
   /** Each ends what they are doing just now, so it is asked first. */

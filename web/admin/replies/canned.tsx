@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { CannedView } from '../../api/types.ts'
 import { ImportSheet } from '../import/import-sheet.tsx'
 import { cannedKind } from '../import/kinds.ts'
@@ -9,9 +10,7 @@ import type { Desk, TeamSettings } from '../people/people-data.ts'
 import { useKnown, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-interface CannedReplies {
-  canned: readonly CannedView[]
-}
+type CannedReplies = SiteResponse<'CannedReplies'>
 
 /** Of everybody and of teams. One's own are nobody else's business. */
 export const cannedPath = ({ shortcut, team }: Pick<CannedView, 'shortcut' | 'team'>) =>

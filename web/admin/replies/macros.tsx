@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
-import type { LabelView, MacroView } from '../../api/types.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { MacroView } from '../../api/types.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
@@ -83,7 +84,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
   const isTaken = others.some(each => each.name === name.trim())
   const [before] = useState<readonly Step[]>(() => macro?.actions.map(stepOf) ?? [{ kind: 'say', text: '' }])
   const [steps, setSteps] = useState(before)
-  const labels = useKnown<{ labels: readonly LabelView[] }>('labels').value?.labels ?? []
+  const labels = useKnown<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   const change = (at: number, part: Partial<Step>) =>
     setSteps(steps.map((step, each) => (each === at ? { ...step, ...part } : step)))
   const save = async () => {

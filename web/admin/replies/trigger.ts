@@ -1,34 +1,16 @@
 // A trigger as the API has it, and as the form writes it: every condition is a text there.
+import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
-export interface When {
-  page?: readonly string[]
-  referrer?: readonly string[]
-  campaign?: Readonly<Record<string, string>>
-  page_s?: number | null
-  site_s?: number | null
-  scroll?: number | null
-  visits_min?: number | null
-  visits_max?: number | null
-  language?: readonly string[]
-  country?: readonly string[]
-  attributes?: Readonly<Record<string, string>>
-  identified?: boolean | null
-  online?: boolean | null
-  open?: boolean | null
-}
+/** The schema does not say that the values of `campaign` and `attributes` are strings. */
+export type When = Override<
+  SiteSchema<'When'>,
+  { campaign?: Readonly<Record<string, string>>; attributes?: Readonly<Record<string, string>> }
+>
 
-export interface Trigger {
-  name: string
-  enabled: boolean
-  text: string
-  speaks_as?: string | null
-  team?: string | null
-  again: 'once' | 'visit' | { days: number }
-  priority: number
-  when: When
-  spoken?: number
-  answered?: number
-}
+export type Trigger = Override<
+  SiteSchema<'CountedTrigger'> & SiteResponse<'CountedTrigger', 'enabled' | 'again' | 'priority'>,
+  { when: When; spoken?: number; answered?: number }
+>
 
 export const NEW: Trigger = { name: '', enabled: true, text: '', again: 'once', priority: 0, when: {} }
 

@@ -1,29 +1,32 @@
 // Figures of a site, as the API gives them, and how they are said.
+import type { Override, SiteResponse } from '../../api/schemas.ts'
 import type { AdminSay } from '../words.ts'
 
-export interface Times {
-  count: number
-  p50: number | null
-  p90: number | null
-}
+export type Times = SiteResponse<'TimesView', 'count' | 'p50' | 'p90'>
 
-export interface Figures {
-  from: number
-  time: string | null
-  agent: string | null
-  opened: number
-  closed: number
-  abandoned: number
-  first_response: Times
-  abandonment: Times
-  csat: { ratings: number; satisfied: number | null }
-  presence: { online: number; busy: number; load: number } | null
-}
+export type Figures = Override<
+  SiteResponse<
+    'RowView',
+    | 'from'
+    | 'time'
+    | 'agent'
+    | 'opened'
+    | 'closed'
+    | 'abandoned'
+    | 'first_response'
+    | 'abandonment'
+    | 'csat'
+    | 'presence'
+  >,
+  {
+    first_response: Times
+    abandonment: Times
+    csat: SiteResponse<'CsatView', 'ratings' | 'satisfied'>
+    presence: SiteResponse<'PresenceView', 'online' | 'busy' | 'load'> | null
+  }
+>
 
-export interface Report {
-  partial: boolean
-  rows: readonly Figures[]
-}
+export type Report = Override<SiteResponse<'ReportView', 'partial' | 'rows'>, { rows: readonly Figures[] }>
 
 const DAY_MS = 86_400_000
 

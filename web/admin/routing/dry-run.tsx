@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { SelectField, TextField } from '../parts/form.tsx'
 import { ProblemLine } from '../parts/notice.tsx'
 import { Title } from '../parts/section.tsx'
@@ -9,12 +10,7 @@ import { useWords } from '../words.ts'
 import { useFactName } from './fact-names.ts'
 import type { Route } from './rules.ts'
 
-interface DryRun {
-  /** Position of the rule that is used. */
-  route: number | null
-  teams: readonly { team: string | null; agent: string | null; is_possible: boolean }[]
-  closed_until_ms: number | null
-}
+type DryRun = SiteResponse<'DryRunView'>
 
 const CHANNEL = 'channel'
 const CHANNELS = ['web', 'app', 'api', 'email', 'wechat', 'wecom', 'feishu'] as const

@@ -1,36 +1,19 @@
 // How conversations are routed, as the API has it.
+import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
-export interface Condition {
-  fact: string
-  is?: readonly string[] | null
-  starts_with?: string | null
-  contains?: string | null
-}
+export type Condition = SiteSchema<'ConditionView'>
 
-export interface Route {
-  when?: readonly Condition[]
-  team?: string | null
-  skills?: readonly string[]
-  priority?: number
-}
+export type Route = SiteSchema<'RouteView'>
 
-export interface Stretch {
-  from: string
-  to: string
-}
+export type Stretch = SiteSchema<'StretchView'>
 
-export interface Hours {
-  zone: string
-  week: readonly (Stretch & { day: Day })[]
-  days: readonly { date: string; open: readonly Stretch[] }[]
-}
+/** The schema has a plain string for `day`. */
+export type Hours = Override<
+  SiteResponse<'HoursView'>,
+  { week: readonly Override<SiteSchema<'OpenOn'>, { day: Day }>[] }
+>
 
-export interface Rules {
-  routes: readonly Route[]
-  sticky_s: number
-  requeue_s: number
-  hours?: Hours | null
-}
+export type Rules = Override<SiteResponse<'Rules'>, { routes: readonly Route[]; hours?: Hours | null }>
 
 export const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
 export type Day = (typeof DAYS)[number]

@@ -1,5 +1,7 @@
 // What the administration knows of its site. Each answer is kept under its path until something is written that changes it.
+
 import { type Account, forgetAccount } from '../../api/account.ts'
+import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { type Method, SiteApi } from '../../api/site-api.ts'
 import type { AgentView } from '../../api/types.ts'
 import { type Problem, problemOf } from './problem.ts'
@@ -20,10 +22,8 @@ export interface Question {
   stay: string
 }
 
-interface Me {
-  site: string
-  agent: AgentView
-}
+/** `agent` is null only for an API key, and the page signs in as an agent. */
+type Me = Override<SiteResponse<'Me'>, { agent: AgentView }>
 
 const NOTHING: Known = { value: null, problem: null, tag: null }
 

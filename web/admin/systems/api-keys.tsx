@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Checks, SelectField, TextField } from '../parts/form.tsx'
@@ -8,16 +9,6 @@ import { Sheet } from '../parts/sheet.tsx'
 import { useAct, useKnown, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { Secret } from './secret.tsx'
-
-interface Key {
-  name: string
-  scopes: readonly string[]
-  created_ms: number
-  expires_ms?: number | null
-  expired: boolean
-  /** A `people:write` key from before that scope lost the right to set passwords. */
-  can_set_passwords?: boolean
-}
 
 const SCOPES = [
   ...['conversations:read', 'conversations:write', 'desk:read', 'desk:write', 'events:read', 'people:read'],
@@ -37,7 +28,7 @@ const DAY = 86_400
 export function ApiKeys() {
   const say = useWords()
   const site = useSite()
-  const known = useKnown<{ keys: readonly Key[] }>('keys')
+  const known = useKnown<SiteResponse<'Keys'>>('keys')
   const [opened, open] = useState<'new' | { secret: string } | null>(null)
   const { act, problem } = useAct()
   const date = (at: number) => new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium' }).format(at)
@@ -104,7 +95,7 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
   const [days, setDays] = useState('')
   const save = async () => {
     const lasts = days ? { expires_in_s: Number(days) * DAY } : {}
-    const { key } = await site.write<{ key: string }>('POST', 'keys', { name: name.trim(), scopes, ...lasts })
+    const { key } = await site.write<SiteResponse<'MadeKey'>>('POST', 'keys', { name: name.trim(), scopes, ...lasts })
     setTimeout(() => onKey(key))
   }
   const length = (count: number) =>

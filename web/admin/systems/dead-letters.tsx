@@ -1,3 +1,4 @@
+import type { SiteResponse } from '../../api/schemas.ts'
 import { times } from '../../ui/times.ts'
 import { ProblemLine } from '../parts/notice.tsx'
 import { Empty, Loaded } from '../parts/section.tsx'
@@ -6,22 +7,12 @@ import { useAct, useKnown, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { pathOf } from './webhooks.tsx'
 
-interface DeadLetter {
-  letter: string
-  session: string
-  seq: number
-  why: string
-  at_ms: number
-  /** It is being delivered again. */
-  replays: boolean
-}
-
 /** What a webhook was not told, and why; each can be delivered after all. */
 export function DeadLetters({ name, onClose }: { name: string; onClose: () => void }) {
   const say = useWords()
   const site = useSite()
   const path = `${pathOf(name)}/dead`
-  const known = useKnown<{ letters: readonly DeadLetter[] }>(path)
+  const known = useKnown<SiteResponse<'DeadLetters'>>(path)
   const { act, problem } = useAct()
   const changes = [path, pathOf(name)]
   const replay = (letter?: string) =>

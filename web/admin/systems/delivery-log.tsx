@@ -1,3 +1,4 @@
+import type { SiteResponse } from '../../api/schemas.ts'
 import { times } from '../../ui/times.ts'
 import { Empty, Loaded } from '../parts/section.tsx'
 import { Sheet } from '../parts/sheet.tsx'
@@ -5,20 +6,11 @@ import { useKnown } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { pathOf } from './webhooks.tsx'
 
-interface Delivery {
-  event: string
-  kind: string
-  at_ms: number
-  took_ms: number
-  /** Why it failed; null when it was delivered. */
-  why: string | null
-}
-
 /** What was sent to a webhook lately, and how it was answered. */
 export function DeliveryLog({ name, onClose }: { name: string; onClose: () => void }) {
   const say = useWords()
   const path = `${pathOf(name)}/deliveries`
-  const known = useKnown<{ deliveries: readonly Delivery[] }>(path)
+  const known = useKnown<SiteResponse<'Deliveries'>>(path)
   return (
     <Sheet title={say('hook.log_title', { name })} isWide onClose={onClose}>
       <Loaded path={path} known={known}>

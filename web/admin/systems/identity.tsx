@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Code } from '../parts/code.tsx'
@@ -11,11 +12,7 @@ import { useWords } from '../words.ts'
 import { PAGE_CODE, SERVERS, type Server, serverCode } from './identity-code.ts'
 import { Secret } from './secret.tsx'
 
-interface Settings {
-  identity: 'optional' | 'required'
-  identity_keys: readonly string[]
-  keep_logins_of_removed_keys: boolean
-}
+type Settings = SiteResponse<'SettingsView', 'identity' | 'identity_keys' | 'keep_logins_of_removed_keys'>
 
 /** Two, so that one takes the other's place without a gap. */
 const KEYS_MAX = 2
@@ -116,7 +113,9 @@ function NewKey({ taken, onClose, onKey }: NewKeyProps) {
   const isTaken = taken.includes(name)
   const save = async () => {
     const path = `identity-keys/${name}`
-    const { secret } = await site.write<{ secret: string }>('PUT', path, undefined, { changes: ['settings'] })
+    const { secret } = await site.write<SiteResponse<'MadeIdentityKey'>>('PUT', path, undefined, {
+      changes: ['settings'],
+    })
     setTimeout(() => onKey(secret))
   }
   return (

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { times } from '../../ui/times.ts'
 import { SelectField, Switch, TextField } from '../parts/form.tsx'
 import { ProblemLine } from '../parts/notice.tsx'
@@ -8,27 +9,13 @@ import { useDraft } from '../site/use-draft.ts'
 import { useAct, useKnown, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-interface MailSettings {
-  on: boolean
-  missed_after_s: number
-  forms_to: string
-  form_after_s: number
-  sender: string
-  base_url: string
-  language: 'en' | 'zh'
-  /** The node that answered has an SMTP server. */
-  can_send: boolean
-}
+type MailSettings = SiteResponse<'MailView'>
 
-interface Queued {
-  session: string
-  number: number
-  kind: 'missed' | 'form' | 'transcript'
-  state: 'gathers' | 'waits' | 'dead'
-  due_ms: number
-  tries: number
-  why: string
-}
+/** The schema has plain strings for `kind` and `state`. */
+type Queued = Override<
+  SiteResponse<'Queued'>,
+  { kind: 'missed' | 'form' | 'transcript'; state: 'gathers' | 'waits' | 'dead' }
+>
 
 const MINUTE = 60
 const PATH = 'mail'
@@ -148,7 +135,7 @@ function Test() {
 function Queue() {
   const say = useWords()
   const site = useSite()
-  const known = useKnown<{ emails: readonly Queued[]; total: number }>(QUEUE)
+  const known = useKnown<Override<SiteResponse<'Queue'>, { emails: readonly Queued[] }>>(QUEUE)
   const { act, problem } = useAct()
   const pathOf = ({ session, number }: Queued) => `${QUEUE}/${session}/${number}`
   const changes = [QUEUE]

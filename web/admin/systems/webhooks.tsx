@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { Checks, Switch, TextField } from '../parts/form.tsx'
 import { Rows } from '../parts/rows.tsx'
 import { Sheet } from '../parts/sheet.tsx'
@@ -8,25 +9,24 @@ import { DeadLetters } from './dead-letters.tsx'
 import { DeliveryLog } from './delivery-log.tsx'
 import { Secret } from './secret.tsx'
 
-export interface Webhook {
-  name: string
-  url: string
-  /** Without any: all. */
-  kinds: readonly string[]
-  give_up_s: number
-  on: boolean
-}
+export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'give_up_s' | 'on'>
 
-interface Standing extends Webhook {
-  /** Events that are not delivered yet. */
-  behind: number
-  dead: number
-  lags: readonly { why: string }[]
-}
+type Standing = SiteResponse<'WebhookStanding'>
 
-const KINDS = [
-  ...['message', 'assigned', 'closed', 'queued', 'note', 'edited', 'recalled', 'reaction', 'label', 'snoozed'],
-  ...['reopened', 'rated', 'attribute', 'prompt', 'invited', 'declined', 'gone', 'erased', 'hidden'],
+const KINDS: Webhook['kinds'] = [
+  ...([
+    'message',
+    'assigned',
+    'closed',
+    'queued',
+    'note',
+    'edited',
+    'recalled',
+    'reaction',
+    'label',
+    'snoozed',
+  ] as const),
+  ...(['reopened', 'rated', 'attribute', 'prompt', 'invited', 'declined', 'gone', 'erased', 'hidden'] as const),
 ]
 const HOUR = 3600
 export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`
@@ -38,7 +38,7 @@ export function Webhooks() {
   const [opened, open] = useState<Opened | null>(null)
   return (
     <>
-      <Rows<{ webhooks: readonly Webhook[] }, Webhook>
+      <Rows<SiteResponse<'Webhooks'>, Webhook>
         title="tab.webhooks"
         about="hook.about"
         one="hook.one"
@@ -111,7 +111,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   const save = async () => {
     const { url, kinds, give_up_s, on } = draft
     const body = { url: url.trim(), kinds, give_up_s, on }
-    const { secret } = await site.write<{ secret?: string | null }>('PUT', path, body, { changes })
+    const { secret } = await site.write<SiteResponse<'MadeWebhook'>>('PUT', path, body, { changes })
     // Behind the sheet's own closing.
     if (secret) setTimeout(() => onSecret(secret))
   }
@@ -123,7 +123,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
       stay: say('cancel'),
     }
     if (!(await site.ask(question))) return
-    const { secret } = await site.write<{ secret: string }>('POST', `${path}/secret`, undefined, { changes })
+    const { secret } = await site.write<SiteResponse<'WebhookSecret'>>('POST', `${path}/secret`, undefined, { changes })
     onClose()
     onSecret(secret)
   }
@@ -164,7 +164,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
         hint={say('hook.kinds_why')}
         options={KINDS.map(kind => [kind, kind] as const)}
         chosen={draft.kinds}
-        onChange={kinds => change({ kinds })}
+        onChange={kinds => change({ kinds: kinds as Webhook['kinds'] })}
       />
       <Switch label={say('hook.on')} hint={say('hook.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
       {hook && (

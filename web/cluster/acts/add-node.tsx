@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { Modal } from '../../ui/modal.tsx'
@@ -17,7 +18,7 @@ export function AddNode() {
   const create = () => {
     setProblem(null)
     watch.operators
-      .ask<{ token: string }>('join-tokens', { method: 'POST' })
+      .ask<AdminResponse<'JoinToken'>>('join-tokens', { method: 'POST' })
       .then(made => setToken(made.token), setProblem)
   }
   const peer = view.nodes.find(node => node.up && node.state === 'active')?.peer ?? ''

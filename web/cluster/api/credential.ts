@@ -1,4 +1,5 @@
 // Who asks. The tab keeps it, so that a reload does not ask again; it goes with the tab.
+import type { AdminResponse } from '../../api/schemas.ts'
 import { Operators, Refusal, withPassword, withToken } from './operators.ts'
 import type { Role } from './types.ts'
 
@@ -26,7 +27,7 @@ function keep(authorization: string | null): void {
 
 async function enter(own: string, authorization: string): Promise<Login> {
   const operators = new Operators(own, authorization)
-  const me = await operators.ask<{ role: Role }>('me').catch(async error => {
+  const me = await operators.ask<AdminResponse<'Operator'>>('me').catch(async error => {
     if (!(error instanceof Refusal && error.status === 404)) throw error
     // A build before this route. What is not allowed is refused when it is asked for.
     await operators.ask('cluster')

@@ -1,5 +1,6 @@
 // Looks at the cluster again and again while the page is seen, and keeps what was seen last.
 // Invariant: a node that does not answer leads nothing in `state`.
+import type { AdminResponse } from '../../api/schemas.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../ui/store.ts'
 import { type Door, doors } from './doors.ts'
@@ -141,7 +142,7 @@ export class ClusterWatch extends Observable<ClusterState> implements Store<Clus
   async #lookAtHistory() {
     if (!this.state.hasHistory) return
     try {
-      const { changes } = await this.operators.ask<{ changes: LeaderChange[] }>('history/leaders')
+      const { changes } = await this.operators.ask<AdminResponse<'LeaderChanges'>>('history/leaders')
       const { view } = this.state
       this.#set({ changes })
       if (view) this.#set({ downSince: downSince(view, this.state, this.operators.now()) })
@@ -157,7 +158,7 @@ export class ClusterWatch extends Observable<ClusterState> implements Store<Clus
     const up = this.state.view?.nodes.filter(node => node.up) ?? []
     const told = await Promise.all(
       up.map(async ({ node }) => {
-        const answer = await this.operators.ask<{ figures: Figure[] }>(`nodes/${node}/figures`).catch(() => null)
+        const answer = await this.operators.ask<AdminResponse<'NodeFigures'>>(`nodes/${node}/figures`).catch(() => null)
         return answer ? [[node, answer.figures] as const] : []
       }),
     )

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminSchema, Override } from '../../api/schemas.ts'
 import { TextField } from '../parts/fields.tsx'
 import { ProblemLine } from '../parts/problem-line.tsx'
 import { Loaded, Section } from '../parts/section.tsx'
@@ -7,16 +8,8 @@ import { bytes, number, span } from '../phrases.ts'
 import { useMay, useOpened } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-interface BackupView {
-  id: string
-  to: string
-  state: 'running' | 'done' | 'failed'
-  rows: number
-  bytes: number
-  bytes_stored: number
-  error?: string
-  took_ms?: number
-}
+/** The schema allows null for `error` and `took_ms`, but a node omits them instead. */
+type BackupView = Override<AdminSchema<'BackupView'>, { error?: string; took_ms?: number }>
 
 const RATE_MAX = 100_000
 
@@ -24,7 +17,7 @@ const RATE_MAX = 100_000
 export function Backups() {
   const say = useWords()
   const { operators } = useOpened().watch
-  const answer = useAnswer<{ backup: BackupView | null }>('backups', 1000)
+  const answer = useAnswer<Override<AdminSchema<'LastBackup'>, { backup: BackupView | null }>>('backups', 1000)
   const { act, problem, isBusy } = useAct()
   const [to, setTo] = useState('')
   const [rate, setRate] = useState('')

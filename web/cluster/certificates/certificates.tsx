@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import type { Planner } from '../acts/plans.ts'
 import { PlanDialog } from '../parts/plan-dialog.tsx'
 import { Loaded, Section } from '../parts/section.tsx'
@@ -6,11 +7,7 @@ import { useAnswer } from '../parts/use-answer.ts'
 import { useMay } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-interface Certificates {
-  authorities: readonly { authority: number; pin: string }[]
-  /** `authority` is null while it is not known. */
-  nodes: readonly { node: string; authority: number | null }[]
-}
+type Certificates = AdminResponse<'Certificates'>
 
 const LOOK_EVERY_MS = 2000
 

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse, AdminSchema } from '../../api/schemas.ts'
 import { SelectField, TextField } from '../parts/fields.tsx'
 import { ProblemLine } from '../parts/problem-line.tsx'
 import { Loaded, Section } from '../parts/section.tsx'
@@ -7,16 +8,9 @@ import { clock, span } from '../phrases.ts'
 import { useCluster, useMay, useOpened } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-type Kind = 'leader' | 'link' | 'disk'
+type Kind = AdminSchema<'DrillKind'>
 
-interface Report {
-  kind: Kind
-  /** It had the fault. */
-  node: string
-  started_ms: number
-  for_ms: number
-  shards: { shard: string; leader_before: string | null; leader_after: string | null; gap_ms: number }[]
-}
+type Report = AdminResponse<'DrillReport'>
 
 const KINDS: readonly Kind[] = ['leader', 'link', 'disk']
 /** The node answers a second after the fault has ended. */
@@ -25,7 +19,7 @@ const REPORT_WITHIN_MS = 10_000
 /** Faults on purpose, and what they did to chats. */
 export function Drills() {
   const say = useWords()
-  const answer = useAnswer<{ drills: Report[] }>('drills')
+  const answer = useAnswer<AdminResponse<'Reports'>>('drills')
   const isAdmin = useMay('admin')
   return (
     <Section title={say('drill.title')} about={say('drill.about')}>

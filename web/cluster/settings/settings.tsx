@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import { TextField } from '../parts/fields.tsx'
 import { ProblemLine } from '../parts/problem-line.tsx'
 import { Loaded, Section } from '../parts/section.tsx'
@@ -6,18 +7,7 @@ import { useAct, useAnswer } from '../parts/use-answer.ts'
 import { useMay, useOpened } from '../use-cluster.ts'
 import { type ClusterKey, useWords } from '../words.ts'
 
-interface SettingView {
-  name: string
-  /** Null when nobody has set one. */
-  value: string | null
-  /** Null when each node's own flag decides. */
-  default: string | null
-  type: 'number' | 'filter'
-  least: number | null
-  most: number | null
-  /** In English. */
-  about: string
-}
+type SettingView = AdminResponse<'SettingView'>
 
 /** Settings of the cluster that this page can explain in the reader's language. */
 const ABOUT: Record<string, ClusterKey> = {
@@ -33,7 +23,7 @@ const ABOUT: Record<string, ClusterKey> = {
 /** What holds on all nodes, from the moment when it is saved. */
 export function Settings() {
   const say = useWords()
-  const answer = useAnswer<{ settings: SettingView[] }>('settings')
+  const answer = useAnswer<AdminResponse<'Settings'>>('settings')
   return (
     <Section title={say('set.title')} about={say('set.about')}>
       <Loaded from={answer}>

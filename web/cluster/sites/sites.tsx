@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import type { Planner } from '../acts/plans.ts'
 import { TextField } from '../parts/fields.tsx'
 import { PlanDialog } from '../parts/plan-dialog.tsx'
@@ -8,17 +9,10 @@ import { useAct, useAnswer } from '../parts/use-answer.ts'
 import { useMay, useOpened } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-interface Site {
-  site: string
-  name: string
-  closed: boolean
-}
+type Site = AdminResponse<'SiteView'>
 
 /** What one request erased, and where the next one goes on. */
-interface Erased {
-  erased: number
-  next: string | null
-}
+type Erased = AdminResponse<'SiteErased'>
 
 /** A request erases some hundred conversations. */
 const ERASE_WITHIN_MS = 60_000
@@ -57,7 +51,7 @@ interface Asked {
 export function Sites() {
   const say = useWords()
   const { operators } = useOpened().watch
-  const answer = useAnswer<{ sites: Site[] }>('sites?limit=1000')
+  const answer = useAnswer<AdminResponse<'Sites'>>('sites?limit=1000')
   const isAdmin = useMay('admin')
   const { act, problem, isBusy } = useAct()
   const [asked, setAsked] = useState<Asked | null>(null)

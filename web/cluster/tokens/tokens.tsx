@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import type { Planner } from '../acts/plans.ts'
 import type { Role } from '../api/types.ts'
 import { SelectField, TextField } from '../parts/fields.tsx'
@@ -9,14 +10,6 @@ import { useAct, useAnswer } from '../parts/use-answer.ts'
 import { day } from '../phrases.ts'
 import { useOpened } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
-
-interface TokenView {
-  name: string
-  role: Role
-  created_ms: number
-  expires_ms: number | null
-  expired: boolean
-}
 
 const ROLES: readonly Role[] = ['monitor', 'viewer', 'operator', 'admin']
 const DAY_S = 86_400
@@ -36,7 +29,7 @@ const revoke =
 /** Who and what may use the operators' API besides the admin password. */
 export function Tokens() {
   const say = useWords()
-  const answer = useAnswer<{ tokens: TokenView[] }>('api-tokens')
+  const answer = useAnswer<AdminResponse<'Tokens'>>('api-tokens')
   const [leaving, setLeaving] = useState<string | null>(null)
   return (
     <Section title={say('token.title')} about={say('token.about')}>

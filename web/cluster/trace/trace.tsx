@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import { colorOf } from '../overview/node-card.tsx'
 import { TextField } from '../parts/fields.tsx'
 import { ProblemLine } from '../parts/problem-line.tsx'
@@ -9,23 +10,7 @@ import { useCluster, useOpened } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import './trace.css'
 
-interface Step {
-  step: 'accepted' | 'committed' | 'routed' | 'acked' | 'delivered' | 'received' | 'read'
-  node: string
-  at_ms: number
-  party: string | null
-  term: number | null
-  index: number | null
-}
-
-interface MessageTrace {
-  session: string
-  seq: number
-  shard: string
-  from: string | null
-  ts_ms: number
-  steps: Step[]
-}
+type MessageTrace = AdminResponse<'MessageTrace'>
 
 const OFFERED_MAX = 20
 
@@ -36,9 +21,7 @@ export function Trace() {
   const { act, problem, isBusy } = useAct()
   const [session, setSession] = useState('')
   const [seq, setSeq] = useState('')
-  const { value: newest } = useAnswer<{ sessions: { session: string; head: number }[] }>(
-    `sessions?limit=${OFFERED_MAX}`,
-  )
+  const { value: newest } = useAnswer<AdminResponse<'Sessions'>>(`sessions?limit=${OFFERED_MAX}`)
   const choose = (text: string) => {
     setSession(text)
     const known = newest?.sessions.find(each => each.session === text)

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
 import type { Planner } from '../acts/plans.ts'
 import { PlanDialog } from '../parts/plan-dialog.tsx'
 import { Loaded, Section } from '../parts/section.tsx'
@@ -6,13 +7,7 @@ import { useAnswer } from '../parts/use-answer.ts'
 import { useCluster, useMay } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-interface UpgradeView {
-  /** In force. */
-  version: number | null
-  /** Can be put in force now. */
-  next: number | null
-  nodes: { node: string; min: number | null; max: number | null }[]
-}
+type UpgradeView = AdminResponse<'UpgradeView'>
 
 const finalize =
   (next: number): Planner =>

@@ -1,5 +1,6 @@
 // How many conversations wait, are open or laid aside, by team and saved view, and how many visitors are on the site.
 
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CountsView, InboxPage } from '../../api/types.ts'
 import { reuse } from '../../protocol/reuse.ts'
@@ -66,7 +67,7 @@ export class Counts {
     const [site, saved, online] = await Promise.all([
       this.#api.get<CountsView>('inbox/counts').catch(() => null),
       this.#countSaved(),
-      this.#api.get<{ count: number }>('visitors/online?limit=1').catch(() => null),
+      this.#api.get<SiteResponse<'OnlineView'>>('visitors/online?limit=1').catch(() => null),
     ])
     // Figures without a part of the site would fall, and rise again a moment later.
     const isWhole = site && !(site.partial && this.#figures.site)

@@ -3,6 +3,7 @@
 
 import { type Account, forgetAccount, keepAccount } from '../../api/account.ts'
 import { askPeople } from '../../api/people.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, SiteApi } from '../../api/site-api.ts'
 import type {
   AttributeView,
@@ -312,9 +313,9 @@ export class Desk extends Observable<DeskState> {
     const [site, people, named, defined, account] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
       isToAskPeople ? askPeople(this.api).catch(() => null) : null,
-      isToAskPeople ? this.api.get<{ labels: LabelView[] }>('labels').catch(() => null) : null,
+      isToAskPeople ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
       isToAskPeople ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
-      isToAskPeople ? this.api.get<{ password_link_expires_ms?: number }>('me').catch(() => null) : null,
+      isToAskPeople ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
     ])
     if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
     if (people) this.#peopleAt = Date.now()

@@ -1,7 +1,8 @@
 // The list that is shown, whichever view it is. The inbox of the site is held and kept true (see inbox.ts); the agent's own
 // conversations are known from the socket alone; what else a line says is asked for session by session (asked-lines.ts).
 
-import type { HitView, OnlineView } from '../../api/types.ts'
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import type { OnlineView } from '../../api/types.ts'
 import type { InboxChanges } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
@@ -184,7 +185,7 @@ export class Lists extends Observable<ListState> {
   }
 
   async loadSaved(): Promise<void> {
-    const told = await this.#desk.api.get<{ views: SavedView[] }>('views').catch(() => null)
+    const told = await this.#desk.api.get<SiteSchema<'Views'>>('views').catch(() => null)
     if (!told) return
     this.#state = { ...this.#state, saved: told.views }
     this.#counts.setViews(told.views)
@@ -310,7 +311,9 @@ export class Lists extends Observable<ListState> {
   async #hits(view: ViewId): Promise<Found[]> {
     const filters = filtersOf(view, this.#state.saved)
     if (!filters) return []
-    const { hits } = await this.#desk.api.get<{ hits: HitView[] }>(`search?limit=${HITS_MAX}&${queryOf(filters)}`)
+    const { hits } = await this.#desk.api.get<SiteResponse<'SearchView'>>(
+      `search?limit=${HITS_MAX}&${queryOf(filters)}`,
+    )
     return [...new Set(hits.map(({ session }) => session))].map(session => ({ session }))
   }
 

@@ -1,5 +1,6 @@
 // Canned replies and macros: asked for when somebody wants one, and kept for a while.
 
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CannedView, MacroView } from '../../api/types.ts'
 
@@ -30,8 +31,8 @@ export class Replies {
 
   async #ask(): Promise<Known> {
     const [canned, macros] = await Promise.all([
-      this.#api.get<{ canned: CannedView[] }>('canned').catch(() => null),
-      this.#api.get<{ macros: MacroView[] }>('macros').catch(() => null),
+      this.#api.get<SiteResponse<'CannedReplies'>>('canned').catch(() => null),
+      this.#api.get<SiteSchema<'Macros'>>('macros').catch(() => null),
     ])
     if (canned && macros) this.#at = Date.now()
     this.known = { canned: canned?.canned ?? this.known.canned, macros: macros?.macros ?? this.known.macros }
@@ -41,7 +42,7 @@ export class Replies {
   /** With its variables filled for this visitor; as it is written when no node answers. */
   async fill(session: string, { shortcut, team, text }: CannedView): Promise<string> {
     const path = `conversations/${session}/canned/${encodeURIComponent(shortcut)}${team ? `?team=${team}` : ''}`
-    const filled = await this.#api.get<{ text: string }>(path).catch(() => null)
+    const filled = await this.#api.get<SiteResponse<'Filled'>>(path).catch(() => null)
     return filled?.text ?? text
   }
 

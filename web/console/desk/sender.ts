@@ -1,6 +1,7 @@
 // Carries what the outbox holds to the site's API, one after the other and each until it is answered. It goes under its `cid`
 // as `Idempotency-Key`, so it is there once, however often and from whichever tab it is sent.
 
+import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import { Refused, retryAfterMs } from '../../protocol/api.ts'
 import type { ServerFrame, Verbs } from '../../protocol/frames.ts'
@@ -70,7 +71,7 @@ export class Sender {
   async #send({ cid, n: _, session: __, ...body }: Verbs['send']): Promise<ServerFrame | 'retry' | null> {
     try {
       const path = `conversations/${this.#session}/events`
-      const { seq, ts } = await this.#api.write<{ seq: number; ts: number }>('POST', path, body, cid)
+      const { seq, ts } = await this.#api.write<SiteResponse<'SentView'>>('POST', path, body, cid)
       return { ack: { session: this.#session, cid, seq, ts } }
     } catch (error) {
       const status = error instanceof Refused ? error.status : 0

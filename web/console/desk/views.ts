@@ -1,4 +1,5 @@
 // What a list of conversations holds, and in which order. Pure.
+import type { SiteSchema } from '../../api/schemas.ts'
 import type { Line } from './line.ts'
 
 /** `mine`, `waiting`, ..., `team:t1`, `saved:refunds`, and `filter:` with what narrows it: `filter:state=open&label=vip`. */
@@ -21,28 +22,9 @@ export const isView = (text: string): text is ViewId =>
 export type Order = 'wait' | 'last'
 
 /** What narrows a list, as the API takes it. What is left out does not matter. */
-export interface Filters {
-  /** Words of messages and notes; and who said them. */
-  q?: string
-  by?: string
-  /** One state, or several with commas between them. */
-  state?: string
-  agent?: string
-  team?: string
-  label?: string
-  channel?: string
-  rating_min?: number
-  rating_max?: number
-  /** When something happened last, in ms since 1970. */
-  from?: number
-  to?: number
-}
+export type Filters = SiteSchema<'Filters'>
 
-export interface SavedView {
-  name: string
-  filters: Filters
-  mine: boolean
-}
+export type SavedView = SiteSchema<'ViewView'>
 
 const FIGURES = new Set(['rating_min', 'rating_max', 'from', 'to'])
 const UNRESOLVED = 'open,waiting'

@@ -99,7 +99,7 @@ export function Filter() {
     ),
     group(
       'who.channel',
-      ['web', 'app'].map(channel => option(channelName(channel, say), { channel }, ['channel'])),
+      (['web', 'app'] as const).map(channel => option(channelName(channel, say), { channel }, ['channel'])),
     ),
   ]
   return (

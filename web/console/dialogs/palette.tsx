@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { HitView, InboxPage } from '../../api/types.ts'
 import { bubble } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
@@ -137,7 +138,7 @@ function useHits(query: string): Hits {
     const timer = setTimeout(async () => {
       const words = encodeURIComponent(sought)
       const [{ hits }, { lines }] = await Promise.all([
-        desk.api.get<{ hits: HitView[] }>(`search?limit=${HITS_MAX}&q=${words}`).catch(() => NONE),
+        desk.api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&q=${words}`).catch(() => NONE),
         desk.api.get<InboxPage>(`inbox?limit=${HITS_MAX}&who=${words}`).catch(() => ({ lines: [] })),
       ])
       if (!isWanted) return

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { passwordProblem } from '../../api/password-problem.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { LoginView, ProfileView } from '../../api/types.ts'
 import { Refused } from '../../protocol/api.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
@@ -210,7 +211,7 @@ function Logins() {
   const { api } = useScreen().desk
   const [logins, setLogins] = useState<readonly LoginView[]>([])
   const look = () =>
-    api.get<{ logins: LoginView[] }>('me/logins').then(
+    api.get<SiteResponse<'Logins'>>('me/logins').then(
       told => setLogins(told.logins),
       () => {},
     )

@@ -1,4 +1,5 @@
 // Lets this browser get notices while no page of the console is open. The subscription belongs to the login.
+import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { ConsoleSay } from '../../ui/console-words.ts'
 
@@ -21,10 +22,7 @@ export const thisBrowser = (): Browser => ({
   ask: () => Notification.requestPermission(),
 })
 
-interface PushView {
-  key: string
-  on: boolean
-}
+type PushView = SiteResponse<'PushView'>
 
 /** The worker speaks the language of the page that registered it last. */
 function workerAddress(address: string, say: ConsoleSay): string {
