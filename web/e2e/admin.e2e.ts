@@ -182,6 +182,23 @@ test('triggers, macros, labels and attributes are made', async () => {
   expect((await ask('attributes')).attributes).toMatchObject([{ name: 'plan', whose: 'visitor' }])
 })
 
+test('editing a macro keeps its transfer to an agent', async () => {
+  const transfer = { transfer: { agent: (await ask('me')).agent.agent } }
+  await fetch(`${base}v1/macros/escalate`, {
+    method: 'PUT',
+    headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
+    body: JSON.stringify({ actions: [{ say: 'One moment' }, transfer] }),
+  })
+  await page.goto(`${base}admin/#macros`)
+  await page.reload()
+  await button('Edit escalate').click()
+  await dialog().getByRole('textbox', { name: 'Reply' }).fill('One moment, please')
+  await button('Save').click()
+  await saved()
+  const actions = [{ say: 'One moment, please' }, transfer]
+  expect((await ask('macros')).macros).toContainEqual({ name: 'escalate', actions })
+})
+
 test('keys are shown once, and can be revoked', async () => {
   await open('Webhooks and keys')
   await open('API keys')

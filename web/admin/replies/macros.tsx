@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { MacroView } from '../../api/types.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -17,23 +17,29 @@ type Action = MacroView['actions'][number]
 
 interface Step {
   kind: Kind
-  /** For `snooze` hours, for `transfer` a team. */
+  /** For `snooze` hours, for `transfer` the ID of a team or an agent. */
   text: string
 }
 
 const HOUR = 3600
+/** Only the API creates transfers to an agent, such as `a17`. The form must keep them. */
+const isAgent = (id: string) => id.startsWith('a')
 const kindOf = (action: Action) => KINDS.find(kind => kind in action) ?? 'say'
 
 function stepOf(action: Action): Step {
   const kind = kindOf(action)
   const value = action[kind]
   if (kind === 'snooze') return { kind, text: String(Number(value) / HOUR) }
-  if (kind === 'transfer') return { kind, text: (value as { team?: string | null }).team ?? '' }
+  if (kind === 'transfer') {
+    const { agent, team } = value as SiteSchema<'To'>
+    return { kind, text: agent ?? team ?? '' }
+  }
   return { kind, text: String(value) }
 }
 
 function actionOf({ kind, text }: Step): Action {
   if (kind === 'snooze') return { snooze: Math.round(Number(text) * HOUR) }
+  if (kind === 'transfer' && isAgent(text)) return { transfer: { agent: text } }
   if (kind === 'transfer') return { transfer: text ? { team: text } : {} }
   return { [kind]: text }
 }
@@ -130,6 +136,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
                 value={step.text}
                 options={[
                   ['', say('macro.anybody')],
+                  ...(isAgent(step.text) ? [[step.text, step.text] as const] : []),
                   ...(desk?.teams ?? []).map(({ team, name: title }) => [team, title] as const),
                 ]}
                 onPick={text => change(at, { text })}

@@ -14,19 +14,25 @@ export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'gi
 type Standing = SiteResponse<'WebhookStanding'>
 
 const KINDS: Webhook['kinds'] = [
-  ...([
-    'message',
-    'assigned',
-    'closed',
-    'queued',
-    'note',
-    'edited',
-    'recalled',
-    'reaction',
-    'label',
-    'snoozed',
-  ] as const),
-  ...(['reopened', 'rated', 'attribute', 'prompt', 'invited', 'declined', 'gone', 'erased', 'hidden'] as const),
+  'message',
+  'assigned',
+  'closed',
+  'queued',
+  'note',
+  'edited',
+  'recalled',
+  'reaction',
+  'label',
+  'snoozed',
+  'reopened',
+  'rated',
+  'attribute',
+  'prompt',
+  'invited',
+  'declined',
+  'gone',
+  'erased',
+  'hidden',
 ]
 const HOUR = 3600
 export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`

@@ -1,1 +1,0 @@
-import{I as e}from"./admin-CSifK976.js";var t=()=>e();export{t};
