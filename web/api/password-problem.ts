@@ -4,7 +4,7 @@ import type { ConsoleKey } from '../ui/console-words.ts'
 
 const REASONS = [
   [/password.* 8 /, 'password.length'],
-  [/password.* easy to guess/, 'password.common'],
+  [/too common|too easy to guess/, 'password.common'],
 ] as const
 
 /** Returns null if the error is not about the new password. */

@@ -25,11 +25,13 @@ export const sentences = (say: ClusterSay, parts: readonly string[]) =>
 const figure = (say: ClusterSay, value: number, digits: number) =>
   format(say, `${digits}`, locale => new Intl.NumberFormat(locale, { maximumFractionDigits: digits })).format(value)
 
-/** `47 ms`, `3.2 s`, `1:28` */
+/** `47 ms`, `3.2 s`, `1 min 28 s`, `2 h 1 min` */
 export function span(say: ClusterSay, ms: number): string {
   if (ms < 1000) return `${figure(say, ms, ms < 10 ? 1 : 0)} ms`
   if (ms < 60_000) return `${figure(say, ms / 1000, 1)} s`
-  return duration(ms)
+  const minutes = Math.floor(ms / 60_000)
+  if (minutes < 60) return `${minutes} min ${Math.floor(ms / 1000) % 60} s`
+  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
 /** `0:05`, `1:28`, `2:01:28` */

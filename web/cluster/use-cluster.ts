@@ -15,7 +15,7 @@ export const ClusterContext = createContext<Opened | null>(null)
 
 export function useOpened(): Opened {
   const opened = useContext(ClusterContext)
-  if (!opened) throw new Error('only shown to who is logged in')
+  if (!opened) throw new Error('this component requires a signed-in operator')
   return opened
 }
 

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks'
 import { useWords } from '../ui/console-words.ts'
 import { useDesk, useScreen } from './use-screen.ts'
 import { until } from './when.ts'
@@ -7,14 +8,24 @@ export function PasswordLinkNotice() {
   const say = useWords()
   const { desk } = useScreen()
   const { passwordLinkExpiresMs } = useDesk()
+  const [hasFailed, setFailed] = useState(false)
   if (passwordLinkExpiresMs === null) return null
+  const revoke = () => {
+    setFailed(false)
+    desk.logoutEverywhere().catch(() => setFailed(true))
+  }
   return (
     <div class="strip warn stacked" role="alert">
       <p>{say('password.link', { time: until(passwordLinkExpiresMs, say) })}</p>
       <p>{say('password.link_how')}</p>
-      <button type="button" class="btn small" onClick={() => void desk.logoutEverywhere().catch(() => {})}>
+      <button type="button" class="btn small" onClick={revoke}>
         {say('password.link_revoke')}
       </button>
+      {hasFailed && (
+        <p>
+          <b>{say('password.link_failed')}</b>
+        </p>
+      )}
     </div>
   )
 }

@@ -8,7 +8,7 @@ export const ScreenContext = createContext<Screen | null>(null)
 /** The page that this part belongs to. */
 export function useScreen(): Screen {
   const screen = useContext(ScreenContext)
-  if (!screen) throw new Error('this part stands outside of the workplace')
+  if (!screen) throw new Error('useScreen must be called inside Workplace')
   return screen
 }
 

@@ -5,8 +5,8 @@ import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word
 const docsEn = {
   'docs.title': 'Admin API reference',
   'docs.token': 'API token',
-  'docs.token_hint': 'Used for the requests that you send from this page, and not saved. To create a token, run:',
-  'docs.load_failed': 'The API reference could not be loaded. Reload the page to try again.',
+  'docs.token_hint': 'Used only for requests from this page, and never saved. To create a token, run:',
+  'docs.load_failed': "Couldn't load the API reference. Reload the page to try again.",
 }
 
 const docsZhCN: typeof docsEn = {

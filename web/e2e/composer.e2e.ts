@@ -113,6 +113,27 @@ test('a draft is shown after every reload', async () => {
   }
 })
 
+test('a reload names the file that must be attached again', async () => {
+  const flo = await open('Flo')
+  const notice = page.getByText('No longer attached: label.txt')
+  const attach = async () => {
+    await bringFile(page, 'drop', 'label.txt')
+    await page.getByRole('button', { name: 'Remove label.txt' }).waitFor()
+  }
+  await attach()
+  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('label.txt')
+  expect(await notice.count()).toBe(0)
+  await page.reload()
+  await notice.waitFor()
+  await attach()
+  expect(await notice.count()).toBe(0)
+  await field().click()
+  await send('Your label')
+  await expectSent(flo, ['message: Your label [label.txt]'])
+  await expect.poll(storedRows, { timeout: WITHIN_MS }).not.toContain('label.txt')
+  expect(await notice.count()).toBe(0)
+})
+
 test('tabs share a draft, and sending it clears both', async () => {
   const gus = await open('Gus')
   const other = await page.context().newPage()

@@ -10,11 +10,12 @@ let cluster: Cluster
 let agent: AgentAtWork
 let base: string
 let secret: Buffer
+let token: string
 
 beforeAll(async () => {
   cluster = await Cluster.start(1)
   base = `http://127.0.0.1:${cluster.nodes[0]?.port}/`
-  const token = await cluster.agent('eve', 'owner')
+  token = await cluster.agent('eve', 'owner')
   agent = new AgentAtWork([base], token)
   const answer = await fetch(`${base}v1/identity-keys/page`, {
     method: 'PUT',
@@ -28,8 +29,8 @@ afterAll(async () => {
   await cluster?.stop()
 })
 
-async function open(): Promise<Chat> {
-  const chat = new Chat({ base, site: 'demo', store: memoryStore() })
+async function open(store = memoryStore()): Promise<Chat> {
+  const chat = new Chat({ base, site: 'demo', store })
   await chat.start()
   return chat
 }
@@ -57,4 +58,50 @@ test('the talk goes on under the name, on every device', async () => {
   await expect(laptop.identify({ hmac: { user: 'u18', hash: '00' } })).rejects.toThrow('401')
   phone.stop()
   laptop.stop()
+})
+
+const identityOf = (user: string) => ({ hmac: { user, hash: createHmac('sha256', secret).update(user).digest('hex') } })
+
+/** Sends a message, and returns the facts that the node has for its sender. */
+async function factsAfterMessage(chat: Chat): Promise<Record<string, string>> {
+  const key = chat.send('Hello')
+  await until('it is delivered', 10_000, () => chat.state.items.find(item => item.key === key)?.seq)
+  const headers = { Authorization: `Bearer ${token}` }
+  const answer = await fetch(`${base}v1/conversations/${chat.state.visitor?.session}`, { headers })
+  const { facts } = (await answer.json()) as { facts: { name: string; value: string }[] }
+  return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
+}
+
+test("another user does not inherit the previous visitor's facts", async () => {
+  const store = memoryStore()
+  const chat = await open(store)
+  await chat.identify(identityOf('ann'))
+  chat.about({ email: 'ann@shop.example', language: 'en' })
+  expect(await factsAfterMessage(chat)).toMatchObject({ email: 'ann@shop.example' })
+  const switching = chat.identify(identityOf('bob'))
+  chat.about({ plan: 'pro' })
+  await switching
+  expect(await factsAfterMessage(chat)).toEqual({ language: 'en', plan: 'pro' })
+  chat.stop()
+
+  const nextPage = await open(store)
+  nextPage.about({ order: '17' })
+  await nextPage.identify(identityOf('cat'))
+  expect(await factsAfterMessage(nextPage)).toEqual({ language: 'en', order: '17' })
+  nextPage.stop()
+})
+
+test('a logout in one tab removes the facts from all tabs', async () => {
+  const store = memoryStore()
+  const first = await open(store)
+  first.about({ email: 'dan@shop.example' })
+  await factsAfterMessage(first)
+  const second = await open(store)
+  await until('the second tab is online', 10_000, () => second.state.connection === 'online')
+  await first.logout()
+  await until('the second tab is logged out', 20_000, () => second.state.visitor === null)
+  for (const tab of [second, first]) {
+    expect(await factsAfterMessage(tab)).toEqual({})
+    tab.stop()
+  }
 })

@@ -18,6 +18,17 @@ function limit(name: string, perMinute: number, burst: number) {
   node.cluster.admin('settings', 'set', `${name}_burst`, '--value', String(burst))
 }
 
+async function setQuota(mib: number) {
+  const [{ data = '', admin = 0 } = {}] = node.cluster.nodes
+  const { token } = JSON.parse(readFileSync(join(data, 'admin.json'), 'utf8'))
+  const answer = await fetch(`http://127.0.0.1:${admin}/admin/v1/sites/demo/quota`, {
+    method: 'PUT',
+    headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
+    body: JSON.stringify({ mib }),
+  })
+  expect(answer.ok).toBe(true)
+}
+
 async function startChat(text: string) {
   const page = await node.open('/')
   const requested: string[] = []
@@ -94,23 +105,32 @@ test('the widget loads its solver only for a challenge, and gets in', async () =
 })
 
 test('a full quota refuses uploads, and the admin page shows it', async () => {
-  const [{ data = '', admin = 0 } = {}] = node.cluster.nodes
-  const { token } = JSON.parse(readFileSync(join(data, 'admin.json'), 'utf8'))
   limit('site_visitors', 600, 100)
   const { panel, attach } = await startChat('Large files')
   await attach('large.bin', 2 << 20)
   await panel.getByRole('button', { name: 'Remove large.bin' }).waitFor()
   await writeInWidget(panel, 'Here it is')
-  const answer = await fetch(`http://127.0.0.1:${admin}/admin/v1/sites/demo/quota`, {
-    method: 'PUT',
-    headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
-    body: JSON.stringify({ mib: 1 }),
-  })
-  expect(answer.ok).toBe(true)
+  await setQuota(1)
   const used = async () => (await node.api<{ used_bytes: number | null }>('GET', 'storage')).used_bytes ?? 0
   await expect.poll(used, { timeout: 6 * WITHIN_MS }).toBeGreaterThan(1 << 20)
   await attach('more.txt')
   await panel.getByText('Storage is full').waitFor()
   const page = await node.logIn('/desk/admin/#retention')
   await page.getByText('Storage is full').waitFor()
+})
+
+test('a full quota shows a new visitor that chat is unavailable, and keeps their message', async () => {
+  const page = await node.open('/')
+  const panel = await openWidget(page)
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  await writeInWidget(panel, 'Is anyone there?')
+  await panel.getByText('Chat is unavailable right now. Try again later.').waitFor()
+  await panel.getByRole('log').getByText('Is anyone there?').waitFor()
+  await panel.getByText('Not sent yet').waitFor()
+
+  await setQuota(1000)
+  await page.reload()
+  await (await openWidget(page)).getByText('Delivered').waitFor()
+  expect(await panel.getByRole('log').getByText('Is anyone there?').count()).toBe(1)
+  expect(await panel.getByText('Chat is unavailable').count()).toBe(0)
 })

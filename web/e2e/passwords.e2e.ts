@@ -47,12 +47,25 @@ test('the console warns of a password link, and revokes it', async () => {
   // An open console checks once a minute.
   await page.clock.setSystemTime(Date.now() + 61_000)
   expect(await notice.innerText()).toMatch(/until \w+day \d+:\d\d/)
-  await notice.getByRole('button', { name: 'Revoke link and sign out' }).click()
+  const revoke = notice.getByRole('button', { name: 'Revoke link and sign out' })
+  await page.route('**/v1/me/logins', route => route.fulfill({ status: 503, json: {} }))
+  await revoke.click()
+  await notice.getByText("Couldn't revoke the link").waitFor()
+  await page.unroute('**/v1/me/logins')
+  await revoke.click()
   await page.getByLabel('Site').waitFor()
+  expect(await page.getByText("You've been signed out").count()).toBe(0)
   const answer = await fetch(`${node.base}v1/agents/password`, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ link, password: 'purple tent pegs' }),
   })
   expect(await answer.text()).toContain('has expired')
+})
+
+test('a forced sign-out shows its reason', async () => {
+  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'lee', password: PASSWORD })
+  const page = await node.logIn('/desk/console/', 'lee')
+  await node.api('DELETE', `agents/${agent}/logins`)
+  await page.getByText("You've been signed out").waitFor()
 })

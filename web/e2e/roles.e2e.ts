@@ -1,4 +1,4 @@
-// The people page offers only the role changes that a node accepts.
+// The people page offers only the changes that a node accepts.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { SingleNode } from './single-node.ts'
 
@@ -19,6 +19,20 @@ test('a lower role is not offered for a colleague with the same role', async () 
     await page.getByRole('button', { name: `Edit ${name}` }).click()
     await dialog.getByText(hint).waitFor()
     expect(await dialog.getByLabel('Role').locator('option').count(), name).toBe(roles)
+    await page.keyboard.press('Escape')
+  }
+})
+
+test('a password link is offered only for an active teammate with a lower role', async () => {
+  await node.api('POST', 'agents', { name: 'oscar', role: 'owner' })
+  await node.api('POST', 'agents', { name: 'alice', role: 'admin' })
+  const { agent } = await node.api<{ agent: string }>('POST', 'agents', { name: 'sue' })
+  await node.api('PUT', `agents/${agent}/suspended`, { suspended: true })
+  const page = await node.logIn('/desk/admin/#people')
+  for (const [name, links] of Object.entries({ alice: 1, oscar: 0, sue: 0, fern: 0 })) {
+    await page.getByRole('button', { name: `More actions for ${name}` }).click()
+    await page.getByRole('menuitem', { name: 'Sign out on all devices' }).waitFor()
+    expect(await page.getByRole('menuitem', { name: 'Create password reset link' }).count(), name).toBe(links)
     await page.keyboard.press('Escape')
   }
 })

@@ -1,68 +1,68 @@
-// What a page can say to the chat, and hear from it. The loader and the panel are checked against the same types.
+// The widget's commands and events. The loader and the panel are checked against the same types.
 
 export interface BootOptions {
-  /** The site's name, e.g. `demo`. */
+  /** Your site's name, such as `demo`. */
   site: string
-  /** The visitor's language, e.g. `en` or `zh-CN`. The page's `lang`, or the browser's, if left out. */
+  /** The widget's language, such as `en` or `zh-CN`. Default: the page's language, or else the browser's. */
   locale?: string
   theme?: 'light' | 'dark' | 'auto'
-  /** `#rrggbb`, and the corner, before the site's own settings are known. */
+  /** The color (`#rrggbb`) and position to use until the site's settings have loaded. */
   color?: string
   corner?: 'left' | 'right'
-  /** Other nodes to go on with when this one does not answer, e.g. `https://chat2.example/`. */
+  /** Fallback nodes to use if the server is unreachable, such as `https://chat2.example/`. */
   nodes?: string[]
-  /** The team that answers, by its name or id. */
+  /** The name or ID of the team that handles the conversation. */
   team?: string
-  /** What is known of the visitor, for whoever answers. */
+  /** Data about the visitor for agents and routing rules. */
   facts?: Record<string, string>
-  /** Proves who the visitor is: made by the site's own server. */
+  /** The visitor's identity, signed by your server. */
   identity?: Identity
-  /** Lets triggers and invitations reach visitors who have not written yet. Nothing is stored on their device for it. */
+  /** Shows triggers and invitations to visitors who have never sent a message. Nothing is stored on their device. */
   proactive?: boolean
-  /** `memory`: nothing is stored on the device at all; a reload begins anew. */
+  /** With `memory`, nothing is stored on the device, and reloading the page starts a new chat. */
   storage?: 'device' | 'memory'
-  /** Begins without the bubble: for pages with a button of their own. */
+  /** Hides the chat bubble, so that you can use your own button. */
   hidden?: boolean
 }
 
 export type Identity = { token: string } | { hmac: { user: string; hash: string } }
 
-/** Commands and what they take. */
+/** Commands and their arguments. */
 export interface Commands {
   boot: [options: BootOptions]
-  /** Proves who the visitor is; their earlier conversations are there then, on every device. */
+  /** Verifies the visitor's identity, which makes their conversations available on every device. */
   identify: [identity: Identity]
-  /** Changes what `boot` said: `facts`, `team`, `locale`, `theme`, `color`, `corner`. */
+  /** Changes `facts`, `team`, `locale`, `theme`, `color` or `corner`. */
   update: [options: Partial<BootOptions>]
-  /** Forgets the visitor on this device and takes the chat off the page: for logging out. */
+  /** Signs the visitor out on this device and removes the widget. */
   shutdown: []
   open: []
   close: []
   toggle: []
-  /** Takes the bubble off the page, and puts it back. */
+  /** Hides or shows the chat bubble. */
   hide: []
   show: []
   /** Sends a message as the visitor. */
   send: [text: string]
-  /** Writes into the composer and opens the chat. */
+  /** Opens the chat with this text in the message box. */
   prefill: [text: string]
   setLocale: [locale: string]
   setTheme: [theme: 'light' | 'dark' | 'auto']
   setTeam: [team: string | null]
-  /** Notes what the visitor did, as a fact for whoever answers: `track('order', '17')`. */
+  /** Sets a fact that agents can see, such as `track('order', '17')`. */
   track: [name: string, value?: string]
-  /** Tells that the visitor sees another page. Single-page apps need not: changes of the address are noticed. */
+  /** Reports a page view manually. URL changes are detected automatically. */
   page: [page?: { url?: string; title?: string }]
-  /** Adds a label to the visitor's facts, as `label`. */
+  /** Sets the fact `label`. */
   label: [label: string]
 }
 
-/** Events and what comes with them. */
+/** Events and their fields. */
 export interface Events {
   ready: undefined
   open: undefined
   close: undefined
-  /** The `shutdown` command has finished: this device has forgotten the visitor. */
+  /** The `shutdown` command has finished, and the visitor's data is deleted from this device. */
   shutdown: undefined
   'message:sent': { text: string }
   'message:received': { text: string; agent: string | null }
@@ -71,7 +71,7 @@ export interface Events {
   'queue:position': { position: number; waitMs: number | null }
   'conversation:started': undefined
   'conversation:ended': undefined
-  /** Whether the site is open by its hours, and when it opens. */
+  /** Whether the site is within its business hours, and when it opens next. */
   availability: { isOpen: boolean; opens: number | null }
   rating: { score: number }
   error: { reason: 'identity_required' | 'no_site' | 'identity_refused' | 'message_refused' }
@@ -84,16 +84,16 @@ export type Command =
   | { [C in keyof Commands]: [C, ...Commands[C]] }[keyof Commands]
   | { [E in EventName]: ['on' | 'off', E, Listener<E>] }[EventName]
 
-/** `window.$everdesk`: an array until the loader is there, and good for `push` always. */
+/** `window.$everdesk`. You can call `push` before and after the widget has loaded. */
 export interface Queue {
   push(...commands: Command[]): unknown
 }
 
-/** Puts the loader of this server (`https://chat.example/`) on the page, once, and boots. */
+/** Loads the widget from your server, such as `https://chat.example/`, and boots it. The script is added only once. */
 export function boot(server: string, options: BootOptions): void
-/** Says a command: `everdesk('open')`. */
+/** Runs a command, such as `everdesk('open')`. */
 export function everdesk<C extends keyof Commands>(command: C, ...args: Commands[C]): void
-/** Listens; returns how to stop. */
+/** Subscribes to an event, and returns a function that unsubscribes. */
 export function on<E extends EventName>(event: E, listener: Listener<E>): () => void
 
 declare global {

@@ -1,4 +1,4 @@
-// The chat as a module: the same loader and commands as the script on a page, with types.
+// The widget as a module. It uses the same loader and commands as the script tag.
 
 const queue = () => {
   window.$everdesk ??= []

@@ -19,7 +19,7 @@ export interface ProblemBody {
   type?: string
   detail?: string
   retry_after_ms?: number
-  error?: { retry_after_ms?: number }
+  error?: { code?: string; retry_after_ms?: number }
   challenge?: Challenge
 }
 

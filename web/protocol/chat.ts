@@ -49,6 +49,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 const BLANK = {
   connection: 'idle',
   refused: null,
+  isUnavailable: false,
   visitor: null,
   items: [],
   hasEarlier: false,
@@ -311,7 +312,8 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   /** The visitor proves who they are; what they said before is merged into their one session. Rejects when the proof is refused. */
   async identify(identity: Identity): Promise<void> {
-    return (await this.#whenOnline).identify(identity)
+    // Without a pause if possible, so that facts which the page sets next count for this visitor.
+    return (this.#online ?? (await this.#whenOnline)).identify(identity)
   }
 
   /** Ends this device's access and forgets everything that it keeps. */

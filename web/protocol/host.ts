@@ -164,11 +164,12 @@ class Host extends Observable<HostState> implements HostActions {
     track: (name, value = new Date().toISOString()) => this.#chat.about({ [name]: value }),
     label: label => this.#chat.about({ label }),
     update: ({ facts, team, locale, theme, identity }) => {
+      // First, so that the facts belong to the new visitor.
+      if (identity) this.hear(['identify', identity])
       if (facts) this.#chat.about(facts)
       if (team !== undefined) this.#chat.setTeam(team)
       if (locale) this.hear(['setLocale', locale])
       if (theme) this.hear(['setTheme', theme])
-      if (identity) this.hear(['identify', identity])
     },
     identify: identity => {
       this.#chat.identify(identity).catch(() => this.tell('event', 'error', { reason: 'identity_refused' }))

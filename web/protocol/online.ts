@@ -10,7 +10,7 @@ import { onDisturbance } from './network.ts'
 import type { Account, Outbox, Unsent } from './outbox.ts'
 import { Profile } from './profile.ts'
 import { type Ask, Session } from './session.ts'
-import type { Agent, ChatState, Identity } from './state.ts'
+import type { Agent, ChatState, Facts, Identity } from './state.ts'
 import type { Store } from './store.ts'
 import { type Earlier, eventOf, timeline } from './timeline.ts'
 import type { Connect } from './transport.ts'
@@ -18,10 +18,17 @@ import { Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
 
 const AGAIN_MS = 2000
+const LONG_WAIT_MS = 10_000
 const SENT_LOOK_MS = 100
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 const pauseAfter = async (error: unknown) =>
   (error instanceof Refused && retryAfterMs(await error.problem())) || AGAIN_MS
+
+/** A node with a full disk or storage quota returns `overloaded` and a long wait. A short wait is a passing peak. */
+async function isLongOverload(error: unknown): Promise<boolean> {
+  const problem = error instanceof Refused ? await error.problem() : {}
+  return problem.error?.code === 'overloaded' && (retryAfterMs(problem) ?? 0) >= LONG_WAIT_MS
+}
 
 export interface OnlineParts {
   nodes: readonly string[]
@@ -56,6 +63,8 @@ export class Online {
   #meeting: Promise<void> | null = null
   #again: ReturnType<typeof setTimeout> | undefined
   #isEnding = false
+  #isUnavailable = false
+  #hasCalledIdentify = false
   /** Counts logouts. An answer to a request from before a logout must not log the visitor in again. */
   #logouts = 0
   #askedFirst = 0
@@ -174,6 +183,7 @@ export class Online {
       })
     } catch (error) {
       const isFinal = error instanceof Refused && !error.isTemporary
+      this.#isUnavailable = await isLongOverload(error)
       if (isFinal) this.refused = error.status === 404 ? 'no_site' : 'identity_required'
       else this.#again = setTimeout(() => this.meet(), await pauseAfter(error))
       this.#setStatus(isFinal ? 'idle' : 'offline')
@@ -181,6 +191,9 @@ export class Online {
   }
 
   async identify(identity: Identity): Promise<void> {
+    // Facts that the page set before its first `identify` describe this visitor. Later, they describe the previous one.
+    if (this.#hasCalledIdentify) this.profile.forgetNewFacts()
+    this.#hasCalledIdentify = true
     const logouts = this.#logouts
     await this.#ready
     await this.#meeting
@@ -194,7 +207,7 @@ export class Online {
     void this.#keepEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
     this.#identity = identity
     this.profile.isKept = true
-    await this.#become({ ...account, user })
+    await this.#become({ ...account, user }, this.profile.newFacts)
   }
 
   /** Asks until a node has judged the proof. */
@@ -209,8 +222,10 @@ export class Online {
     }
   }
 
-  async #become(account: Account): Promise<void> {
+  /** If this replaces a verified visitor, only `facts` remain in the profile. */
+  async #become(account: Account, facts: Facts = {}): Promise<void> {
     if (this.#ready === null) return
+    if (this.account?.user && account.session !== this.account.session) this.profile.replaceVisitor(facts)
     if (account.session !== this.session?.id) {
       this.session?.stop()
       const { onChange, onLive } = this.#events
@@ -218,6 +233,7 @@ export class Online {
     }
     this.account = account
     this.refused = null
+    this.#isUnavailable = false
     // Before anything is sent: the same visitor has to send it again after a reload.
     if (this.profile.isKept) await this.#keep(account)
     if (this.account === account) await this.#parts.outbox.identify(account)
@@ -234,6 +250,7 @@ export class Online {
     const isOurs = outbox.speaker.who?.token === this.account?.token
     outbox.disown()
     if (!isOurs) return this.#connection.open()
+    this.profile.replaceVisitor({})
     await this.#forget()
     if (outbox.unsent.length) await this.meet()
   }
@@ -258,6 +275,7 @@ export class Online {
     this.session = this.account = null
     await this.#keepEarlier(undefined)
     this.#identity = undefined
+    this.#isUnavailable = false
     this.#setStatus('idle')
     if ((await this.#kept())?.token === token) await this.#keep(undefined)
   }
@@ -316,6 +334,7 @@ export class Online {
       ...shown,
       connection: status,
       refused,
+      isUnavailable: this.#isUnavailable,
       visitor: account && { visitor: account.visitor, session: account.session },
       hasEarlier: (session?.log.first ?? 1) > 1,
       isLoadingEarlier: session?.isLoading ?? false,

@@ -42,6 +42,7 @@ export class Profile {
   #ask: Ask
   #session: string | null = null
   #about: About = { facts: {} }
+  #newFacts: Facts = {}
   #begun: Begun | undefined
   /** Nodes know something of it, so they must hear that there is nothing any more. */
   #isTold = false
@@ -75,6 +76,7 @@ export class Profile {
   }
 
   about(facts: Facts): void {
+    this.#newFacts = clean({ ...this.#newFacts, ...facts })
     this.#about = { ...this.#about, facts: clean({ ...this.#about.facts, ...facts }) }
     this.#sayAbout()
   }
@@ -111,7 +113,27 @@ export class Profile {
     this.#store.write(rows).catch(() => {})
   }
 
+  /** The facts that this page has set since it loaded, or since `forgetNewFacts`. */
+  get newFacts(): Facts {
+    return this.#newFacts
+  }
+
+  forgetNewFacts(): void {
+    this.#newFacts = {}
+  }
+
+  /** Another person uses the chat now. They keep the page's language and team, but not the previous visitor's facts. */
+  replaceVisitor(facts: Facts): void {
+    const { language } = this.#about.facts
+    this.#about = { ...this.#about, facts: { ...(language && { language }), ...facts } }
+    this.#newFacts = facts
+    this.#visit &&= { ...this.#visit, trail: this.#visit.trail.slice(-1) }
+    this.#session = null
+    this.keep()
+  }
+
   clear(): void {
+    this.#newFacts = {}
     this.#about = { facts: {} }
     this.#visit = this.#begun = undefined
     this.#session = null

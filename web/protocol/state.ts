@@ -9,6 +9,8 @@ export interface ChatState {
   connection: 'idle' | 'connecting' | 'online' | 'offline'
   /** Why there will be no connection: the site wants a proof of who its visitors are, or there is no such site. */
   refused: 'identity_required' | 'no_site' | null
+  /** The server accepts no new visitors for now. Unsent messages are kept, and sent when it does again. */
+  isUnavailable: boolean
   site: SiteInfo
   /** Null until the visitor acts or is known from an earlier visit. */
   visitor: { visitor: string; session: string } | null

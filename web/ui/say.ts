@@ -9,6 +9,6 @@ export function setSay(say: Say): void {
 
 /** The words of the reader's language. */
 export function useSay(): Say {
-  if (!spoken) throw new Error('nobody has called setSay yet')
+  if (!spoken) throw new Error('setSay must be called first')
   return spoken
 }

@@ -18,7 +18,7 @@ const PATH = 'appearance'
 
 const SNIPPETS = {
   html: (node: string, site: string) =>
-    `<script>\nwindow.$everdesk = window.$everdesk || []\n$everdesk.push(["boot", { site: ${JSON.stringify(site)} }])\n</script>\n<script async src="${node}widget.js"></script>`,
+    `<script>\nwindow.$everdesk = window.$everdesk || [];\n$everdesk.push(["boot", { site: ${JSON.stringify(site)} }]);\n</script>\n<script async src="${node}widget.js"></script>`,
   tag: (node: string, site: string) => `<script async src="${node}widget.js" data-site="${site}"></script>`,
   npm: (node: string, site: string) =>
     `npm install @everdesk/widget\n\nimport { boot } from '@everdesk/widget'\n\nboot('${node}', { site: ${JSON.stringify(site)} })`,

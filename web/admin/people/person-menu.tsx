@@ -8,6 +8,7 @@ import { link } from '../icons.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { nameOf } from './people.tsx'
+import { rankOf } from './people-data.ts'
 
 interface Props {
   person: AgentView
@@ -22,6 +23,8 @@ export function PersonMenu({ person, act, onLink }: Props) {
   const name = nameOf(person)
   const path = `agents/${person.agent}`
   const isMe = person.agent === site.me?.agent
+  // The server creates links only for someone who has a lower role and is not suspended.
+  const canCreateLink = !person.suspended && rankOf(person.role) < rankOf(site.me?.role ?? 'viewer')
   const makeLink = async () => {
     const { link: made } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
     onLink(made)
@@ -46,7 +49,7 @@ export function PersonMenu({ person, act, onLink }: Props) {
     <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
       {() => (
         <>
-          {!isMe && (
+          {canCreateLink && (
             <MenuItem icon={link} onPick={() => void act(makeLink)}>
               {say('who.new_link')}
             </MenuItem>

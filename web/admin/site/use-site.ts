@@ -7,7 +7,7 @@ export const SiteContext = createContext<Site | null>(null)
 
 export function useSite(): Site {
   const site = useContext(SiteContext)
-  if (!site) throw new Error('this part stands outside of the administration')
+  if (!site) throw new Error('useSite must be called inside SiteContext')
   return site
 }
 

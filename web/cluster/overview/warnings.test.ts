@@ -15,7 +15,7 @@ const health = {
 
 it('warnings are in the language of the reader, and unknown ones as the node says them', async () => {
   expect(warningsOf(health, await speakCluster('zh-CN'))).toEqual([
-    { text: 'n2 的时钟比其他节点慢 1:28，会影响消息时间戳，请用 NTP 校准', language: 'zh-CN' },
+    { text: 'n2 的时钟比其他节点慢 1 min 28 s，会影响消息时间戳，请用 NTP 校准', language: 'zh-CN' },
     { text: unknown, language: 'en' },
   ])
   expect(warningsOf({ warnings: [clock] }, await speakCluster('en'))).toEqual([{ text: clock, language: 'en' }])

@@ -216,7 +216,7 @@ export class Desk extends Observable<DeskState> {
   async logoutEverywhere(): Promise<void> {
     this.#isLoggingOut = true
     try {
-      await this.api.writeUntilDone('DELETE', 'me/logins')
+      await this.api.write('DELETE', 'me/logins')
     } catch (error) {
       this.#isLoggingOut = false
       throw error

@@ -8,13 +8,15 @@ export type Mode = 'reply' | 'note'
 export interface Draft {
   reply: string
   note: string
+  /** The names of the reply's files. The files themselves do not survive a reload. */
+  fileNames: readonly string[]
   /** The agent chose the note field or wrote in it. Tabs do not share this, so one tab cannot switch another's field. */
   isNote: boolean
 }
 
 type Change = [session: string, mode: Mode, text: string]
 
-const EMPTY: Draft = { reply: '', note: '', isNote: false }
+const EMPTY: Draft = { reply: '', note: '', fileNames: [], isNote: false }
 const WRITE_AFTER_MS = 300
 
 export class Drafts extends Observable {
@@ -59,6 +61,11 @@ export class Drafts extends Observable {
     if (!text) this.#flush()
   }
 
+  setFileNames(session: string, fileNames: readonly string[]): void {
+    this.#save(session, { fileNames })
+    this.#flush()
+  }
+
   setMode(session: string, mode: Mode): void {
     this.#save(session, { isNote: mode === 'note' })
   }
@@ -85,7 +92,7 @@ export class Drafts extends Observable {
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
       const key = ['console draft', this.#account, session]
-      return [key, draft.reply || draft.note ? [session, draft] : undefined] as const
+      return [key, draft.reply || draft.note || draft.fileNames.length ? [session, draft] : undefined] as const
     })
     this.#changed.clear()
     if (rows.length) this.#store.write(rows).catch(() => {})

@@ -14,6 +14,7 @@ import type { Talk, TalkState } from '../desk/talk.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import './composer.css'
+import { plainName } from '../../ui/text.ts'
 import type { Choice } from './suggest.ts'
 import { SuggestionList } from './suggestion-list.tsx'
 import { Uploads } from './uploads.tsx'
@@ -182,6 +183,16 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
         </p>
       )}
       <Uploads uploads={uploads} talk={talk} previews={files.previews} />
+      {writing.lostFiles.length > 0 && (
+        <p class="target" role="alert">
+          <span class="hint bad">
+            {say('write.lost_files', { names: writing.lostFiles.map(name => plainName(name)).join(', ') })}
+          </span>
+          <button type="button" class="ib small" aria-label={say('write.dismiss')} onClick={writing.dismissLostFiles}>
+            <Icon path={close} size={14} />
+          </button>
+        </p>
+      )}
       {files.isTooMany && uploads.length > 0 && <p class="hint bad">{say('file.many', { n: FILES_MAX })}</p>}
       {problem && (
         <p class="hint bad" role="alert">

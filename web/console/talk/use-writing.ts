@@ -1,7 +1,7 @@
 // The composer's state. Two invariants keep a note from reaching the customer:
 // - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
 // - Each way to send reads only its own draft, and only a reply has files.
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Mode } from '../desk/drafts.ts'
@@ -23,6 +23,7 @@ export function useWriting(talk: Talk) {
   const { session } = talk
   const { claimed } = useStore(screen)
   const draft = useDraft(session)
+  const { lostFiles, dismissLostFiles } = useLostFiles(talk, draft.fileNames)
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
@@ -69,6 +70,7 @@ export function useWriting(talk: Talk) {
     const files = talk.state.uploads.flatMap(({ key, state }) => (state === 'done' ? [key] : []))
     if (!talk.isMine || !talk.say(text, { files, replyTo: target?.item.seq ?? undefined })) return
     drafts.setText(session, 'reply', '')
+    drafts.setFileNames(session, [])
     setTarget(was => (was === target ? null : was))
   }
 
@@ -82,6 +84,8 @@ export function useWriting(talk: Talk) {
     hasReply,
     /** The field is for the customer, but the conversation is not this agent's. The text stays and is not sent. */
     isBlocked: field === 'edit' ? !talk.isMine : field === 'reply' && !canReply,
+    lostFiles: field === 'reply' ? lostFiles : [],
+    dismissLostFiles,
     problem,
     setProblem,
     setMode,
@@ -114,6 +118,19 @@ export function useWriting(talk: Talk) {
       if ((await screen.reclaim(session)) && drafts.get(session).reply === draft.reply) sendReply()
     },
   }
+}
+
+/** Records the names of the reply's files in its draft, and returns those that an earlier page had attached. */
+function useLostFiles(talk: Talk, recorded: readonly string[]) {
+  const { drafts } = useScreen().desk
+  const attached = talk.state.uploads.flatMap(({ name, failure }) => (failure ? [] : [name]))
+  const previous = useRef<readonly string[]>([])
+  const lostFiles = recorded.filter(name => !attached.includes(name) && !previous.current.includes(name))
+  useLayoutEffect(() => {
+    if (attached.length || previous.current.length) drafts.setFileNames(talk.session, [...lostFiles, ...attached])
+    previous.current = attached
+  }, [JSON.stringify(attached)])
+  return { lostFiles, dismissLostFiles: () => drafts.setFileNames(talk.session, attached) }
 }
 
 function useDraft(session: string) {

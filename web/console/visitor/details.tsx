@@ -3,6 +3,7 @@ import type { AttributeView, ConversationView, OnlineView } from '../../api/type
 import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
 import { plainName } from '../../ui/text.ts'
 import type { Talk } from '../desk/talk.ts'
+import { channelName } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 /** Said elsewhere on the panel. */
@@ -76,7 +77,7 @@ function rowsOf(
     [say('who.place'), place],
     [say('who.device'), device],
     [say('who.language'), language ? nameIn('language', language, say) : ''],
-    [say('who.channel'), view.channel === 'web' ? '' : view.channel],
+    [say('who.channel'), view.channel === 'web' ? '' : channelName(view.channel, say)],
     ...own,
     ...told,
   ] as const

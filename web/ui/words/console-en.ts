@@ -23,6 +23,7 @@ export const consoleEn = {
   'password.link_how':
     "If you didn't request it, change your password or revoke the link. Revoking it signs you out on all devices.",
   'password.link_revoke': 'Revoke link and sign out',
+  'password.link_failed': "Couldn't revoke the link. Try again in a moment.",
   'password.common': 'This password is too easy to guess. Choose a less common one.',
 
   'seat.label': 'Your status: {state}',
@@ -189,6 +190,8 @@ export const consoleEn = {
   'write.run': 'run',
   'write.no_note_files': "Notes can't have attachments, so the file wasn't added.",
   'write.no_files': "You can't attach files to this message.",
+  'write.lost_files': 'No longer attached: {names}. Attach again before sending.',
+  'write.dismiss': 'Dismiss',
   'write.not_open': "This conversation is no longer open. Your reply wasn't sent.",
   'write.not_assigned': "This conversation isn't assigned to you. Your reply wasn't sent.",
   'write.reopen_send': 'Reopen and send',

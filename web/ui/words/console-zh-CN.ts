@@ -21,6 +21,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'password.link': '有人为你的账号生成了密码重置链接。在{time} 之前，持有该链接的人都可以设置你的密码。',
   'password.link_how': '如非本人申请，请修改密码或撤销链接。撤销后，你的所有设备都会退出登录。',
   'password.link_revoke': '撤销链接并退出登录',
+  'password.link_failed': '链接撤销失败，请稍后重试',
   'password.common': '密码过于常见，容易被猜到，请更换',
 
   'seat.label': '当前状态：{state}',
@@ -184,6 +185,8 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'write.run': '执行',
   'write.no_note_files': '备注不支持附件，文件未添加',
   'write.no_files': '这条消息不能添加附件',
+  'write.lost_files': '附件已失效：{names}。请重新添加后再发送',
+  'write.dismiss': '知道了',
   'write.not_open': '对话已不在进行中，这条回复尚未发送',
   'write.not_assigned': '对话未分配给你，这条回复尚未发送',
   'write.reopen_send': '重新打开并发送',

@@ -66,6 +66,8 @@ export const en = {
   'net.back': 'Back online',
   'net.identity': 'Sign in to chat with us.',
   'net.no_site': "This chat isn't set up yet.",
+  'net.unavailable': 'Chat is unavailable right now. Try again later.',
+  'net.unsent': 'Not sent yet',
 
   'file.add': 'Attach a file',
   'file.photo': 'Take a photo',

@@ -65,6 +65,8 @@ export const zhCN: Words = {
   'net.back': '已重新连接',
   'net.identity': '请先登录再咨询',
   'net.no_site': '在线咨询尚未开通',
+  'net.unavailable': '在线咨询暂时不可用，请稍后再试',
+  'net.unsent': '尚未发送',
 
   'file.add': '添加附件',
   'file.photo': '拍照',

@@ -100,6 +100,7 @@ export function conversation(items: readonly TimelineItem[], more: Partial<Conve
 export const state = (more: Partial<ChatState> = {}): ChatState => ({
   connection: 'online',
   refused: null,
+  isUnavailable: false,
   site: site(),
   visitor: null,
   items: [],

@@ -97,6 +97,7 @@ export function Log(props: LogProps) {
             picked={row.picked}
             isAsking={choices !== null && choices.seq === row.item.seq}
             isOffline={state.connection === 'offline'}
+            isUnavailable={state.isUnavailable}
             chat={chat}
             onTarget={props.onTarget}
           />

@@ -32,6 +32,7 @@ interface MessageProps {
   /** Its choices stand above the composer. */
   isAsking: boolean
   isOffline: boolean
+  isUnavailable: boolean
   chat: ChatActions
   onTarget: (kind: Target['kind'], item: MessageItem) => void
 }
@@ -126,7 +127,7 @@ function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
 }
 
 /** Below a message stands its time, and for the visitor's newest one what has become of it. */
-function Below({ item, hasState, hasTime, isOffline, chat }: MessageProps) {
+function Below({ item, hasState, hasTime, isOffline, isUnavailable, chat }: MessageProps) {
   const say = useSay()
   const at = times(say.locale).clock(item.at)
   if (item.kind === 'message' && item.delivery === 'failed') {
@@ -134,13 +135,8 @@ function Below({ item, hasState, hasTime, isOffline, chat }: MessageProps) {
   }
   if (item.kind === 'message' && hasState && item.delivery) {
     const isSending = item.delivery === 'sending'
-    const word = isSending
-      ? isOffline
-        ? 'net.queued'
-        : 'talk.sending'
-      : item.delivery === 'read'
-        ? 'talk.read'
-        : 'talk.delivered'
+    const pending = isUnavailable ? 'net.unsent' : isOffline ? 'net.queued' : 'talk.sending'
+    const word = isSending ? pending : item.delivery === 'read' ? 'talk.read' : 'talk.delivered'
     return (
       <p class={`below ${isSending && !isOffline ? 'comes-late' : ''}`}>
         <Icon path={isSending ? clock : item.delivery === 'read' ? checks : check} size={14} />

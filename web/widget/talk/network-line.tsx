@@ -7,7 +7,7 @@ import { useSay } from '../../ui/say.ts'
 const BACK_MS = 2500
 
 /** One calm line while there is no network, and for a moment after it is back. */
-export function NetworkLine({ connection }: { connection: ChatState['connection'] }) {
+export function NetworkLine({ connection, isUnavailable }: Pick<ChatState, 'connection' | 'isUnavailable'>) {
   const say = useSay()
   const [shown, setShown] = useState<'away' | 'back' | null>(connection === 'offline' ? 'away' : null)
   useEffect(() => {
@@ -22,7 +22,7 @@ export function NetworkLine({ connection }: { connection: ChatState['connection'
       {shown && (
         <p class={`network ${shown === 'back' ? 'is-back' : ''}`}>
           <Icon path={shown === 'back' ? check : retry} size={14} />
-          {say(shown === 'back' ? 'net.back' : 'net.wait')}
+          {say(shown === 'back' ? 'net.back' : isUnavailable ? 'net.unavailable' : 'net.wait')}
         </p>
       )}
     </div>

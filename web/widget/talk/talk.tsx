@@ -84,7 +84,7 @@ export function Talk({ state, chat, page, shown, answerTo, onBack, onClose, onNe
         onClose={onClose}
         takesFocus={page.view === 'open' && (page.isFullScreen || isOver)}
       />
-      <NetworkLine connection={state.connection} />
+      <NetworkLine connection={state.connection} isUnavailable={state.isUnavailable} />
       <div role="status">{transcript.told && <p class="told">{say(transcript.told)}</p>}</div>
       <Log
         state={state}

@@ -1,1 +1,0 @@
-import{I as e}from"./admin-BxDpN2b9.js";var t=()=>e();export{t};
