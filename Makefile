@@ -145,6 +145,10 @@ web: setup ## build the web pages into web/dist, which is committed and compiled
 api-types: build setup ## regenerate the web pages' API types from the OpenAPI documents that the binary serves
 	@cd web && npm run --silent api-types
 
+.PHONY: screenshots
+screenshots: build setup ## regenerate the screenshots in docs/images, in English and Chinese
+	@cd web && npx vitest run --config screenshots/vitest.config.ts $(ARGS)
+
 .PHONY: fix
 fix: setup ## format the code and lower the numbers in scripts/tidy-exceptions.txt
 	cargo fmt --all

@@ -1,0 +1,93 @@
+// The steps of docs/guides/getting-started.md.
+import type { Page } from 'playwright-core'
+import { PASSWORD } from '../e2e/cluster.ts'
+import { Front } from '../e2e/front.ts'
+import { composer, type Studio, select, send } from './studio.ts'
+
+/** Returns the owner's console. */
+export async function answerFirstMessage(studio: Studio): Promise<Page> {
+  const admin = await fillInSetup(studio)
+  await studio.save('setup', admin.locator('form'))
+  await studio.click(admin, 'start.go')
+  await studio.see(admin, 'put.waiting')
+  const snippet = await admin.locator('pre').innerText()
+  await studio.save('install', admin)
+
+  const [question, answer] = studio.shop.first
+  const { shop, widget, field } = await openChat(studio, admin, 'demo/')
+  await send(field, question, widget.getByRole('log'))
+  await studio.save('first-message', shop)
+
+  const console_ = await studio.open(studio.url('console/'), admin.context())
+  await select(console_, question)
+  await send(composer(console_), answer, widget)
+  await studio.savePair('first-reply', shop, console_)
+  await studio.click(console_.getByRole('main'), 'do.resolve')
+  await studio.see(widget, 'rate.ask')
+  await shop.close()
+  await install(studio, admin, snippet)
+  await admin.close()
+  return console_
+}
+
+export async function killNode(studio: Studio): Promise<void> {
+  const admin = await fillInSetup(studio)
+  await studio.click(admin, 'start.go')
+  await studio.see(admin, 'put.title')
+
+  const [question, before, after, thanks] = studio.shop.failover
+  const others = [1, 2].map(index => `127.0.0.1:${studio.node(index).port}`).join(',')
+  const { shop, widget, field } = await openChat(studio, admin, `demo/?nodes=${others}`)
+  await send(field, question, widget.getByRole('log'))
+  const console_ = await studio.open(studio.url(`console/?nodes=${others}`), admin.context())
+  await select(console_, question)
+  await send(composer(console_), before, widget)
+
+  const cluster = await studio.open(`http://127.0.0.1:${studio.node(1).admin}/cluster/`)
+  await studio.field(cluster, 'enter.secret').fill(await studio.secret('admin-password'))
+  await studio.click(cluster, 'enter.go')
+  await studio.see(cluster, 'health.up', { n: 3 })
+  await studio.see(cluster, 'health.good')
+
+  studio.cluster.kill(studio.node(0))
+  await send(composer(console_), after, widget)
+  await send(field, thanks, console_.getByRole('log'))
+  await studio.see(cluster, 'health.down', { nodes: 'n1', n: 1 })
+  await studio.savePair('failover', shop, console_)
+  await studio.save('cluster', cluster)
+
+  await studio.cluster.run(studio.node(0))
+  await studio.see(cluster, 'health.good')
+}
+
+async function install(studio: Studio, admin: Page, snippet: string): Promise<void> {
+  const website = await Front.start()
+  try {
+    website.pages['/'] = { body: `<!doctype html><title>Pinemoss</title><body>${snippet}</body>` }
+    const page = await studio.open(website.origin)
+    await studio.field(page, 'bubble.open').waitFor()
+    await admin
+      .getByRole('status')
+      .filter({ hasText: studio.say('put.there') })
+      .getByText(website.origin)
+      .waitFor()
+    await page.context().close()
+  } finally {
+    website.stop()
+  }
+}
+
+async function fillInSetup(studio: Studio): Promise<Page> {
+  const page = await studio.open(await studio.secret('setup-link'))
+  await studio.field(page, 'in.name').fill(studio.shop.owner.username)
+  await studio.field(page, 'in.password').fill(PASSWORD)
+  return page
+}
+
+async function openChat(studio: Studio, admin: Page, path: string) {
+  const shop = await studio.open(studio.url(path), admin.context())
+  await studio.click(shop, 'bubble.open')
+  const widget = shop.frameLocator('iframe')
+  await studio.click(widget, 'home.start')
+  return { shop, widget, field: studio.field(widget, 'talk.write') }
+}

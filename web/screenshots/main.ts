@@ -1,0 +1,31 @@
+// Follows the guides of docs/guides on real nodes, and saves their screenshots to docs/images.
+import { execFileSync } from 'node:child_process'
+import { beforeAll, describe, test } from 'vitest'
+import { workAsAgent } from './agent.ts'
+import { answerFirstMessage, killNode } from './getting-started.ts'
+import { Studio } from './studio.ts'
+import { setBusinessHours, setUpTeam, supervise } from './team-lead.ts'
+
+/** The fonts of fonts.conf, and their Debian packages. */
+const FONTS = { Roboto: 'fonts-roboto-unhinted', 'Noto Sans CJK SC': 'fonts-noto-cjk' }
+
+beforeAll(() => {
+  for (const [font, package_] of Object.entries(FONTS)) {
+    if (execFileSync('fc-list', [font]).length === 0)
+      throw new Error(`The font ${font} is missing. On Debian, run: sudo apt-get install ${package_}`)
+  }
+})
+
+describe.each(['en', 'zh-CN'] as const)('%s', language => {
+  test('one node', () =>
+    Studio.run(language, 1, async studio => {
+      const owner = await answerFirstMessage(studio)
+      const agent = await setUpTeam(studio, owner)
+      await workAsAgent(studio, owner, agent)
+      await supervise(studio, owner)
+      // Last, because no conversations are assigned outside business hours.
+      await setBusinessHours(studio, owner)
+    }))
+
+  test('three nodes', () => Studio.run(language, 3, killNode))
+})

@@ -1,0 +1,78 @@
+// The fictional people and conversations in the screenshots.
+
+type Pair = [string, string]
+
+const en = {
+  locale: 'en-US',
+  timeZone: 'Europe/London',
+  owner: { username: 'ann', name: 'Ann' },
+  agent: { username: 'ben', name: 'Ben' },
+  first: ['Hi! Is the Ridgeline 2 tent in stock?', 'Yes, it is. Order today and it ships tomorrow.'] as Pair,
+  failover: ['Do you ship to Canada?', 'Let me check.', 'Yes, delivery takes five days.', 'Great, thank you!'] as [
+    ...Pair,
+    ...Pair,
+  ],
+  greeting: 'Hi there! Planning a trip?',
+  topics: ['Where is my order?', 'Which tent is right for me?'],
+  teams: { support: 'Support', wholesale: 'Wholesale' },
+  canned: [
+    ['returns', 'You can return any item within 30 days, free of charge.'],
+    ['shipping', 'We ship within one business day, {{visitor.name|friend}}.'],
+    ['repairs', 'Repairs are free for life. I can email you a shipping label.'],
+  ] as [Pair, Pair, Pair],
+  macro: { name: 'goodbye', reply: 'Glad I could help. Enjoy your trip!' },
+  visitor: 'Maya Chen',
+  chat: [
+    'Hi! Will the Ridgeline 2 keep us dry in heavy rain?',
+    'Hi Maya! Yes, it has taped seams and a full rain fly.',
+    'Perfect. Can it get here before our trip on Friday?',
+  ] as [...Pair, string],
+  note: 'do we still have one in green?',
+  label: 'pre-sales',
+  advice: 'Offer a free replacement.',
+  handover: 'This order has already shipped.',
+  search: 'tent',
+  customers: [
+    ['Omar Haddad', 'The zipper on my tent is stuck.'],
+    ['Lena Fischer', 'Can I change the address for order 1042?'],
+    ['Tom Becker', 'Does the stove work with any gas canister?'],
+    ['Sofia Rossi', 'How long does delivery take?'],
+  ] as [Pair, Pair, Pair, Pair],
+}
+
+const zhCN: typeof en = {
+  locale: 'zh-CN',
+  timeZone: 'Asia/Shanghai',
+  owner: { username: 'anna', name: '安娜' },
+  agent: { username: 'xiaolin', name: '小林' },
+  first: ['你好，Ridgeline 2 帐篷有现货吗？', '有现货的，今天下单，明天就能发出。'],
+  failover: ['可以寄到拉萨吗？', '请稍等，我查一下。', '可以的，大约五天送达。', '太好了，谢谢！'],
+  greeting: '您好，准备去哪里露营？',
+  topics: ['我的订单到哪里了？', '怎么挑选帐篷？'],
+  teams: { support: '客服组', wholesale: '团购组' },
+  canned: [
+    ['tuihuo', '商品签收后 30 天内可以免费退货。'],
+    ['fahuo', '{{visitor.name|您好}}，下单后我们会在一个工作日内发货。'],
+    ['weixiu', '本店商品终身免费维修，我把寄修地址发给您。'],
+  ],
+  macro: { name: 'zaijian', reply: '很高兴能帮到您，祝您露营愉快！' },
+  visitor: '陈思雨',
+  chat: [
+    '你好，Ridgeline 2 下大雨会漏水吗？',
+    '不会的，接缝全部压胶，外帐也是全覆盖的。',
+    '太好了。我们周五出发，来得及收到吗？',
+  ],
+  note: '绿色的还有库存吗？',
+  label: '售前',
+  advice: '可以给客户免费换新。',
+  handover: '这个订单已经发货了，麻烦跟进一下。',
+  search: '帐篷',
+  customers: [
+    ['王浩', '帐篷的拉链卡住了，怎么办？'],
+    ['李静', '订单 1042 可以改收货地址吗？'],
+    ['赵磊', '这款炉具能用普通气罐吗？'],
+    ['周敏', '下单后多久能发货？'],
+  ],
+}
+
+export const shops = { en, 'zh-CN': zhCN }

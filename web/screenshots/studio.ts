@@ -1,0 +1,188 @@
+// A new cluster and a browser in one language. Controls are found by their keys in ui/words.
+import { existsSync, readFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import type { Browser, BrowserContext, FrameLocator, Locator, Page } from 'playwright-core'
+import { launch } from '../e2e/browser.ts'
+import { Cluster, type Node, until } from '../e2e/cluster.ts'
+import '../e2e/socket.ts'
+import { Chat } from '../protocol/chat.ts'
+import { memoryStore } from '../protocol/store.ts'
+import { adminEn } from '../ui/words/admin-en.ts'
+import { adminSystemsEn } from '../ui/words/admin-systems-en.ts'
+import { adminSystemsZhCN } from '../ui/words/admin-systems-zh-CN.ts'
+import { adminZhCN } from '../ui/words/admin-zh-CN.ts'
+import { clusterEn } from '../ui/words/cluster-en.ts'
+import { clusterZhCN } from '../ui/words/cluster-zh-CN.ts'
+import { consoleEn } from '../ui/words/console-en.ts'
+import { consoleZhCN } from '../ui/words/console-zh-CN.ts'
+import { en } from '../ui/words/en.ts'
+import { zhCN } from '../ui/words/zh-CN.ts'
+import { type Language, type Say, speaker } from '../ui/words.ts'
+import { shops } from './shop.ts'
+
+const IMAGES = resolve(import.meta.dirname, '../../docs/images')
+const TIMEOUT_MS = 15_000
+/** The time zone in which it is now about 2 PM. */
+const AFTERNOON = `Etc/GMT${new Intl.NumberFormat('en', { signDisplay: 'always' }).format(new Date().getUTCHours() - 14)}`
+const WORDS = {
+  en: { ...clusterEn, ...en, ...consoleEn, ...adminEn, ...adminSystemsEn },
+  'zh-CN': { ...clusterZhCN, ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN },
+}
+
+type Key = keyof typeof WORDS.en
+type Scope = Page | Locator | FrameLocator
+
+export class Studio {
+  readonly language: Language
+  readonly say: Say<Key>
+  readonly shop: typeof shops.en
+  readonly cluster: Cluster
+  #browser: Browser
+  #chats: Chat[] = []
+
+  private constructor(language: Language, cluster: Cluster, browser: Browser) {
+    this.language = language
+    this.say = speaker<Key>(WORDS[language], language)
+    this.shop = shops[language]
+    this.cluster = cluster
+    this.#browser = browser
+  }
+
+  static async run(language: Language, nodes: number, steps: (studio: Studio) => Promise<void>): Promise<void> {
+    const browser = await launch()
+    let studio: Studio | undefined
+    try {
+      studio = new Studio(language, await Cluster.start(nodes), browser)
+      await steps(studio)
+    } finally {
+      if (studio) for (const chat of studio.#chats) chat.stop()
+      await browser.close()
+      await studio?.cluster.stop()
+    }
+  }
+
+  node(index: number): Node {
+    const node = this.cluster.nodes[index]
+    if (!node) throw new Error(`there is no node ${index + 1}`)
+    return node
+  }
+
+  url(path: string): string {
+    return `http://127.0.0.1:${this.node(0).port}/${path}`
+  }
+
+  /** Reads a file that the first start writes when it has no terminal. */
+  secret(file: 'setup-link' | 'admin-password'): Promise<string> {
+    const path = join(this.node(0).data, file)
+    return until(`${file} exists`, TIMEOUT_MS, () => (existsSync(path) ? readFileSync(path, 'utf8').trim() : null))
+  }
+
+  /** Opens a tab, by default in a new browser profile. */
+  async open(url: string, profile?: BrowserContext): Promise<Page> {
+    const { locale } = this.shop
+    const options = {
+      locale,
+      timezoneId: AFTERNOON,
+      viewport: { width: 1200, height: 720 },
+      reducedMotion: 'reduce',
+    } as const
+    const page = await (profile ?? (await this.#browser.newContext(options))).newPage()
+    page.setDefaultTimeout(TIMEOUT_MS)
+    await page.goto(url)
+    return page
+  }
+
+  /** Starts a conversation without a browser. */
+  async customer([name, text]: readonly [string, string]): Promise<Chat> {
+    const chat = new Chat({ base: this.url(''), site: 'demo', locale: this.shop.locale, store: memoryStore() })
+    this.#chats.push(chat)
+    chat.about({ name })
+    await chat.start()
+    chat.send(text)
+    await until(`${name} has written`, TIMEOUT_MS, () => chat.state.items[0]?.seq)
+    return chat
+  }
+
+  field(scope: Scope, key: Key, places?: Record<string, string | number>): Locator {
+    return scope.getByLabel(this.say(key, places), { exact: true })
+  }
+
+  click(scope: Scope, key: Key, role: 'button' | 'link' | 'menuitem' | 'option' = 'button'): Promise<void> {
+    return scope
+      .getByRole(role, { name: this.say(key), exact: role === 'link' })
+      .first()
+      .click()
+  }
+
+  see(scope: Scope, key: Key, places?: Record<string, string | number>): Promise<void> {
+    return scope.getByText(this.say(key, places)).filter({ visible: true }).first().waitFor()
+  }
+
+  /** Saves a page, or one element of it. */
+  async save(name: string, target: Page | Locator): Promise<void> {
+    await this.#capture(target, join(IMAGES, this.language, `${name}.png`))
+  }
+
+  /** Saves the widget and the console side by side. */
+  async savePair(name: string, shop: Page, console_: Page): Promise<void> {
+    // In a window this narrow, the widget fills the page.
+    await shop.setViewportSize({ width: 400, height: 720 })
+    const images = [await this.#capture(shop), await this.#capture(console_)]
+    const page = await this.open('about:blank')
+    await page.setViewportSize({ width: 2000, height: 1000 })
+    await page.setContent(`<style>
+      main { display: inline-flex; gap: 20px; padding: 20px; background: #e6e9e7 }
+      img { border-radius: 10px; outline: 1px solid #c5cbc7 }
+    </style><main>${images.map(png => `<img src="data:image/png;base64,${png.toString('base64')}">`).join('')}</main>`)
+    await this.save(name, page.locator('main'))
+    await page.context().close()
+  }
+
+  async #capture(target: Page | Locator, path?: string): Promise<Buffer> {
+    const page = 'page' in target ? target.page() : target
+    await page.mouse.move(0, 0)
+    // Read receipts, counters and previews update a moment after the step itself.
+    await page.waitForTimeout(1200)
+    await page.evaluate(replaceTexts, this.#documentedPorts())
+    return target.screenshot({ animations: 'disabled', ...(path && { path }) })
+  }
+
+  /** The nodes listen on free ports, but the images show those of `make run` and `make run3`. */
+  #documentedPorts(): [string, string][] {
+    return this.cluster.nodes.flatMap(({ port, peer, admin }, index, all): [string, string][] => {
+      const n = all.length === 1 ? 0 : index + 1
+      return [
+        [`:${port}`, `:808${n}`],
+        [`:${peer}`, `:708${n}`],
+        [`:${admin}`, `:908${n}`],
+      ]
+    })
+  }
+}
+
+/** Runs in the browser. */
+function replaceTexts(pairs: [string, string][]): void {
+  const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT)
+  while (texts.nextNode()) {
+    const text = texts.currentNode as Text
+    for (const [from, to] of pairs) if (text.data.includes(from)) text.data = text.data.replaceAll(from, to)
+  }
+}
+
+export const composer = (console_: Page): Locator => console_.locator('.compose textarea')
+
+/** Sends a message, and waits until the other side shows it. */
+export async function send(field: Locator, text: string, receiver: Scope): Promise<void> {
+  await field.fill(text)
+  await field.press('Enter')
+  await receiver.getByText(text).first().waitFor()
+}
+
+/** Opens a conversation from the console's list. */
+export async function select(console_: Page, text: string): Promise<void> {
+  const row = console_.getByRole('option').filter({ hasText: text })
+  // The list does not reorder while the pointer is over it.
+  await row.hover()
+  await row.click()
+  await console_.getByRole('main').getByText(text).first().waitFor()
+}
