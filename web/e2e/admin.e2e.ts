@@ -115,7 +115,7 @@ test('rules keep their order, and a newer change of a colleague is not lost', as
   await page.getByLabel('Timeout for disconnected agents').selectOption('10 minutes')
   await button('Load latest version').click()
   await until('the new version is there', 10_000, async () => {
-    return (await page.getByLabel('Time limit for returning visitors').inputValue()) === '3600'
+    return (await page.getByLabel('Keep the same agent for visitors who return within').inputValue()) === '3600'
   })
 })
 

@@ -54,7 +54,7 @@ it('every setting is found by its name, and is there', async () => {
 it('marks only the keys that can still set passwords', async () => {
   const { page } = await screens.window(WIDE)
   await screens.show(page, { state: 'api-keys' })
-  const marked = page.getByRole('listitem').filter({ hasText: 'Replace it with a new key' })
+  const marked = page.getByRole('listitem').filter({ hasText: 'Switch to a new key' })
   expect(await marked.locator('b').allTextContents()).toEqual(['crm'])
 })
 

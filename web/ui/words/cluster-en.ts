@@ -63,7 +63,7 @@ export const clusterEn = {
   'health.lost': "{node} isn't responding, and this page can't reach any other node",
   'health.lost_why': 'The other nodes keep running as long as they have quorum.',
   'health.open': 'Open this page on another node:',
-  'health.tunnel': 'Replace your tunnel with one to another node, and this page will reconnect:',
+  'health.tunnel': 'Point your SSH tunnel at another node, and this page will reconnect:',
   'health.moved_on': "{home} isn't responding. This page is now connected to {node}.",
   'health.old': 'Showing the last known status, from {time}.',
 
@@ -98,7 +98,7 @@ export const clusterEn = {
   'shard.lag': 'Lag',
   'shard.history': 'Leaders in the last 10 minutes',
   'shard.now': 'now',
-  'shard.after': '{node} after {time}',
+  'shard.after': '{node} took over after {time}',
   'shard.rest': { one: '1 more shard with no changes', other: '{n} more shards with no changes' },
 
   'failover.title': 'Failovers',
@@ -195,14 +195,14 @@ export const clusterEn = {
   'backup.rate_why': 'A lower limit reduces the impact on conversations. Leave blank for no limit.',
   'backup.go': 'Back up now',
 
-  'drill.title': 'Fault drills',
+  'drill.title': 'Failure drills',
   'drill.about':
     'Inject a temporary fault to check that conversations continue. The fault clears automatically. All nodes must be started with --allow-drills.',
   'drill.kind': 'Fault',
   'drill.leader': 'Unresponsive leader',
   'drill.link': 'Network partition',
   'drill.disk': 'Slow disk',
-  'drill.leader_why': "The shard's leader stops sending, so the other replicas elect a new one.",
+  'drill.leader_why': "The shard's leader stops responding, so the other replicas elect a new one.",
   'drill.link_why': 'All traffic between the two nodes is dropped.',
   'drill.disk_why': 'The delay is added to every log sync.',
   'drill.node': 'Node',
@@ -221,12 +221,12 @@ export const clusterEn = {
   'trace.go': 'Trace message',
   'trace.one': 'Message {seq}',
   'trace.forgotten': 'Trace data for this message is no longer available. The message itself is still stored.',
-  'trace.accepted': 'Accepted',
+  'trace.accepted': 'Accepted by node',
   'trace.committed': 'Committed',
   'trace.routed': 'Routed',
   'trace.acked': 'Acknowledged',
   'trace.delivered': 'Delivered',
-  'trace.received': 'Received',
+  'trace.received': 'Received by client',
   'trace.read': 'Read',
   'trace.entry': 'Term {term}, log entry {index}',
 
@@ -236,7 +236,7 @@ export const clusterEn = {
   'set.flag': "Set by each node's startup flags",
   'set.dead_after_s':
     'Time before an unresponsive node is declared dead and its replicas move to other nodes (seconds)',
-  'set.drain_over_s': 'Time over which a draining node disconnects its clients (seconds)',
+  'set.drain_over_s': 'Time a draining node takes to disconnect all clients (seconds)',
   'set.drain_retry_ms': 'Time that drained clients wait before reconnecting to another node (milliseconds)',
   'set.finalize_after_s': 'Time before an upgrade is finalized automatically (seconds). Enter 0 to turn this off.',
   'set.join_token_life_s': 'Join token lifetime (seconds)',
@@ -275,7 +275,7 @@ export const clusterEn = {
   'site.erase_one': 'Erase {name}',
   'site.ask_erase': 'Erase {name} and all of its data?',
   'site.erase_why':
-    'The site will be closed, and its conversations, accounts, keys, and settings will be permanently erased. Names, the audit log, and report data are kept.',
+    'The site will be closed, and its conversations, accounts, keys, and settings will be permanently erased. The site name, teammate names, the audit log, and report data are kept.',
   'site.type': 'Type {name} to confirm',
   'site.erasing': 'Erasing {name}. Visitors erased so far: {n}. Keep this page open.',
   'site.erased': { one: 'Erased {name}, including {n} visitor.', other: 'Erased {name}, including {n} visitors.' },

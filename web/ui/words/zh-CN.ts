@@ -21,7 +21,7 @@ export const zhCN: Words = {
   'pre.ask': '请描述您的问题',
   'pre.optional': '选填',
   'pre.go': '开始对话',
-  'pre.why': '这些信息仅用于回复您',
+  'pre.why': '这些信息仅用于回复您的咨询',
   'pre.privacy': '隐私政策',
   'pre.bad_email': '请输入有效的邮箱地址',
   'pre.no_at': '请输入有效的邮箱地址',

@@ -1,0 +1,1 @@
+import{I as e}from"./admin-CIiu4mlk.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{I as e}from"./admin-T-GICku3.js";var t=()=>e();export{t};
