@@ -163,6 +163,95 @@ test('a visitor who proves who they are has one session, and what was sent befor
   again.stop()
 })
 
+describe('facts that are set while identify is pending', () => {
+  const identityOf = (user: string) => ({ hmac: { user, hash: '00' } })
+  const settle = () => vi.advanceTimersByTimeAsync(5000)
+  /** Every `email` fact that the user's session received, without repeats. */
+  const emailsOf = (user: string) => {
+    const frames = cluster.heard.filter(({ about }) => about && about.session === cluster.users.get(user)?.id)
+    return [...new Set(frames.flatMap(({ about }) => about?.facts?.email ?? []))]
+  }
+
+  async function openAsAnn(): Promise<Chat> {
+    begin(11)
+    const chat = await openTab()
+    void chat.identify(identityOf('ann'))
+    chat.about({ email: 'ann@shop.example' })
+    await settle()
+    return chat
+  }
+
+  /** Makes HTTP requests slower than the socket, which keeps working. */
+  function delayRequests(status?: number) {
+    vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {
+      await new Promise(resolve => setTimeout(resolve, 1000))
+      return status && init?.method === 'POST' ? Response.json({}, { status }) : cluster.fetch(url, init)
+    })
+  }
+
+  test('reach only the new user', async () => {
+    const chat = await openAsAnn()
+    delayRequests()
+    void chat.identify(identityOf('bob'))
+    chat.about({ email: 'bob@shop.example' })
+    await settle()
+    expect([emailsOf('ann'), emailsOf('bob')]).toEqual([['ann@shop.example'], ['bob@shop.example']])
+    chat.stop()
+  })
+
+  test('reach only the new user when they are boot options', async () => {
+    ;(await openAsAnn()).stop()
+    delayRequests()
+    const chat = new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect })
+    chat.about({ email: 'bob@shop.example' })
+    const started = chat.start()
+    void chat.identify(identityOf('bob'))
+    await started
+    await settle()
+    expect([emailsOf('ann'), emailsOf('bob')]).toEqual([['ann@shop.example'], ['bob@shop.example']])
+    chat.stop()
+  })
+
+  test('stay with their own user when two calls overlap', async () => {
+    const chat = await openAsAnn()
+    delayRequests()
+    for (const user of ['bob', 'cat']) {
+      void chat.identify(identityOf(user))
+      chat.about({ email: `${user}@shop.example` })
+    }
+    await settle()
+    expect(['ann', 'bob', 'cat'].map(emailsOf)).toEqual([
+      ['ann@shop.example'],
+      ['bob@shop.example'],
+      ['cat@shop.example'],
+    ])
+    chat.stop()
+  })
+
+  test('are discarded if the identity is rejected', async () => {
+    const chat = await openAsAnn()
+    delayRequests(401)
+    const rejected = expect(chat.identify(identityOf('bob'))).rejects.toThrow('401')
+    chat.about({ email: 'bob@shop.example' })
+    await settle()
+    await rejected
+    chat.stop()
+    const nextPage = await openTab()
+    await settle()
+    expect(emailsOf('ann')).toEqual(['ann@shop.example'])
+    nextPage.stop()
+  })
+
+  test('are sent if the user is the same', async () => {
+    const chat = await openAsAnn()
+    void chat.identify(identityOf('ann'))
+    chat.about({ email: 'ann@work.example' })
+    await settle()
+    expect(emailsOf('ann')).toEqual(['ann@shop.example', 'ann@work.example'])
+    chat.stop()
+  })
+})
+
 test('a page may call a team by its name before the site has said which teams it has', async () => {
   begin(10)
   const chat = await openTab()

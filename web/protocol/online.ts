@@ -10,7 +10,7 @@ import { onDisturbance } from './network.ts'
 import type { Account, Outbox, Unsent } from './outbox.ts'
 import { Profile } from './profile.ts'
 import { type Ask, Session } from './session.ts'
-import type { Agent, ChatState, Facts, Identity } from './state.ts'
+import type { Agent, ChatState, Identity } from './state.ts'
 import type { Store } from './store.ts'
 import { type Earlier, eventOf, timeline } from './timeline.ts'
 import type { Connect } from './transport.ts'
@@ -64,7 +64,8 @@ export class Online {
   #again: ReturnType<typeof setTimeout> | undefined
   #isEnding = false
   #isUnavailable = false
-  #hasCalledIdentify = false
+  /** The last `identify` call, until it settles. Never rejects. */
+  #identifying: Promise<void> | null = null
   /** Counts logouts. An answer to a request from before a logout must not log the visitor in again. */
   #logouts = 0
   #askedFirst = 0
@@ -190,15 +191,41 @@ export class Online {
     }
   }
 
-  async identify(identity: Identity): Promise<void> {
-    // Facts that the page set before its first `identify` describe this visitor. Later, they describe the previous one.
-    if (this.#hasCalledIdentify) this.profile.forgetNewFacts()
-    this.#hasCalledIdentify = true
+  /** Calls run in order. Facts that are set meanwhile are held back from any other verified user's session. */
+  identify(identity: Identity): Promise<void> {
     const logouts = this.#logouts
-    await this.#ready
-    await this.#meeting
     const user = userOf(identity)
+    const held = this.profile.holdFacts()
+    const releaseIfSameUser = () => {
+      // An anonymous session is merged into the user's, so it is the same person.
+      const isSame = !this.account?.user || this.account.user === user
+      if (isSame && logouts === this.#logouts) this.profile.releaseFacts(held)
+    }
+    const previous = this.#identifying
+    // Synchronously if possible, so that the facts arrive before the next message.
+    if (this.account && !previous) releaseIfSameUser()
+    const run = async () => {
+      try {
+        await previous
+        await this.#ready
+        await this.#meeting
+        releaseIfSameUser()
+        if (logouts === this.#logouts) await this.#switchUser(identity, user)
+      } finally {
+        releaseIfSameUser()
+        this.profile.discardFacts(held)
+        if (this.#identifying === settled) this.#identifying = null
+      }
+    }
+    const result = run()
+    const settled: Promise<void> = result.catch(() => {})
+    this.#identifying = settled
+    return result
+  }
+
+  async #switchUser(identity: Identity, user: string | undefined): Promise<void> {
     if (user && user === this.account?.user) return
+    const logouts = this.#logouts
     // What was written until now belongs to the session that is merged: behind that it would open a talk of its own there.
     while (this.#ready && this.account && this.#parts.outbox.unsent.length) await sleep(SENT_LOOK_MS)
     const { log, theirRead = 0 } = this.session ?? {}
@@ -207,7 +234,7 @@ export class Online {
     void this.#keepEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
     this.#identity = identity
     this.profile.isKept = true
-    await this.#become({ ...account, user }, this.profile.newFacts)
+    await this.#become({ ...account, user })
   }
 
   /** Asks until a node has judged the proof. */
@@ -222,10 +249,10 @@ export class Online {
     }
   }
 
-  /** If this replaces a verified visitor, only `facts` remain in the profile. */
-  async #become(account: Account, facts: Facts = {}): Promise<void> {
+  /** If this replaces a verified visitor, their facts are removed from the profile. */
+  async #become(account: Account): Promise<void> {
     if (this.#ready === null) return
-    if (this.account?.user && account.session !== this.account.session) this.profile.replaceVisitor(facts)
+    if (this.account?.user && account.session !== this.account.session) this.profile.replaceVisitor()
     if (account.session !== this.session?.id) {
       this.session?.stop()
       const { onChange, onLive } = this.#events
@@ -250,7 +277,7 @@ export class Online {
     const isOurs = outbox.speaker.who?.token === this.account?.token
     outbox.disown()
     if (!isOurs) return this.#connection.open()
-    this.profile.replaceVisitor({})
+    this.profile.replaceVisitor()
     await this.#forget()
     if (outbox.unsent.length) await this.meet()
   }

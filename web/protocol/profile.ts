@@ -33,6 +33,11 @@ interface Begun {
   team: string
 }
 
+/** Facts for the user of a pending `identify`. They are neither sent nor stored until they are released. */
+export interface HeldFacts {
+  facts: Facts
+}
+
 export class Profile {
   readonly triggers: Triggers
   /** Whether the device may keep it: only once the visitor has acted. */
@@ -42,7 +47,9 @@ export class Profile {
   #ask: Ask
   #session: string | null = null
   #about: About = { facts: {} }
-  #newFacts: Facts = {}
+  /** The facts that this page set before its first `identify`; null after that call. */
+  #earlyFacts: Facts | null = {}
+  #held: HeldFacts | null = null
   #begun: Begun | undefined
   /** Nodes know something of it, so they must hear that there is nothing any more. */
   #isTold = false
@@ -76,7 +83,18 @@ export class Profile {
   }
 
   about(facts: Facts): void {
-    this.#newFacts = clean({ ...this.#newFacts, ...facts })
+    // The language describes the page, not the user, so it is never held.
+    const { language, ...personal } = facts
+    this.#earlyFacts &&= clean({ ...this.#earlyFacts, ...personal })
+    if (!this.#held) {
+      this.#addFacts(facts)
+      return
+    }
+    this.#held.facts = clean({ ...this.#held.facts, ...personal })
+    if (language) this.#addFacts({ language })
+  }
+
+  #addFacts(facts: Facts) {
     this.#about = { ...this.#about, facts: clean({ ...this.#about.facts, ...facts }) }
     this.#sayAbout()
   }
@@ -113,27 +131,41 @@ export class Profile {
     this.#store.write(rows).catch(() => {})
   }
 
-  /** The facts that this page has set since it loaded, or since `forgetNewFacts`. */
-  get newFacts(): Facts {
-    return this.#newFacts
+  /** Holds back new facts. The first call also takes the facts that this page set earlier, such as boot options. */
+  holdFacts(): HeldFacts {
+    const early = this.#earlyFacts ?? {}
+    this.#earlyFacts = null
+    const others = Object.entries(this.#about.facts).filter(([name]) => !Object.hasOwn(early, name))
+    this.#about = { ...this.#about, facts: Object.fromEntries(others) }
+    this.#held = { facts: early }
+    return this.#held
   }
 
-  forgetNewFacts(): void {
-    this.#newFacts = {}
+  /** Adds the held facts to the current visitor. */
+  releaseFacts(held: HeldFacts): void {
+    const { facts } = held
+    this.discardFacts(held)
+    if (Object.keys(facts).length > 0) this.#addFacts(facts)
+  }
+
+  discardFacts(held: HeldFacts): void {
+    held.facts = {}
+    if (this.#held === held) this.#held = null
   }
 
   /** Another person uses the chat now. They keep the page's language and team, but not the previous visitor's facts. */
-  replaceVisitor(facts: Facts): void {
+  replaceVisitor(): void {
     const { language } = this.#about.facts
-    this.#about = { ...this.#about, facts: { ...(language && { language }), ...facts } }
-    this.#newFacts = facts
+    this.#about = { ...this.#about, facts: language ? { language } : {} }
+    this.#earlyFacts &&= {}
     this.#visit &&= { ...this.#visit, trail: this.#visit.trail.slice(-1) }
     this.#session = null
     this.keep()
   }
 
   clear(): void {
-    this.#newFacts = {}
+    this.#earlyFacts &&= {}
+    this.#held = null
     this.#about = { facts: {} }
     this.#visit = this.#begun = undefined
     this.#session = null
