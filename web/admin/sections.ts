@@ -68,16 +68,16 @@ export const pages: readonly [Page, ...Page[]] = [
     name: 'nav.systems',
     icon: link,
     sections: [
-      section('webhooks', 'tab.webhooks', () => import('./systems/webhooks.tsx').then(file => file.Webhooks)),
-      section('api-keys', 'tab.api_keys', () => import('./systems/api-keys.tsx').then(file => file.ApiKeys)),
-      section('identity', 'tab.identity', () => import('./systems/identity.tsx').then(file => file.Identity)),
-      section('api', 'api.title', () => import('./systems/api.tsx').then(file => file.Api)),
+      section('webhooks', 'tab.webhooks', () => import('./integrations/webhooks.tsx').then(file => file.Webhooks)),
+      section('api-keys', 'tab.api_keys', () => import('./integrations/api-keys.tsx').then(file => file.ApiKeys)),
+      section('identity', 'tab.identity', () => import('./integrations/identity.tsx').then(file => file.Identity)),
+      section('api', 'api.title', () => import('./integrations/api.tsx').then(file => file.Api)),
     ],
   },
   {
     name: 'nav.mail',
     icon: mail,
-    sections: [section('mail', 'nav.mail', () => import('./systems/mail.tsx').then(file => file.Mail))],
+    sections: [section('mail', 'nav.mail', () => import('./integrations/mail.tsx').then(file => file.Mail))],
   },
   {
     name: 'nav.data',

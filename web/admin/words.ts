@@ -1,12 +1,12 @@
 import type { ConsoleKey } from '../ui/console-words.ts'
-import { useSay } from '../ui/say.ts'
+import { useTranslator } from '../ui/translator.ts'
 import type { adminEn } from '../ui/words/admin-en.ts'
 import type { adminSystemsEn } from '../ui/words/admin-systems-en.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
-import { type Language, localeOf, type Say, speaker, spoken, type Word } from '../ui/words.ts'
+import { createTranslator, type Language, localeOf, resolveLanguage, type Translator, type Word } from '../ui/words.ts'
 
 export type AdminKey = ConsoleKey | keyof typeof adminEn | keyof typeof adminSystemsEn | keyof typeof sharedEn
-export type AdminSay = Say<AdminKey>
+export type AdminTranslator = Translator<AdminKey>
 
 type AdminWords = Readonly<Record<AdminKey, Word>>
 
@@ -28,10 +28,10 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
   }),
 }
 
-export async function speakAdmin(locale: string): Promise<AdminSay> {
-  const language = spoken(locale)
-  return speaker(await loaders[language](), language, localeOf(locale, language))
+export async function loadAdminTranslator(locale: string): Promise<AdminTranslator> {
+  const language = resolveLanguage(locale)
+  return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-/** The words of the reader's language. The page has called `setSay` with what `speakAdmin` gave. */
-export const useWords = () => useSay() as AdminSay
+/** The words of the reader's language. The page has called `setTranslator` with what `loadAdminTranslator` gave. */
+export const useWords = () => useTranslator() as AdminTranslator

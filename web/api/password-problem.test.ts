@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { Refused } from '../protocol/api.ts'
+import { ApiError } from '../protocol/api.ts'
 import { passwordProblem } from './password-problem.ts'
 
-const keyFor = (detail: string) => passwordProblem(new Refused(422, Response.json({ detail })))
+const keyFor = (detail: string) => passwordProblem(new ApiError(422, Response.json({ detail })))
 
 it("recognizes every refusal in the node's password check", async () => {
   const source = readFileSync(new URL('../../node/src/passwords/mod.rs', import.meta.url), 'utf8')

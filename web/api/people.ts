@@ -1,12 +1,12 @@
 // Everybody who works at the site, under the names and with the pictures that visitors see of them.
-import { addressOf } from '../protocol/api.ts'
+import { resolveUrl } from '../protocol/api.ts'
 import type { SiteResponse } from './schemas.ts'
 import type { SiteApi } from './site-api.ts'
 import type { AgentView, Person } from './types.ts'
 
 const PAGE = 200
 
-export async function askPeople(api: SiteApi): Promise<Person[]> {
+export async function fetchPeople(api: SiteApi): Promise<Person[]> {
   const found: AgentView[] = []
   for (let next: string | null = ''; next !== null; ) {
     const page: SiteResponse<'Agents'> = await api.get(`agents?limit=${PAGE}${next && `&after=${next}`}`)
@@ -24,6 +24,6 @@ export function peopleFrom(agents: readonly AgentView[], node: string | undefine
   return agents.map(({ agent, name: login, display_name, picture, role, suspended }) => {
     const name = display_name || login
     const isAlone = counts.get(name) === 1 || name === login
-    return { agent, role, suspended, name: isAlone ? name : `${name} (${login})`, picture: addressOf(node, picture) }
+    return { agent, role, suspended, name: isAlone ? name : `${name} (${login})`, picture: resolveUrl(node, picture) }
   })
 }

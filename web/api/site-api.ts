@@ -1,6 +1,6 @@
 // The API of a site, asked in an agent's name at whichever node answers.
-import { ask, Refused } from '../protocol/api.ts'
-import { random } from '../protocol/outbox.ts'
+import { ApiError, requestAnyNode } from '../protocol/api.ts'
+import { randomId } from '../protocol/outbox.ts'
 
 const PAUSE_MS = 400
 const PAUSE_MS_MAX = 5000
@@ -29,26 +29,26 @@ export class SiteApi {
     this.isStopped = true
   }
 
-  /** Rejects with `Refused`. */
+  /** Rejects with `ApiError`. */
   async get<Answer>(path: string): Promise<Answer> {
-    return (await this.#ask(path, {})).json()
+    return (await this.#request(path, {})).json()
   }
 
   /** With the tag that a change of it sends back as `If-Match`. */
-  async getTagged<Answer>(path: string): Promise<{ value: Answer; tag: string | null }> {
-    const answer = await this.#ask(path, {})
+  async getWithEtag<Answer>(path: string): Promise<{ value: Answer; tag: string | null }> {
+    const answer = await this.#request(path, {})
     return { value: await answer.json(), tag: answer.headers.get('ETag') }
   }
 
-  async file(path: string): Promise<Blob> {
-    return (await this.#ask(path, {})).blob()
+  async getFile(path: string): Promise<Blob> {
+    return (await this.#request(path, {})).blob()
   }
 
   /** Asks once. A repetition under the same key is done once, at whichever node. A file goes as it is. */
-  async write<Answer>(method: Method, path: string, body?: unknown, key = random(12), tag?: string): Promise<Answer> {
+  async write<Answer>(method: Method, path: string, body?: unknown, key = randomId(12), tag?: string): Promise<Answer> {
     const isFile = body instanceof Blob
     const type = isFile ? body.type || 'application/octet-stream' : 'application/json'
-    const answer = await this.#ask(path, {
+    const answer = await this.#request(path, {
       method,
       headers: {
         'Idempotency-Key': key,
@@ -61,8 +61,8 @@ export class SiteApi {
   }
 
   /** Asks until a node has done it, or refuses it for good. */
-  async writeUntilDone<Answer>(method: Method, path: string, body?: unknown): Promise<Answer> {
-    const key = random(12)
+  async writeWithRetry<Answer>(method: Method, path: string, body?: unknown): Promise<Answer> {
+    const key = randomId(12)
     for (let pause = PAUSE_MS; ; pause = Math.min(pause * 2, PAUSE_MS_MAX)) {
       try {
         return await this.write<Answer>(method, path, body, key)
@@ -82,7 +82,7 @@ export class SiteApi {
 
   async #renew(body: string) {
     const headers = { 'Content-Type': 'application/json', Authorization: `Bearer ${this.token}` }
-    const answer = await ask(this.nodes, 'me/password', { method: 'PUT', headers, body })
+    const answer = await requestAnyNode(this.nodes, 'me/password', { method: 'PUT', headers, body })
     this.token = (await answer.json()).token
   }
 
@@ -92,31 +92,31 @@ export class SiteApi {
     return this.token !== token
   }
 
-  async #ask(path: string, init: RequestInit): Promise<Response> {
-    if (this.isStopped) throw new Refused(0)
+  async #request(path: string, init: RequestInit): Promise<Response> {
+    if (this.isStopped) throw new ApiError(0)
     const { token } = this
     const headers = { ...init.headers, Authorization: `Bearer ${token}` }
     try {
-      const answer = await ask(this.nodes, path, { ...init, headers, cache: 'no-store' })
+      const answer = await requestAnyNode(this.nodes, path, { ...init, headers, cache: 'no-store' })
       const told = Date.parse(answer.headers.get('Date') ?? '') - Date.now()
       this.skewMs = Math.abs(told) > SKEW_MS_MIN ? told : 0
       return answer
     } catch (error) {
-      if (error instanceof Refused && error.status === 401) {
-        if (await this.isRenewed(token)) return this.#ask(path, init)
+      if (error instanceof ApiError && error.status === 401) {
+        if (await this.isRenewed(token)) return this.#request(path, init)
         if (!this.isStopped) this.#onUnauthorized()
       }
       // The first request under this key has no answer yet: that comes to the next one.
-      if (await isUnderWay(error)) throw new Refused(503)
+      if (await isInProgress(error)) throw new ApiError(503)
       throw error
     }
   }
 }
 
-async function isUnderWay(error: unknown): Promise<boolean> {
-  if (!(error instanceof Refused) || error.status !== 409) return false
+async function isInProgress(error: unknown): Promise<boolean> {
+  if (!(error instanceof ApiError) || error.status !== 409) return false
   return (await error.problem()).type === 'urn:everdesk:problem:in-progress'
 }
 
 /** The same may work later. */
-export const isTemporary = (error: unknown) => error instanceof Refused && error.isTemporary
+export const isTemporary = (error: unknown) => error instanceof ApiError && error.isTemporary

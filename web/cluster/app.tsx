@@ -3,37 +3,37 @@ import '../ui/tokens.css'
 import '../ui/ui.css'
 import '../ui/console.css'
 import '../ui/dialogs.css'
-import { setSay } from '../ui/say.ts'
 import { useTheme } from '../ui/theme.ts'
-import { type Login, loginAgain, logout } from './api/credential.ts'
-import { ClusterWatch } from './api/watch.ts'
+import { setTranslator } from '../ui/translator.ts'
+import { type Login, logout, restoreLogin } from './api/credential.ts'
+import { ClusterPoller } from './api/poller.ts'
 import './cluster.css'
-import { Frame } from './frame.tsx'
+import { Layout } from './layout.tsx'
 import { ClusterLogin } from './login.tsx'
 import { ClusterContext } from './use-cluster.ts'
-import { type ClusterSay, speakCluster } from './words.ts'
+import { type ClusterTranslator, loadClusterTranslator } from './words.ts'
 
 /** The login, or the cluster for who may see it. `own`: where the page came from. */
 export function App({ own, locale }: { own: string; locale: string }) {
-  const [say, setSpoken] = useState<ClusterSay | null>(null)
+  const [say, setSpoken] = useState<ClusterTranslator | null>(null)
   const [login, setLogin] = useState<Login | null>(null)
-  const [watch, setWatch] = useState<ClusterWatch | null>(null)
+  const [watch, setWatch] = useState<ClusterPoller | null>(null)
   const [isKnown, setKnown] = useState(false)
   useTheme()
   useEffect(() => {
-    void loginAgain(own)
+    void restoreLogin(own)
       .then(setLogin)
       .finally(() => setKnown(true))
   }, [own])
   useEffect(() => {
     if (!login) return
-    const next = new ClusterWatch(login.operators, () => leave())
+    const next = new ClusterPoller(login.operators, () => leave())
     next.start()
     setWatch(next)
     return () => next.stop()
   }, [login])
   useEffect(() => {
-    void speakCluster(locale).then(next => {
+    void loadClusterTranslator(locale).then(next => {
       document.documentElement.lang = next.language
       document.documentElement.dir = next.direction
       document.title = `${next('cluster.title')} · Everdesk`
@@ -46,12 +46,12 @@ export function App({ own, locale }: { own: string; locale: string }) {
     setWatch(null)
   }
   if (!say || !isKnown) return null
-  setSay(say)
+  setTranslator(say)
   if (!login) return <ClusterLogin own={own} onLogin={setLogin} />
   if (!watch) return null
   return (
     <ClusterContext.Provider value={{ watch, role: login.role, leave }}>
-      <Frame />
+      <Layout />
     </ClusterContext.Provider>
   )
 }

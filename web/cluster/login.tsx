@@ -1,6 +1,6 @@
 import { LoginForm } from '../ui/login-form.tsx'
+import { AdminApiError } from './api/admin-client.ts'
 import { type Login, login } from './api/credential.ts'
-import { Refusal } from './api/operators.ts'
 import { useWords } from './words.ts'
 
 /** Asks for the admin password or a token. */
@@ -21,7 +21,7 @@ export function ClusterLogin({ own, onLogin }: { own: string; onLogin: (login: L
       submitLabel={say('enter.go')}
       onSubmit={({ secret = '' }) => login(own, secret.trim()).then(onLogin)}
       explain={error =>
-        error instanceof Refusal && error.status === 401
+        error instanceof AdminApiError && error.status === 401
           ? { text: say('enter.wrong'), fields: ['secret'] }
           : { text: say('enter.nobody') }
       }

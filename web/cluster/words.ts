@@ -1,10 +1,18 @@
-import { useSay } from '../ui/say.ts'
+import { useTranslator } from '../ui/translator.ts'
 import type { clusterEn } from '../ui/words/cluster-en.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
-import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word } from '../ui/words.ts'
+import {
+  createTranslator,
+  type Key,
+  type Language,
+  localeOf,
+  resolveLanguage,
+  type Translator,
+  type Word,
+} from '../ui/words.ts'
 
 export type ClusterKey = Key | keyof typeof clusterEn | keyof typeof sharedEn
-export type ClusterSay = Say<ClusterKey>
+export type ClusterTranslator = Translator<ClusterKey>
 
 type ClusterWords = Readonly<Record<ClusterKey, Word>>
 
@@ -21,10 +29,10 @@ const loaders: Record<Language, () => Promise<ClusterWords>> = {
   }),
 }
 
-export async function speakCluster(locale: string): Promise<ClusterSay> {
-  const language = spoken(locale)
-  return speaker(await loaders[language](), language, localeOf(locale, language))
+export async function loadClusterTranslator(locale: string): Promise<ClusterTranslator> {
+  const language = resolveLanguage(locale)
+  return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-/** The words of the reader's language. The page has called `setSay` with what `speakCluster` gave. */
-export const useWords = () => useSay() as ClusterSay
+/** The words of the reader's language. The page has called `setTranslator` with what `loadClusterTranslator` gave. */
+export const useWords = () => useTranslator() as ClusterTranslator

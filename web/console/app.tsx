@@ -3,31 +3,31 @@ import '../ui/tokens.css'
 import '../ui/ui.css'
 import '../ui/console.css'
 import type { Account } from '../api/account.ts'
-import { keptAccount, linkInAddress } from '../api/account.ts'
-import { setSay } from '../ui/say.ts'
-import { Desk, type DeskParts } from './desk/desk.ts'
+import { linkFromUrl, loadAccount } from '../api/account.ts'
+import { setTranslator } from '../ui/translator.ts'
+import { Desk, type DeskOptions } from './desk/desk.ts'
 import { Lists } from './desk/lists.ts'
 import './console.css'
 import { AgentLogin } from '../ui/agent-login.tsx'
-import { type ConsoleSay, speakConsole } from '../ui/console-words.ts'
+import { type ConsoleTranslator, loadConsoleTranslator } from '../ui/console-words.ts'
 import { useTheme } from '../ui/theme.ts'
-import { dropNotices } from './notices/browser.ts'
+import { dropSubscription } from './notifications/browser.ts'
 import { Screen } from './screen.ts'
 import { SetPassword } from './set-password.tsx'
-import { Workplace } from './workplace.tsx'
+import { Workspace } from './workspace.tsx'
 
 interface AppProps {
   nodes: readonly string[]
   locale: string
   /** Another way to the nodes, for the page of states and tests. */
-  parts?: Partial<DeskParts>
+  parts?: Partial<DeskOptions>
 }
 
 /** The login, or the console of who is logged in. */
 export function App({ nodes, locale, parts }: AppProps) {
-  const [say, setSpoken] = useState<ConsoleSay | null>(null)
+  const [say, setSpoken] = useState<ConsoleTranslator | null>(null)
   const [screen, setScreen] = useState<Screen | null>(null)
-  const [link, setLink] = useState(linkInAddress)
+  const [link, setLink] = useState(linkFromUrl)
   const [wasSignedOut, setSignedOut] = useState(false)
   const isOpen = useRef(false)
   useTheme()
@@ -37,7 +37,7 @@ export function App({ nodes, locale, parts }: AppProps) {
       isOpen.current = false
       setScreen(null)
       // Whoever logs in next here has not allowed notices.
-      dropNotices().catch(() => {})
+      dropSubscription().catch(() => {})
     }
     isOpen.current = true
     const desk = new Desk(account, { nodes, ...parts, onLogout })
@@ -48,8 +48,8 @@ export function App({ nodes, locale, parts }: AppProps) {
   useEffect(() => {
     // Also when another page of this browser has logged in.
     const enter = () => {
-      const account = keptAccount()
-      if (account && !isOpen.current && !linkInAddress()) open(account)
+      const account = loadAccount()
+      if (account && !isOpen.current && !linkFromUrl()) open(account)
     }
     enter()
     addEventListener('storage', enter)
@@ -57,14 +57,14 @@ export function App({ nodes, locale, parts }: AppProps) {
   }, [])
   useEffect(() => () => screen?.stop(), [screen])
   useEffect(() => {
-    void speakConsole(locale).then(next => {
+    void loadConsoleTranslator(locale).then(next => {
       document.documentElement.lang = next.language
       document.documentElement.dir = next.direction
       setSpoken(() => next)
     })
   }, [locale])
   if (!say) return null
-  setSay(say)
+  setTranslator(say)
   if (link) {
     const enter = (account: Account) => {
       history.replaceState(null, '', location.pathname + location.search)
@@ -74,7 +74,7 @@ export function App({ nodes, locale, parts }: AppProps) {
     return <SetPassword nodes={nodes} link={link} onLogin={enter} />
   }
   return screen ? (
-    <Workplace screen={screen} />
+    <Workspace screen={screen} />
   ) : (
     <AgentLogin nodes={nodes} wasSignedOut={wasSignedOut} onLogin={open} />
   )

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import { useWords } from '../ui/console-words.ts'
+import { formatFutureTime } from './format-time.ts'
 import { useDesk, useScreen } from './use-screen.ts'
-import { until } from './when.ts'
 
 /** Warns of an open password link. It cannot be dismissed, because nothing else informs the account's owner. */
 export function PasswordLinkNotice() {
@@ -16,7 +16,7 @@ export function PasswordLinkNotice() {
   }
   return (
     <div class="strip warn stacked" role="alert">
-      <p>{say('password.link', { time: until(passwordLinkExpiresMs, say) })}</p>
+      <p>{say('password.link', { time: formatFutureTime(passwordLinkExpiresMs, say) })}</p>
       <p>{say('password.link_how')}</p>
       <button type="button" class="btn small" onClick={revoke}>
         {say('password.link_revoke')}

@@ -32,8 +32,8 @@ afterEach(() => {
 })
 
 async function show(session: string) {
-  screen.choose(session)
-  void screen.desk.talk(session).refresh()
+  screen.select(session)
+  void screen.desk.conversation(session).refresh()
   await vi.advanceTimersByTimeAsync(100)
 }
 
@@ -43,7 +43,7 @@ test('an agent writes first to a customer who is away', async () => {
   const focus = vi.fn()
   screen.writing = { focus, answer: () => {}, edit: () => {}, acceptFiles: () => true }
   expect((['begin', 'reopen', 'write'] as const).map(what => screen.can(what))).toEqual([true, false, false])
-  void screen.begin()
+  void screen.startConversation()
   await vi.advanceTimersByTimeAsync(200)
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(200)
@@ -56,7 +56,7 @@ test('an agent writes first to a customer who is away', async () => {
 test('who has no room for one more is told so', async () => {
   site.add('s1', { name: 'Lin' })
   await show('s1')
-  void screen.begin()
+  void screen.startConversation()
   await vi.advanceTimersByTimeAsync(10_000)
   expect(screen.state.refused).toBe('full')
 })

@@ -5,7 +5,7 @@ import { Observable } from '../protocol/observable.ts'
 import type { Desk } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
 import type { Lists } from './desk/lists.ts'
-import type { Said } from './desk/story.ts'
+import type { MessageItem } from './desk/timeline.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
 
 export type Dialog = 'palette' | 'keys' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'view' | 'you'
@@ -41,14 +41,14 @@ const UNDO_MS = 6000
 export interface ComposerHandle {
   focus(mode?: Mode): void
   /** Writes the answer to this message, or this one anew. */
-  answer(item: Said): void
-  edit(item: Said): void
+  answer(item: MessageItem): void
+  edit(item: MessageItem): void
   /** Returns whether files can be attached now, and shows the reason if not. */
   acceptFiles(): boolean
 }
 
 /** What may be done with the open conversation. `begin`: write to somebody who is away. */
-export type Doable =
+export type ConversationAction =
   'invite' | 'begin' | 'write' | 'resolve' | 'snooze' | 'transfer' | 'note' | 'take' | 'reopen' | 'takeOver'
 
 export class Screen extends Observable<ScreenState> {
@@ -76,7 +76,7 @@ export class Screen extends Observable<ScreenState> {
     const stop = desk.subscribe(({ me, isSeated }) => {
       if (!isSeated) return
       stop()
-      if (me.role === 'viewer' && lists.state.view === 'mine') lists.choose('all')
+      if (me.role === 'viewer' && lists.state.view === 'mine') lists.selectView('all')
     })
   }
 
@@ -91,14 +91,14 @@ export class Screen extends Observable<ScreenState> {
 
   // --- where the agent is
 
-  go(view: ViewId): void {
-    this.lists.choose(view)
+  openView(view: ViewId): void {
+    this.lists.selectView(view)
     this.#set({ cover: null, dialog: null })
   }
 
   /** Shows what has these in common; with `staysOpen` the dialog has more to say. */
-  narrow(filters: Filters, staysOpen = false): void {
-    this.lists.choose(Object.keys(filters).length > 0 ? filterView(filters) : 'all')
+  applyFilters(filters: Filters, staysOpen = false): void {
+    this.lists.selectView(Object.keys(filters).length > 0 ? filterView(filters) : 'all')
     if (!staysOpen) this.#set({ cover: null, dialog: null })
   }
 
@@ -106,35 +106,35 @@ export class Screen extends Observable<ScreenState> {
     // A name stands in a path.
     const kept = name.trim().replaceAll('/', '-')
     const isDone = await this.lists.saveView(kept, filters, mine)
-    if (isDone) this.go(`saved:${kept}`)
+    if (isDone) this.openView(`saved:${kept}`)
     return isDone
   }
 
   /** What it showed stays in sight, and can be saved again. */
   async removeView(view: SavedView): Promise<void> {
-    if (await this.lists.removeView(view)) this.narrow(view.filters)
+    if (await this.lists.removeView(view)) this.applyFilters(view.filters)
   }
 
-  choose(session: string | null): void {
+  select(session: string | null): void {
     const claimed = this.#state.claimed === session ? session : null
     this.wantsFocus = false
     this.#set({ chosen: session, claimed, cover: null, dialog: null, refused: null })
   }
 
   /** Opens a conversation and, if the agent can reply to it, focuses its composer. */
-  chooseToWrite(session: string): void {
+  selectAndFocus(session: string): void {
     const isOpen = this.#state.chosen === session && this.writing !== null
-    this.choose(session)
+    this.select(session)
     if (!isOpen) this.wantsFocus = true
     else if (this.can('write') || this.can('invite')) this.write()
   }
 
   /** The next or previous conversation of the list; the first when none is open. */
-  step(by: 1 | -1): void {
+  moveSelection(by: 1 | -1): void {
     const sessions = this.#sessions()
     const at = sessions.indexOf(this.#state.chosen ?? '')
     const next = at < 0 ? sessions[0] : sessions[at + by]
-    if (next) this.choose(next)
+    if (next) this.select(next)
   }
 
   #sessions() {
@@ -146,13 +146,13 @@ export class Screen extends Observable<ScreenState> {
     this.#set({ dialog })
   }
 
-  show(cover: ScreenState['cover']): void {
+  showCover(cover: ScreenState['cover']): void {
     this.#set({ cover })
   }
 
   /** Beside the conversation it can be put away; in narrow windows it covers it. */
   toggleVisitor(): void {
-    if (matchMedia('(max-width: 1180px)').matches) this.show(this.#state.cover === 'visitor' ? null : 'visitor')
+    if (matchMedia('(max-width: 1180px)').matches) this.showCover(this.#state.cover === 'visitor' ? null : 'visitor')
     else this.#set({ hasVisitor: !this.#state.hasVisitor })
   }
 
@@ -170,9 +170,9 @@ export class Screen extends Observable<ScreenState> {
   // --- the conversation that is open
 
   /** Whose it is decides what can be done with it. */
-  can(what: Doable): boolean {
+  can(what: ConversationAction): boolean {
     const { chosen } = this.#state
-    const view = chosen ? this.desk.talk(chosen).state.view : null
+    const view = chosen ? this.desk.conversation(chosen).state.view : null
     const { agent, role } = this.desk.state.me
     if (!view || role === 'viewer') return false
     const isMine = view.state === 'open' && view.agent === agent
@@ -204,34 +204,34 @@ export class Screen extends Observable<ScreenState> {
   }
 
   resolve(): void {
-    this.#leave('resolve', 'resolved', session => this.desk.resolve(session))
+    this.#actAndAdvance('resolve', 'resolved', session => this.desk.resolve(session))
   }
 
   snooze(until: number): void {
-    this.#leave('snooze', 'snoozed', async (session, conversation) => {
-      this.desk.talk(session).do({ snooze: { conversation, until } })
+    this.#actAndAdvance('snooze', 'snoozed', async (session, conversation) => {
+      this.desk.conversation(session).sendAction({ snooze: { conversation, until } })
     })
   }
 
   /** To an agent, a team, or with neither back to the queue. */
   transfer(to: { agent?: string; team?: string; note?: string }): void {
-    this.#leave('transfer', null, session => this.desk.transfer(session, to))
+    this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
   }
 
   /** Does it at once, and opens the next conversation. */
-  #leave(
+  #actAndAdvance(
     what: 'resolve' | 'snooze' | 'transfer',
     undo: Undo['what'] | null,
     action: (session: string, conversation: number) => Promise<void>,
   ) {
     const session = this.#state.chosen
-    const conversation = session && this.desk.talk(session).state.view?.conversation
+    const conversation = session && this.desk.conversation(session).state.view?.conversation
     if (!session || !conversation || !this.can(what)) return
-    const name = this.lists.line(session)?.name ?? null
+    const name = this.lists.row(session)?.name ?? null
     const sessions = this.lists.state.entries.map(entry => entry.session)
     const at = sessions.indexOf(session)
     const next = at < 0 ? session : (sessions[at + 1] ?? sessions[at - 1] ?? null)
-    this.choose(next)
+    this.select(next)
     this.#offerUndo(undo && { session, conversation, what: undo, name, view: this.lists.state.view })
     action(session, conversation).catch(() => {
       this.#offerUndo(null)
@@ -255,16 +255,16 @@ export class Screen extends Observable<ScreenState> {
   /** Opens the last conversation of a session again, or wakes the one that was laid aside. */
   async reopen(session = this.#state.chosen, conversation?: number): Promise<void> {
     if (!session) return
-    const last = conversation ?? (await this.desk.talk(session).lastConversation())
+    const last = conversation ?? (await this.desk.conversation(session).lastConversation())
     if (!last) return this.#set({ refused: 'failed' })
     void this.desk.reopen(session, last)
-    this.lists.reopened(session)
+    this.lists.markReopened(session)
     this.#set({ claimed: session })
-    this.choose(session)
+    this.select(session)
   }
 
   /** Opens a conversation with somebody who is away, and lets the agent write: the visitor reads it when they come back. */
-  async begin(): Promise<void> {
+  async startConversation(): Promise<void> {
     const { chosen } = this.#state
     if (!chosen || !this.can('begin')) return
     // No mode is named: the agent may have started a note meanwhile.
@@ -273,7 +273,7 @@ export class Screen extends Observable<ScreenState> {
 
   /** Reopens a resolved or snoozed conversation. Returns whether it is now this agent's, and shows the reason if not. */
   async reclaim(session: string): Promise<boolean> {
-    const talk = this.desk.talk(session)
+    const talk = this.desk.conversation(session)
     this.#set({ refused: null, claimed: session })
     await this.desk.reopen(session, (await talk.lastConversation()) ?? 0)
     const isMine = talk.state.view?.state !== 'closed' && (await talk.whenMine())
@@ -289,7 +289,7 @@ export class Screen extends Observable<ScreenState> {
     if (!offer) return
     this.#set({ claimed: offer.session })
     const isTaken = await this.desk.accept(offer)
-    this.choose(offer.session)
+    this.select(offer.session)
     if (!isTaken) this.#set({ refused: 'gone' })
   }
 
@@ -303,10 +303,10 @@ export class Screen extends Observable<ScreenState> {
     const offer = this.desk.state.offers.find(each => each.session === session)
     if (offer) return this.accept(offer)
     this.#set({ claimed: session })
-    const conversation = session && (await this.desk.talk(session).lastConversation())
+    const conversation = session && (await this.desk.conversation(session).lastConversation())
     if (!session || !conversation) return
     const isTaken = await this.desk.take(session, conversation)
-    if (isTaken) return this.choose(session)
+    if (isTaken) return this.select(session)
     const { site, me } = this.desk.state
     const seat = site?.seats.find(({ agent }) => agent === me.agent)
     this.#set({ refused: seat && seat.open >= seat.capacity ? 'full' : 'gone' })

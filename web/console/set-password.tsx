@@ -1,6 +1,6 @@
 import { type Account, setPasswordByLink } from '../api/account.ts'
 import { passwordProblem } from '../api/password-problem.ts'
-import { Refused } from '../protocol/api.ts'
+import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from '../ui/console-words.ts'
 import { LoginForm } from '../ui/login-form.tsx'
 
@@ -24,7 +24,7 @@ export function SetPassword({ nodes, link, onLogin }: Props) {
       explain={async error => {
         const weakness = await passwordProblem(error)
         if (weakness) return { text: say(weakness), fields: ['password'] }
-        return { text: say(WHY[error instanceof Refused ? error.status : 0] ?? 'in.nobody') }
+        return { text: say(WHY[error instanceof ApiError ? error.status : 0] ?? 'in.nobody') }
       }}
     />
   )

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks'
 import '../ui/tokens.css'
 import '../ui/ui.css'
 import '../ui/console.css'
-import { Alarm } from '../ui/alarm.tsx'
+import { Alert } from '../ui/alert.tsx'
 import type { Document } from '../ui/api-reference/document.ts'
 import { ApiReference } from '../ui/api-reference/reference.tsx'
 import type { Send } from '../ui/api-reference/try.tsx'
@@ -45,7 +45,7 @@ export function App({ base }: { base: string }) {
           {say('docs.token_hint')} <code>everdesk admin api-tokens create</code>
         </p>
       </div>
-      <Alarm text={hasFailed ? say('docs.load_failed') : null} />
+      <Alert text={hasFailed ? say('docs.load_failed') : null} />
       {document && <ApiReference document={document} base={base} source={source} send={send} />}
     </main>
   )

@@ -1,6 +1,14 @@
-import { useSay } from '../ui/say.ts'
+import { useTranslator } from '../ui/translator.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
-import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word } from '../ui/words.ts'
+import {
+  createTranslator,
+  type Key,
+  type Language,
+  localeOf,
+  resolveLanguage,
+  type Translator,
+  type Word,
+} from '../ui/words.ts'
 
 const docsEn = {
   'docs.title': 'Admin API reference',
@@ -31,9 +39,9 @@ const loaders: Record<Language, () => Promise<Readonly<Record<DocsKey, Word>>>> 
   }),
 }
 
-export async function speakDocs(locale: string): Promise<Say<DocsKey>> {
-  const language = spoken(locale)
-  return speaker(await loaders[language](), language, localeOf(locale, language))
+export async function loadDocsTranslator(locale: string): Promise<Translator<DocsKey>> {
+  const language = resolveLanguage(locale)
+  return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-export const useWords = () => useSay() as Say<DocsKey>
+export const useWords = () => useTranslator() as Translator<DocsKey>

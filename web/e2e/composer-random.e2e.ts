@@ -3,7 +3,7 @@
 // Run more with `SEEDS=50`, or repeat one with `SEED=17`. A seed fixes the actions, but not their timing.
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { seeded } from '../protocol/testing/random.ts'
+import { seededRandom } from '../protocol/testing/random.ts'
 import { until } from './cluster.ts'
 import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
@@ -38,7 +38,7 @@ class Shift {
 
   constructor(seed: number) {
     this.#seed = seed
-    this.#random = seeded(seed)
+    this.#random = seededRandom(seed)
   }
 
   async run() {

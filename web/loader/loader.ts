@@ -4,16 +4,16 @@ import type { BootOptions, Command, Queue } from '../npm/index.d.ts'
 import { HELLO, type ToLoader, type ToPanel, type View } from './messages.ts'
 import { css } from './style.ts'
 
-type Said = [string, ...unknown[]]
+type QueuedCommand = [string, ...unknown[]]
 
 const script = document.currentScript as HTMLScriptElement | null
 /** Where the script lies, below whatever path a proxy has it. */
 const base = new URL('.', script?.src || location.href)
 window.$everdesk ??= []
 /** With the site's name: the node tells browsers which pages may embed the widget of that site. */
-const address = () => `${base.href}widget/?site=${encodeURIComponent(options?.site ?? '')}`
+const panelUrl = () => `${base.href}widget/?site=${encodeURIComponent(options?.site ?? '')}`
 const RELOAD_MS = 10_000
-const queue = window.$everdesk as Queue & Said[] & { isHeard?: boolean }
+const queue = window.$everdesk as Queue & QueuedCommand[] & { isHeard?: boolean }
 const listeners: [event: string, listener: (detail: unknown) => void][] = []
 
 let options: BootOptions | undefined
@@ -26,7 +26,7 @@ let view: View = 'closed'
 let labels: readonly [string, string] = ['Open chat', 'Close chat']
 const waiting: ToPanel[] = []
 /** Commands that wait for a shutdown to finish; undefined when none is in progress. */
-let afterShutdown: Said[] | undefined
+let afterShutdown: QueuedCommand[] | undefined
 let seen = ''
 let depth = 0
 let ticking: ReturnType<typeof setInterval>
@@ -36,7 +36,7 @@ const emit = (event: string, detail?: unknown) => {
   for (const [name, listener] of listeners) if (name === event) queueMicrotask(() => listener(detail))
 }
 
-const tell = (...message: ToPanel) => {
+const postToPanel = (...message: ToPanel) => {
   if (port) port.postMessage(message)
   else waiting.push(message)
 }
@@ -44,7 +44,7 @@ const tell = (...message: ToPanel) => {
 /** The page can unload before the panel has handled `shutdown`. This flag lets the next page finish the logout. */
 function logoutFlag(method: 'getItem' | 'setItem' | 'removeItem') {
   try {
-    return !!localStorage[method](`everdesk.logout ${address()}`, '1')
+    return !!localStorage[method](`everdesk.logout ${panelUrl()}`, '1')
   } catch {
     return false
   }
@@ -52,9 +52,9 @@ function logoutFlag(method: 'getItem' | 'setItem' | 'removeItem') {
 
 /** Then the panel covers the whole screen. */
 const narrow = matchMedia('(max-width:479px)')
-const tellView = () => port && tell('view', view, narrow.matches)
+const postView = () => port && postToPanel('view', view, narrow.matches)
 
-function look({ color, corner }: { color?: string; corner?: string }) {
+function applyAppearance({ color, corner }: { color?: string; corner?: string }) {
   if (!root) return
   const [red, green, blue] = (/^#(..)(..)(..)$/.exec(color ?? '') ?? [])
     .slice(1)
@@ -70,7 +70,7 @@ function look({ color, corner }: { color?: string; corner?: string }) {
   if (corner) for (const element of [button, frame]) element?.classList.toggle('left', corner === 'left')
 }
 
-function nameButton() {
+function labelButton() {
   const isOpen = view === 'open'
   button.ariaLabel = `${labels[isOpen ? 1 : 0]}${badge.textContent && ` (${badge.textContent})`}`
   button.ariaExpanded = String(isOpen)
@@ -79,13 +79,13 @@ function nameButton() {
 function show(next: View) {
   const before = view
   view = next
-  if (next === 'open') makeFrame()
+  if (next === 'open') createFrame()
   for (const element of [button, frame]) {
     element?.classList.toggle('open', next === 'open')
     element?.classList.toggle('card', next === 'card')
   }
-  nameButton()
-  tellView()
+  labelButton()
+  postView()
   if (next === before) return
   if (frame && next !== 'card') frame.style.height = ''
   if (next === 'open') {
@@ -107,16 +107,16 @@ function tick() {
   if (now !== seen) {
     seen = now
     depth = 0
-    tell('visit', page())
+    postToPanel('visit', page())
   }
   const { scrollTop, scrollHeight, clientHeight } = document.documentElement
   const scrolled = Math.round((100 * scrollTop) / (scrollHeight - clientHeight || 1))
   if (scrolled <= depth) return
   depth = scrolled
-  tell('scroll', depth)
+  postToPanel('scroll', depth)
 }
 
-function makeFrame() {
+function createFrame() {
   if (frame || !root) return
   frame = document.createElement('iframe')
   frame.title = 'Chat'
@@ -126,46 +126,46 @@ function makeFrame() {
     const { port1, port2 } = new MessageChannel()
     port = undefined
     port1.onmessage = ({ data }) => {
-      if (!port) begin(port1)
-      hear(data)
+      if (!port) connectPanel(port1)
+      handleMessage(data)
     }
     const panel = frame?.contentWindow
     panel?.postMessage([HELLO, options, logoutFlag('getItem')], base.origin)
     panel?.postMessage(HELLO, base.origin, [port2])
     // What was loaded may have been an error page.
     setTimeout(() => {
-      if (frame && !port) frame.src = address()
+      if (frame && !port) frame.src = panelUrl()
     }, RELOAD_MS)
   }
-  frame.src = address()
+  frame.src = panelUrl()
   root.shadowRoot?.append(frame)
   ticking = setInterval(tick, 1000)
 }
 
 /** The panel is there: it hears everything that was said until now. */
-function begin(its: MessagePort) {
+function connectPanel(its: MessagePort) {
   port = its
-  tell('start', options as BootOptions)
-  tellView()
-  for (const message of waiting.splice(0)) tell(...message)
+  postToPanel('start', options as BootOptions)
+  postView()
+  for (const message of waiting.splice(0)) postToPanel(...message)
   seen = ''
   tick()
 }
 
-function hear(message: ToLoader) {
+function handleMessage(message: ToLoader) {
   const [kind, detail] = message
   if (kind === 'hello') return
   if (kind === 'event') {
     if (detail === 'unread') {
       const { count } = message[2] as { count: number }
       badge.textContent = count > 9 ? '9+' : count ? String(count) : ''
-      nameButton()
+      labelButton()
     }
     emit(detail, message[2])
   } else if (kind === 'look') {
     labels = detail.labels ?? labels
-    look({ ...detail, ...options })
-    nameButton()
+    applyAppearance({ ...detail, ...options })
+    labelButton()
   } else if (kind === 'card') {
     if (view === 'open') return
     if (frame && detail) frame.style.height = `${detail}px`
@@ -190,8 +190,8 @@ function remove() {
 function update(said: Partial<BootOptions>) {
   // For a panel that has to be loaded again, too.
   Object.assign(options ?? {}, said)
-  look(said)
-  tell('update', said)
+  applyAppearance(said)
+  postToPanel('update', said)
 }
 
 function boot(said: BootOptions) {
@@ -215,13 +215,13 @@ function boot(said: BootOptions) {
   shadow.append(button)
   // Beside the body: apps that draw their whole body anew leave it alone.
   document.documentElement.append(root)
-  look(options)
-  nameButton()
+  applyAppearance(options)
+  labelButton()
   const whenIdle = window.requestIdleCallback ?? ((action: () => void) => setTimeout(action, 1000))
-  whenIdle(makeFrame, { timeout: 5000 })
+  whenIdle(createFrame, { timeout: 5000 })
 }
 
-function run([name, ...args]: Said) {
+function run([name, ...args]: QueuedCommand) {
   if (name === 'on') listeners.push(args as (typeof listeners)[0])
   else if (name === 'off') {
     const at = listeners.findIndex(each => each[0] === args[0] && each[1] === args[1])
@@ -242,16 +242,16 @@ function run([name, ...args]: Said) {
       button.hidden = true
     }
     // What is said to the chat needs the panel.
-    makeFrame()
-    if (name === 'page') tell('visit', { ...page(), ...(args[0] as object) })
-    else tell(...([name, ...args] as ToPanel))
+    createFrame()
+    if (name === 'page') postToPanel('visit', { ...page(), ...(args[0] as object) })
+    else postToPanel(...([name, ...args] as ToPanel))
   }
 }
 
 function start() {
   const early = queue.splice(0)
   queue.push = (...commands: Command[]) => {
-    for (const command of commands) run(command as Said)
+    for (const command of commands) run(command as QueuedCommand)
     return 0
   }
   const site = script?.dataset.site
@@ -262,7 +262,7 @@ function start() {
 // A second snippet by mistake finds the first one at work.
 if (!queue.isHeard) {
   queue.isHeard = true
-  narrow.onchange = tellView
+  narrow.onchange = postView
   if (document.readyState === 'loading') document.addEventListener('DOMContentLoaded', start)
   else start()
 }

@@ -1,11 +1,11 @@
 // What the loader and the panel say to each other, over a port that only the two of them have.
 import type { BootOptions, Commands, EventName, Events } from '../npm/index.d.ts'
 
-/** The first word, with the port; the panel takes it from the page around it only. Before it comes `Early`. */
+/** The first word, with the port; the panel takes it from the page around it only. Before it comes `EarlyStart`. */
 export const HELLO = 'everdesk'
 
 /** What `start` says, too, so that the panel can begin before it has asked. */
-export type Early = [typeof HELLO, options: BootOptions, hasPendingLogout?: boolean]
+export type EarlyStart = [typeof HELLO, options: BootOptions, hasPendingLogout?: boolean]
 
 export type View = 'closed' | 'card' | 'open'
 

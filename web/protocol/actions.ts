@@ -59,6 +59,7 @@ export interface ChatActions {
 
 const isWithin = (item: { at: number }, minutes: number, now: number) => now - item.at < minutes * 60_000
 type Editable = { at: number; delivery: string | null; isRecalled: boolean }
-const isOurs = (item: Editable) => (item.delivery === 'delivered' || item.delivery === 'read') && !item.isRecalled
-export const canEdit = (item: Editable, now = Date.now()) => isOurs(item) && isWithin(item, 15, now)
-export const canRecall = (item: Editable, now = Date.now()) => isOurs(item) && isWithin(item, 2, now)
+const isOwnDelivered = (item: Editable) =>
+  (item.delivery === 'delivered' || item.delivery === 'read') && !item.isRecalled
+export const canEdit = (item: Editable, now = Date.now()) => isOwnDelivered(item) && isWithin(item, 15, now)
+export const canRecall = (item: Editable, now = Date.now()) => isOwnDelivered(item) && isWithin(item, 2, now)

@@ -54,7 +54,7 @@ export interface InboxChanges {
 }
 
 declare module './frames.ts' {
-  interface Verbs {
+  interface Requests {
     seat: { state: Seat['state'] }
     accept: { session: string; offer: number }
     decline: { session: string; offer: number }

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest'
-import { ask, loadSite } from './api.ts'
+import { loadSite, requestAnyNode } from './api.ts'
 import { VisitorApi } from './visitor-api.ts'
 
 afterEach(() => vi.unstubAllGlobals())
@@ -31,7 +31,7 @@ test('the node that answered last is asked first', async () => {
     if (asked.at(-1) === 'dead') throw new TypeError('network')
     return Response.json({})
   })
-  for (let i = 0; i < 2; i++) await ask(['http://dead/', 'http://b/'], 'sites/demo')
+  for (let i = 0; i < 2; i++) await requestAnyNode(['http://dead/', 'http://b/'], 'sites/demo')
   expect(asked).toEqual(['dead', 'b', 'b'])
 })
 

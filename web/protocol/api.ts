@@ -26,7 +26,7 @@ export interface ProblemBody {
 export const retryAfterMs = (problem: ProblemBody) => problem.retry_after_ms ?? problem.error?.retry_after_ms
 
 /** A node's refusal; `status` 0: no node answered. */
-export class Refused extends Error {
+export class ApiError extends Error {
   readonly status: number
   /** With the problem in its body. */
   readonly answer: Response | undefined
@@ -49,9 +49,13 @@ export class Refused extends Error {
 /** The node that answered last is asked first: to wait for a dead one once is enough. */
 let alive: string | undefined
 
-/** Asks each node in turn until one answers; rejects with `Refused`. */
-export async function ask(nodes: readonly string[], path: string, init: RequestInit = {}): Promise<Response> {
-  let refused = new Refused(0)
+/** Asks each node in turn until one answers; rejects with `ApiError`. */
+export async function requestAnyNode(
+  nodes: readonly string[],
+  path: string,
+  init: RequestInit = {},
+): Promise<Response> {
+  let refused = new ApiError(0)
   for (const base of [...nodes].sort((a, b) => +(b === alive) - +(a === alive))) {
     const ending = new AbortController()
     const timer = setTimeout(() => ending.abort(), ANSWER_WITHIN_MS)
@@ -61,7 +65,7 @@ export async function ask(nodes: readonly string[], path: string, init: RequestI
     if (!answer || (isPage(answer) && !/\btranscript(?!\/)/.test(path))) continue
     alive = base
     if (answer.ok) return answer
-    refused = new Refused(answer.status, answer)
+    refused = new ApiError(answer.status, answer)
     if (!refused.isTemporary) break
   }
   throw refused
@@ -70,15 +74,15 @@ export async function ask(nodes: readonly string[], path: string, init: RequestI
 const isPage = ({ headers }: Response) => headers.get('Content-Type')?.startsWith('text/html')
 
 /** Nodes name pictures from the top of their own paths, which a proxy may have below a path of its own. */
-export function addressOf(base: string | undefined, path: string | null | undefined): string | null {
+export function resolveUrl(base: string | undefined, path: string | null | undefined): string | null {
   return path ? `${base ?? '/'}${path.replace(/^\//, '')}` : null
 }
 
 /** Nodes of before the appearance tell only whether the site is open. */
 export async function loadSite(nodes: readonly string[], site: string, init: RequestInit = {}): Promise<SiteInfo> {
   const path = `sites/${encodeURIComponent(site)}`
-  const answer = await ask(nodes, `${path}/widget`, init).catch(error => {
-    if (error.status === 404) return ask(nodes, path)
+  const answer = await requestAnyNode(nodes, `${path}/widget`, init).catch(error => {
+    if (error.status === 404) return requestAnyNode(nodes, path)
     throw error
   })
   const told = await answer.json()
@@ -88,7 +92,7 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     opens: told.opens ?? null,
     appearance: told.appearance ?? {},
     teams: told.teams ?? [],
-    agents: (told.agents ?? []).map((agent: Agent) => ({ ...agent, picture: addressOf(alive, agent.picture) })),
+    agents: (told.agents ?? []).map((agent: Agent) => ({ ...agent, picture: resolveUrl(alive, agent.picture) })),
     replyMinutes: told.reply_minutes ?? null,
   }
 }

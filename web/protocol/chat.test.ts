@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { Chat, type MessageItem } from './chat.ts'
 import { memoryStore, type Store } from './store.ts'
 import { FakeCluster, NO_FAULTS } from './testing/fake-cluster.ts'
-import { seeded } from './testing/random.ts'
+import { seededRandom } from './testing/random.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 60)
 const BAD_WEATHER = { lost: 0.03, refused: 0.1, doubled: 0.2, broken: 0.05 }
@@ -21,7 +21,7 @@ afterEach(() => {
 })
 
 function begin(seed: number) {
-  const random = seeded(seed)
+  const random = seededRandom(seed)
   cluster = new FakeCluster(random)
   vi.stubGlobal('fetch', cluster.fetch)
   vi.spyOn(Math, 'random').mockImplementation(random)
@@ -168,7 +168,7 @@ describe('facts that are set while identify is pending', () => {
   const settle = () => vi.advanceTimersByTimeAsync(5000)
   /** Every `email` fact that the user's session received, without repeats. */
   const emailsOf = (user: string) => {
-    const frames = cluster.heard.filter(({ about }) => about && about.session === cluster.users.get(user)?.id)
+    const frames = cluster.received.filter(({ about }) => about && about.session === cluster.users.get(user)?.id)
     return [...new Set(frames.flatMap(({ about }) => about?.facts?.email ?? []))]
   }
 

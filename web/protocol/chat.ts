@@ -4,13 +4,13 @@
 import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
 import type { SendBody, SessionEvent } from './frames.ts'
-import { forgetVisitor } from './logout.ts'
+import { clearVisitor } from './logout.ts'
 import { Observable } from './observable.ts'
 import type { Online } from './online.ts'
-import { Outbox, random } from './outbox.ts'
-import { reuse } from './reuse.ts'
+import { Outbox, randomId } from './outbox.ts'
+import { reuseUnchanged } from './reuse.ts'
 import type { Agent, ChatState, Facts, Identity } from './state.ts'
-import { lateStore, memoryStore, openStore, type Store } from './store.ts'
+import { deferredStore, memoryStore, openStore, type Store } from './store.ts'
 import type { Connect } from './transport.ts'
 import type { Page } from './visit.ts'
 import { onWake } from './wake.ts'
@@ -78,7 +78,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #whenOnline: Promise<Online>
   #setOnline: (online: Online) => void = () => {}
   #state: ChatState | null = null
-  #told: ChatState | null = null
+  #notifiedState: ChatState | null = null
   #isStale = true
   #isStopped = false
   #site = UNKNOWN_SITE
@@ -96,15 +96,15 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     const { base, site, nodes = [], storage, store, locale, onLogoutFinished } = options
     this.#options = options
     this.#nodes = [base, ...nodes]
-    const device = store ?? (storage === 'memory' ? memoryStore() : lateStore(openStore()))
-    const forgetting = onLogoutFinished && forgetVisitor(device, this.#nodes, site).then(onLogoutFinished)
-    this.#store = forgetting ? lateStore(forgetting.then(() => device)) : device
+    const device = store ?? (storage === 'memory' ? memoryStore() : deferredStore(openStore()))
+    const forgetting = onLogoutFinished && clearVisitor(device, this.#nodes, site).then(onLogoutFinished)
+    this.#store = forgetting ? deferredStore(forgetting.then(() => device)) : device
     this.#whenOnline = new Promise(resolve => {
       this.#setOnline = resolve
     })
     this.#outbox = new Outbox(this.#store, site, {
-      ask: (body, onAnswer) => this.#online?.ask('send', body, onAnswer) ?? false,
-      onAck: (entry, ack) => this.#online?.acked(entry, ack),
+      request: (body, onAnswer) => this.#online?.request('send', body, onAnswer) ?? false,
+      onAck: (entry, ack) => this.#online?.handleAck(entry, ack),
       onChange: () => this.#changed(),
       onSpeaker: () => this.#online?.restart(),
     })
@@ -117,13 +117,13 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     void this.#loadSite()
     const { Online } = await import('./online.ts').catch(reload)
     const parts = { ...this.#options, nodes: this.#nodes, store: this.#store, outbox: this.#outbox }
-    const online = new Online(parts, { onChange: () => this.#changed(), onLive: event => this.#live(event) })
+    const online = new Online(parts, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
     this.#draft ||= (await this.#store.get<string>(this.#draftKey).catch(() => undefined)) ?? ''
     if (this.#isStopped) return
     this.#online = online
     this.#setOnline(online)
     await online.start()
-    if (this.#options.isProactive) void online.meet()
+    if (this.#options.isProactive) void online.ensureVisitor()
   }
 
   /** Ends everything; the state stays as it is. */
@@ -136,7 +136,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   /** Does it now, or as soon as there is a way to the nodes. */
-  #say(action: (online: Online) => void) {
+  #withOnline(action: (online: Online) => void) {
     if (this.#online) action(this.#online)
     else void this.#whenOnline.then(action)
   }
@@ -146,7 +146,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   get state(): ChatState {
     if (this.#isStale || !this.#state) {
       this.#isStale = false
-      this.#state = reuse(this.#state, this.#draw())
+      this.#state = reuseUnchanged(this.#state, this.#computeState())
     }
     return this.#state
   }
@@ -154,19 +154,19 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #changed() {
     this.#isStale = true
     this.schedule(() => {
-      this.#online?.goOn()
+      this.#online?.runDeferred()
       const { state } = this
-      if (state === this.#told) return
-      this.#told = state
+      if (state === this.#notifiedState) return
+      this.#notifiedState = state
       this.notify(() => state)
     })
   }
 
-  #draw(): ChatState {
+  #computeState(): ChatState {
     const site = this.#site
     const agentOf = (id: string): Agent =>
       site.agents.find(({ agent }) => agent === id) ?? { agent: id, name: null, picture: null }
-    const state = { ...BLANK, ...this.#online?.draw(agentOf), site, draft: this.#draft }
+    const state = { ...BLANK, ...this.#online?.computeState(agentOf), site, draft: this.#draft }
     return this.#hasSite ? state : { ...state, refused: 'no_site' }
   }
 
@@ -181,11 +181,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (sent.length) body.attachments = sent.map(({ id }) => id)
     if (replyTo) body.reply_to = replyTo
     this.typing('')
-    this.#say(online => online.act())
+    this.#withOnline(online => online.activate())
     const { cid } = this.#outbox.add(body, sent)
-    this.#say(({ profile }) => {
+    this.#withOnline(({ profile }) => {
       if (this.state.conversation?.key !== cid) return
-      profile.begin(cid)
+      profile.startConversation(cid)
       this.#changed()
     })
     return cid
@@ -194,7 +194,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   retry(key: string): void {
     const entry = this.#outbox.discard(key)
     if (!entry) return
-    this.#say(online => online.act())
+    this.#withOnline(online => online.activate())
     this.#outbox.add(entry.body, entry.files)
   }
 
@@ -203,16 +203,16 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   upload(file: File): string {
-    const key = random(12)
-    this.#say(online => {
-      online.act()
+    const key = randomId(12)
+    this.#withOnline(online => {
+      online.activate()
       online.uploads.add(key, file)
     })
     return key
   }
 
   cancelUpload(key: string): void {
-    this.#say(({ uploads }) => uploads.cancel(key))
+    this.#withOnline(({ uploads }) => uploads.cancel(key))
   }
 
   typing(draft: string): void {
@@ -224,7 +224,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       this.#store.write([[this.#draftKey, this.#draft || undefined]]).catch(() => {})
       const session = this.#online?.session?.id
       const shown = [...this.#draft].slice(0, DRAFT_CHARS_MAX).join('')
-      if (session) this.#online?.ask('typing', { session, on: shown !== '', ...(shown && { draft: shown }) })
+      if (session) this.#online?.request('typing', { session, on: shown !== '', ...(shown && { draft: shown }) })
     }
     if (draft) this.#typingTimer ??= setTimeout(tell, TYPING_EVERY_MS)
     else {
@@ -238,7 +238,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   read(upTo?: number): void {
-    this.#online?.session?.read(upTo)
+    this.#online?.session?.markRead(upTo)
   }
 
   react(of: number, emoji: string, on: boolean): void {
@@ -254,11 +254,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   rate(score: number, comment?: string): void {
-    this.#say(online => online.rate(score, comment))
+    this.#withOnline(online => online.rate(score, comment))
   }
 
   endConversation(): void {
-    this.#say(online => online.end())
+    this.#withOnline(online => online.end())
   }
 
   dismissCard(): void {
@@ -273,33 +273,33 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   }
 
   about(facts: Facts): void {
-    this.#say(({ profile }) => profile.about(facts))
+    this.#withOnline(({ profile }) => profile.setFacts(facts))
   }
 
   /** By its id, or by its name in any letter case once the site has said which teams it has. */
   setTeam(team: string | null): void {
     this.#team = team
-    this.#sayTeam()
+    this.#applyTeam()
   }
 
-  #sayTeam() {
+  #applyTeam() {
     if (this.#team === undefined) return
     const wanted = this.#team?.trim().toLowerCase() || null
     const isId = !wanted || /^t\d+$/.test(wanted)
     const team = isId ? wanted : this.#site.teams.find(({ name }) => name.toLowerCase() === wanted)?.team
     if (team === undefined) return
     this.#team = undefined
-    this.#say(({ profile }) => profile.setTeam(team))
+    this.#withOnline(({ profile }) => profile.setTeam(team))
   }
 
   /** The page that the visitor looks at now. */
   visit(page: Page): void {
-    this.#say(({ profile }) => profile.visit(page))
+    this.#withOnline(({ profile }) => profile.visit(page))
   }
 
   /** How far that page was scrolled, 0 to 100. */
   scrolled(percent: number): void {
-    this.#say(({ profile }) => profile.triggers.scrolled(percent))
+    this.#withOnline(({ profile }) => profile.triggers.scrolled(percent))
   }
 
   async transcript(format: 'html' | 'json'): Promise<Blob> {
@@ -330,7 +330,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (Date.now() - this.#siteAt > SITE_STALE_MS) void this.#loadSite()
   }
 
-  #live(event: SessionEvent) {
+  #handleLiveEvent(event: SessionEvent) {
     // Somebody new: their name and face came after this page.
     const { agents } = this.#site
     if (event.kind === 'assigned' && agents.length && !agents.some(({ agent }) => agent === event.agent))
@@ -343,7 +343,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#siteAt = Date.now()
     try {
       this.#site = await loadSite(this.#nodes, this.#options.site)
-      this.#sayTeam()
+      this.#applyTeam()
       this.#hasSite = true
       const opensIn = (this.#site.opens ?? 0) - Date.now()
       if (opensIn > 0) this.#siteTimer = setTimeout(() => this.#loadSite(), Math.min(opensIn + 1000, TIMER_MS_MAX))

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Connection } from './connection.ts'
 import type { ServerFrame } from './frames.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
-import { seeded } from './testing/random.ts'
+import { seededRandom } from './testing/random.ts'
 import type { Connect, TransportEvents } from './transport.ts'
 
 let cluster: FakeCluster
@@ -11,7 +11,7 @@ let statuses: string[]
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 1_800_000_000_000 })
-  cluster = new FakeCluster(seeded(1))
+  cluster = new FakeCluster(seededRandom(1))
   tried = []
   statuses = []
 })
@@ -55,7 +55,7 @@ test('the next node is tried when one does not answer within 3 s', async () => {
 test('a node that goes away is left after the pause that it asks for', async () => {
   const connection = connectionTo(['one', 'two'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
-  for (const socket of cluster.sockets) socket.tell({ drain: { retry_ms: 500 } })
+  for (const socket of cluster.sockets) socket.push({ drain: { retry_ms: 500 } })
   await vi.advanceTimersByTimeAsync(450)
   expect(tried).toEqual(['one'])
   await vi.advanceTimersByTimeAsync(1000)
@@ -94,17 +94,17 @@ test('whoever waits for an answer hears that the connection was lost', async () 
   await vi.advanceTimersByTimeAsync(1000)
   const answers: ServerFrame[] = []
   for (const socket of cluster.sockets) socket.break(false)
-  expect(connection.ask('ping', {}, answer => answers.push(answer))).toBe(true)
+  expect(connection.request('ping', {}, answer => answers.push(answer))).toBe(true)
   await vi.advanceTimersByTimeAsync(3000)
   expect(answers).toMatchObject([{ error: { code: 'disconnected' } }])
   connection.close()
-  expect(connection.ask('ping', {})).toBe(false)
+  expect(connection.request('ping', {})).toBe(false)
 })
 
 test('behind a lost connection pings come after 3 s, and rarer with each pong', async () => {
   const connection = connectionTo(['one'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
-  const pings = () => cluster.heard.filter(({ ping }) => ping).length
+  const pings = () => cluster.received.filter(({ ping }) => ping).length
   await vi.advanceTimersByTimeAsync(60_000)
   expect(pings()).toBe(4)
   for (const socket of cluster.sockets) socket.break(true)
@@ -150,7 +150,7 @@ test.each(['history', 'cursor', 'about'] as const)('a limited %s is sent again a
   const { connection, sent } = await limitedConnection(verb, 2)
   const body = { session: 's1', received: 1, facts: {} }
   const answers: ServerFrame[] = []
-  connection.ask(verb, body, answer => answers.push(answer))
+  connection.request(verb, body, answer => answers.push(answer))
   await vi.advanceTimersByTimeAsync(499)
   expect(sent).toEqual([body])
   await vi.advanceTimersByTimeAsync(5000)
@@ -161,7 +161,7 @@ test.each(['history', 'cursor', 'about'] as const)('a limited %s is sent again a
 
 test('a limited about is not sent again after a newer one', async () => {
   const { connection, sent } = await limitedConnection('about', 1)
-  for (const plan of ['old', 'new']) connection.ask('about', { session: 's1', facts: { plan } })
+  for (const plan of ['old', 'new']) connection.request('about', { session: 's1', facts: { plan } })
   await vi.advanceTimersByTimeAsync(1000)
   expect(sent).toMatchObject([{ facts: { plan: 'old' } }, { facts: { plan: 'new' } }])
   connection.close()
@@ -170,7 +170,7 @@ test('a limited about is not sent again after a newer one', async () => {
 test('a limited request ends with its connection', async () => {
   const { connection, sent } = await limitedConnection('history', 1)
   const answers: ServerFrame[] = []
-  connection.ask('history', { session: 's1' }, answer => answers.push(answer))
+  connection.request('history', { session: 's1' }, answer => answers.push(answer))
   connection.restart()
   expect(answers).toMatchObject([{ error: { code: 'disconnected' } }])
   await vi.advanceTimersByTimeAsync(1000)

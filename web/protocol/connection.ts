@@ -1,6 +1,6 @@
 // One living connection to some node: says hello, notices silence, and goes on with the next node. Knows frames, not what
 // they mean to a chat.
-import { DISCONNECTED, encode, type ServerFrame, type Verbs } from './frames.ts'
+import { DISCONNECTED, encode, type Requests, type ServerFrame } from './frames.ts'
 import { heartbeatMsMax, isOffline } from './network.ts'
 import type { Connect, Transport } from './transport.ts'
 
@@ -18,11 +18,11 @@ const GOOD_AFTER_MS = 5000
 const GIVEN_UP_AFTER_MS = 45_000
 
 /** Requests that are sent again after `rate_limited`. The outbox retries messages itself, to keep their order. */
-const RETRIED = new Set<keyof Verbs>(['history', 'cursor', 'about'])
+const RETRIED = new Set<keyof Requests>(['history', 'cursor', 'about'])
 
 export interface ConnectionEvents {
   /** Who speaks on the next connection, and what is there already. */
-  hello(): Verbs['hello']
+  hello(): Requests['hello']
   heads(): { session: string; seq: number }[]
   onWelcome(welcome: NonNullable<ServerFrame['welcome']>): void
   onPush(frame: ServerFrame): void
@@ -31,7 +31,7 @@ export interface ConnectionEvents {
   onStatus(status: 'connecting' | 'online' | 'offline'): void
 }
 
-interface Ask {
+interface PendingRequest {
   at: number
   onAnswer: ((frame: ServerFrame) => void) | undefined
 }
@@ -53,11 +53,11 @@ export class Connection {
   #misses = 0
   #pause = PAUSE_MS_MIN
   #nextId = 1
-  #asks = new Map<number, Ask>()
+  #asks = new Map<number, PendingRequest>()
   /** Rate-limited requests, by the timer that sends them again. */
-  #delayed = new Map<ReturnType<typeof setTimeout>, Ask['onAnswer']>()
+  #delayed = new Map<ReturnType<typeof setTimeout>, PendingRequest['onAnswer']>()
   #lastAbout: unknown
-  #heardAt = 0
+  #receivedAt = 0
   #roundTrip = 0
   #pingEvery = 15_000
   #heartbeat = Number.POSITIVE_INFINITY
@@ -81,7 +81,7 @@ export class Connection {
   /** Connects, unless it does already. */
   open(): void {
     if (this.#transport || this.#retry) return
-    this.#tellAway()
+    this.#reportOffline()
     this.#dial()
   }
 
@@ -122,7 +122,7 @@ export class Connection {
   }
 
   /** False when there is no connection: nothing was sent, and `onAnswer` is not called. */
-  ask<V extends keyof Verbs>(verb: V, body: Verbs[V], onAnswer?: (frame: ServerFrame) => void): boolean {
+  request<V extends keyof Requests>(verb: V, body: Requests[V], onAnswer?: (frame: ServerFrame) => void): boolean {
     if (!this.#isReady) return false
     if (verb === 'about') this.#lastAbout = body
     this.#write(verb, body, frame => {
@@ -132,22 +132,22 @@ export class Connection {
         this.#delayed.delete(timer)
         // An older `about` must not overwrite a newer one.
         if (verb === 'about' && body !== this.#lastAbout) onAnswer?.(frame)
-        else this.ask(verb, body, onAnswer)
+        else this.request(verb, body, onAnswer)
       }, wait)
       this.#delayed.set(timer, onAnswer)
     })
     return true
   }
 
-  #write<V extends keyof Verbs>(verb: V, body: Verbs[V], onAnswer?: (frame: ServerFrame) => void) {
+  #write<V extends keyof Requests>(verb: V, body: Requests[V], onAnswer?: (frame: ServerFrame) => void) {
     const id = this.#nextId++
     this.#asks.set(id, { at: Date.now(), onAnswer })
     this.#transport?.send(encode(id, verb, body))
-    this.#watch ??= setTimeout(() => this.#look(), this.#silence())
+    this.#watch ??= setTimeout(() => this.#checkTimeout(), this.#timeoutMs())
   }
 
   /** Short breaks are worth no word. */
-  #tellAway() {
+  #reportOffline() {
     if (this.#patience) return
     this.#events.onStatus('connecting')
     this.#patience = setTimeout(() => this.#events.onStatus('offline'), isOffline() ? 0 : SILENCE_MS)
@@ -156,43 +156,43 @@ export class Connection {
   #dial() {
     const begun = Date.now()
     let opened = begun
-    this.#heardAt = begun
+    this.#receivedAt = begun
     const transport = this.#connect(this.base, {
       onOpen: () => {
         // Another transport that opens has its own time to answer.
-        opened = this.#heardAt = Date.now()
+        opened = this.#receivedAt = Date.now()
         if (this.#asks.size) return
         this.#write('hello', this.#events.hello(), frame => {
           this.#roundTrip = Date.now() - opened
-          this.#welcome(frame)
+          this.#handleWelcome(frame)
         })
       },
-      onFrame: text => this.#hear(text),
-      onClose: () => this.#lost(),
+      onFrame: text => this.#handleFrame(text),
+      onClose: () => this.#handleDisconnect(),
     })
     this.#transport = transport
     // A network without a way to the node tells nothing at all.
-    this.#watch = setTimeout(() => this.#look(begun), this.#silence())
+    this.#watch = setTimeout(() => this.#checkTimeout(begun), this.#timeoutMs())
   }
 
-  #silence() {
+  #timeoutMs() {
     const wanted = this.#isReady ? 4 * this.#roundTrip : SILENCE_MS * (1 + this.#misses / this.#nodes.length)
     return Math.min(Math.max(SILENCE_MS, wanted), SILENCE_MS_MAX)
   }
 
   /** `since` when the node was to answer, if nothing was asked yet. */
-  #look(since?: number) {
+  #checkTimeout(since?: number) {
     this.#watch = undefined
     const [oldest] = this.#asks.values()
     const awaited = oldest?.at ?? (this.#isReady ? undefined : since)
     if (awaited === undefined) return
-    const left = Math.max(awaited, this.#heardAt) + this.#silence() - Date.now()
-    if (left <= 0) this.#lost()
-    else this.#watch = setTimeout(() => this.#look(since), left)
+    const left = Math.max(awaited, this.#receivedAt) + this.#timeoutMs() - Date.now()
+    if (left <= 0) this.#handleDisconnect()
+    else this.#watch = setTimeout(() => this.#checkTimeout(since), left)
   }
 
-  #hear(text: string) {
-    this.#heardAt = Date.now()
+  #handleFrame(text: string) {
+    this.#receivedAt = Date.now()
     const frame = JSON.parse(text) as ServerFrame
     const ask = this.#asks.get(frame.id ?? -1)
     if (frame.id !== undefined) this.#asks.delete(frame.id)
@@ -200,7 +200,7 @@ export class Connection {
       this.close()
       this.#events.onUnauthorized()
     } else if (frame.drain) {
-      this.#lost(frame.drain.retry_ms * (1 + Math.random()))
+      this.#handleDisconnect(frame.drain.retry_ms * (1 + Math.random()))
     } else if (ask) {
       ask.onAnswer?.(frame)
     } else {
@@ -209,26 +209,26 @@ export class Connection {
     if (this.#isToRestart && this.#isReady) this.restartWhenIdle()
   }
 
-  #welcome({ welcome, error }: ServerFrame) {
-    if (!welcome) return this.#lost(error?.retry_after_ms)
+  #handleWelcome({ welcome, error }: ServerFrame) {
+    if (!welcome) return this.#handleDisconnect(error?.retry_after_ms)
     this.#isReady = true
-    this.#welcomedAt = this.#heardAt
+    this.#welcomedAt = this.#receivedAt
     this.#misses = 0
     clearTimeout(this.#patience)
     this.#patience = undefined
     this.#isPinged = false
     this.#pingEvery = welcome.ping_s * 1000
-    this.#planPing()
+    this.#schedulePing()
     this.#events.onStatus('online')
     this.#events.onWelcome(welcome)
   }
 
-  #planPing() {
-    const wait = Math.min(Math.max(this.#heartbeat, this.#silence()), heartbeatMsMax(this.#pingEvery))
+  #schedulePing() {
+    const wait = Math.min(Math.max(this.#heartbeat, this.#timeoutMs()), heartbeatMsMax(this.#pingEvery))
     clearTimeout(this.#ping)
     this.#ping = setTimeout(() => {
       // What the node pushes does not say that it hears us: only a pong does.
-      if (this.#isPinged) this.#lost()
+      if (this.#isPinged) this.#handleDisconnect()
       else this.#sendPing()
     }, wait)
   }
@@ -243,12 +243,12 @@ export class Connection {
         this.#heartbeat *= 2
         // From here, not from the timer before: browsers slow down chains of timers in hidden tabs to one a minute, and
         // nodes end connections that are silent for 45 s.
-        this.#planPing()
+        this.#schedulePing()
         this.#roundTrip = (this.#roundTrip + Date.now() - asked) / 2
         this.#events.onPush(frame)
       })
     }
-    this.#planPing()
+    this.#schedulePing()
   }
 
   /** Ends the transport and tells everybody who waits. */
@@ -270,7 +270,7 @@ export class Connection {
     }
   }
 
-  #lost(wait?: number) {
+  #handleDisconnect(wait?: number) {
     if (!this.#transport) return
     const now = Date.now()
     const wasGood = this.#isReady && now - this.#welcomedAt > GOOD_AFTER_MS
@@ -279,7 +279,7 @@ export class Connection {
     this.#drop()
     this.#node++
     if (wasGood) this.#pause = PAUSE_MS_MIN
-    this.#tellAway()
+    this.#reportOffline()
     this.#retry = setTimeout(
       () => {
         this.#retry = undefined

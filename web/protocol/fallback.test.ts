@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Connection } from './connection.ts'
 import { Fallback, type TransportName } from './fallback.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
-import { seeded } from './testing/random.ts'
+import { seededRandom } from './testing/random.ts'
 import type { Connect } from './transport.ts'
 
 let cluster: FakeCluster
@@ -14,7 +14,7 @@ let online: number[]
 
 beforeEach(() => {
   vi.useFakeTimers({ now: 1_800_000_000_000 })
-  cluster = new FakeCluster(seeded(1))
+  cluster = new FakeCluster(seededRandom(1))
   tried = []
   online = []
   stored = new Map()
@@ -95,7 +95,7 @@ test('a WebSocket that swallows frames is left within 2 s, and one hello counts'
   const { connection } = begin(['a'], { websocket: all(swallowed), sse: all(works), polling: all(works) })
   await vi.advanceTimersByTimeAsync(2000)
   expect(connection.isReady).toBe(true)
-  expect(cluster.heard.filter(({ hello }) => hello)).toHaveLength(1)
+  expect(cluster.received.filter(({ hello }) => hello)).toHaveLength(1)
   expect(online).toHaveLength(1)
   connection.close()
 })
@@ -199,7 +199,7 @@ test('nothing is stored before the visitor acts, and the next page begins with w
   await vi.advanceTimersByTimeAsync(1000)
   expect(tried).toEqual(['sse a'])
   next.connection.close()
-  next.fallback.forget()
+  next.fallback.clearStored()
   expect(stored.size).toBe(0)
 })
 

@@ -18,7 +18,7 @@ const PROBE_WITHIN_MS = 5000
 const KEY = 'everdesk.transport'
 
 /** The code of the other two comes when it is needed. */
-const late =
+const lazyTransport =
   (name: 'connectEventStream' | 'connectPolling'): Connect =>
   (base, events) => {
     let transport: Transport | undefined
@@ -40,8 +40,8 @@ const late =
 
 const TRANSPORTS: Transports = [
   ['websocket', connectWebSocket],
-  ['sse', late('connectEventStream')],
-  ['polling', late('connectPolling')],
+  ['sse', lazyTransport('connectEventStream')],
+  ['polling', lazyTransport('connectPolling')],
 ]
 
 export interface FallbackEvents {
@@ -77,7 +77,7 @@ export class Fallback {
     const others = this.#transports.filter(each => !isKnown(each))
     const isAlone = known.length > 0 && this.#failures < TRIES_ALONE
     return new Attempt(base, isAlone ? known : [...known, ...others], events, {
-      onWorks: name => this.#works(name, base),
+      onWorks: name => this.#markWorking(name, base),
       onFailed: () => this.#failures++,
       onEnd: () => this.#stopProbe(),
     })
@@ -92,7 +92,7 @@ export class Fallback {
     }
   }
 
-  forget(): void {
+  clearStored(): void {
     try {
       sessionStorage.removeItem(KEY)
     } catch {
@@ -100,16 +100,16 @@ export class Fallback {
     }
   }
 
-  #works(name: TransportName, base: string) {
+  #markWorking(name: TransportName, base: string) {
     if (name !== this.known) this.#probeAfter = PROBE_AFTER_MS
     this.known = name
     this.#failures = 0
     this.store()
-    this.#planProbe(base)
+    this.#scheduleProbe(base)
   }
 
   /** Another network may let the better transports through. The working one goes on meanwhile. */
-  #planProbe(base: string) {
+  #scheduleProbe(base: string) {
     const better = this.#transports.slice(
       0,
       this.#transports.findIndex(([name]) => name === this.known),
@@ -118,13 +118,13 @@ export class Fallback {
     if (!better.length) return
     const probe = setTimeout(async () => {
       for (const [name, connect] of better) {
-        const works = await answers(connect, base)
+        const works = await probeTransport(connect, base)
         if (this.#probe !== probe) return
         if (!works) continue
         this.known = name
         return this.#events.onBetter()
       }
-      this.#planProbe(base)
+      this.#scheduleProbe(base)
     }, this.#probeAfter)
     this.#probe = probe
     this.#probeAfter = Math.min(2 * this.#probeAfter, PROBE_AFTER_MS_MAX)
@@ -137,7 +137,7 @@ export class Fallback {
 }
 
 /** Whether frames come through both ways: a node answers a frame before the hello with an error. */
-function answers(connect: Connect, base: string): Promise<boolean> {
+function probeTransport(connect: Connect, base: string): Promise<boolean> {
   return new Promise(resolve => {
     const end = (works: boolean) => {
       clearTimeout(timer)
@@ -215,7 +215,7 @@ class Attempt implements Transport {
         if (!this.#chosen) this.#choose(name, transport)
         this.#events.onFrame(frame)
       },
-      onClose: () => this.#closed(transport),
+      onClose: () => this.#handleClose(transport),
     })
     this.#tried.set(transport, false)
     this.#next = setTimeout(() => this.#tryNext(), NEXT_AFTER_MS)
@@ -230,7 +230,7 @@ class Attempt implements Transport {
     this.#tells.onWorks(name)
   }
 
-  #closed(transport: Transport) {
+  #handleClose(transport: Transport) {
     this.#tried.delete(transport)
     if (!this.#chosen && this.#left.length) return this.#tryNext()
     if (this.#tried.size) return

@@ -19,7 +19,7 @@ export interface SendBody {
   reopen?: { conversation: number }
 }
 
-export interface Verbs {
+export interface Requests {
   hello: { token: string; device: string; resume?: { session: string; seq: number; watch?: boolean }[] }
   send: SendBody & { session: string; cid: string; n: number }
   history: { session: string; before?: number; after?: number; limit?: number }
@@ -117,6 +117,6 @@ export interface ServerFrame {
 }
 
 /** A frame as it is sent. */
-export function encode<V extends keyof Verbs>(id: number, verb: V, body: Verbs[V]): string {
+export function encode<V extends keyof Requests>(id: number, verb: V, body: Requests[V]): string {
   return JSON.stringify({ id, [verb]: body })
 }

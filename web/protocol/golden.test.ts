@@ -7,8 +7,8 @@ import { Chat } from './chat.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
 import { memoryStore } from './store.ts'
 import { FakeCluster } from './testing/fake-cluster.ts'
-import { seeded } from './testing/random.ts'
-import { timeline } from './timeline.ts'
+import { seededRandom } from './testing/random.ts'
+import { buildTimeline } from './timeline.ts'
 
 const GOLDEN = resolve(import.meta.dirname, '../../proto/golden/client')
 
@@ -50,7 +50,7 @@ afterEach(() => {
 })
 
 test('everything that a visitor can do is said in frames of the golden form', async () => {
-  const cluster = new FakeCluster(seeded(1))
+  const cluster = new FakeCluster(seededRandom(1))
   vi.stubGlobal('fetch', cluster.fetch)
   const store = memoryStore()
   const open = () => new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect, locale: 'en' })
@@ -84,7 +84,7 @@ test('everything that a visitor can do is said in frames of the golden form', as
   await pass()
   chat.dismissCard()
   for (const socket of cluster.sockets)
-    socket.tell({ triggers: { session: session.id, triggers: [{ trigger: 'hello' }] } })
+    socket.push({ triggers: { session: session.id, triggers: [{ trigger: 'hello' }] } })
   await vi.advanceTimersByTimeAsync(20_000)
   chat.stop()
   const reloaded = open()
@@ -93,12 +93,12 @@ test('everything that a visitor can do is said in frames of the golden form', as
   reloaded.stop()
 
   const known = new Set(golden<object>('client-').flatMap(frame => places(frame)))
-  const foreign = cluster.heard.flatMap(frame => places(frame)).filter(place => !known.has(place))
+  const foreign = cluster.received.flatMap(frame => places(frame)).filter(place => !known.has(place))
   expect([...new Set(foreign)]).toEqual([])
-  const verbs = new Set(cluster.heard.flatMap(frame => Object.keys(frame)))
+  const verbs = new Set(cluster.received.flatMap(frame => Object.keys(frame)))
   const own = ['hello', 'send', 'history', 'cursor', 'typing', 'close', 'about', 'visit', 'trigger', 'ping']
   expect([...verbs].sort()).toEqual(['id', ...own].sort())
-  const acts = new Set(cluster.heard.flatMap(({ send }) => Object.keys(send ?? {})))
+  const acts = new Set(cluster.received.flatMap(({ send }) => Object.keys(send ?? {})))
   for (const act of ['reply_to', 'react', 'edit', 'recall', 'rate', 'decline']) expect(acts).toContain(act)
 })
 
@@ -106,7 +106,7 @@ test('every golden event finds its place', () => {
   const events = golden<{ event: SessionEvent }>('server-event-').map(({ event }) => event)
   const shown = Object.fromEntries(
     events.map(event => {
-      const { items, conversations, card } = timeline(timesOf([event]))
+      const { items, conversations, card } = buildTimeline(timesOf([event]))
       return [`${event.kind}${event.attachments ? ' with files' : ''}`, { items, conversations, card }]
     }),
   )
@@ -126,7 +126,7 @@ test('every golden event finds its place', () => {
     ],
   })
   const asked = golden<{ event: SessionEvent }>('server-event-message-choices').map(({ event }) => event)
-  expect(timeline(timesOf(asked)).items).toMatchObject([{ from: 'system', choices: ['S', 'M', 'L'] }])
+  expect(buildTimeline(timesOf(asked)).items).toMatchObject([{ from: 'system', choices: ['S', 'M', 'L'] }])
   expect(shown.assigned?.items).toMatchObject([{ kind: 'joined', agent: { agent: 'a17' } }])
   expect(shown.closed?.items).toMatchObject([{ kind: 'ended' }])
   expect(shown.invited?.card).toMatchObject({ kind: 'invitation', text: 'May I help?' })
@@ -136,7 +136,7 @@ test('every golden event finds its place', () => {
 test('what changes a message is shown in its place', () => {
   const of = (kind: string) => golden<{ event: SessionEvent }>(`server-event-${kind}`)[0]?.event as SessionEvent
   const message = golden<{ event: SessionEvent }>('server-event-message.json')[0]?.event as SessionEvent
-  const after = (...kinds: string[]) => timeline(timesOf([message, ...kinds.map(of)])).items[0]
+  const after = (...kinds: string[]) => buildTimeline(timesOf([message, ...kinds.map(of)])).items[0]
   expect(after('edited')).toMatchObject({ text: 'good morning', isEdited: true })
   expect(after('reaction')).toMatchObject({ reactions: [{ emoji: '👍', isMine: false, isTheirs: true }] })
   expect(after('edited', 'recalled')).toMatchObject({ text: '', isRecalled: true })

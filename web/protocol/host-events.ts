@@ -2,9 +2,9 @@
 import type { Events } from '../npm/index.d.ts'
 import type { Chat } from './chat.ts'
 
-type Tell = <E extends keyof Events>(event: E, detail: Events[E]) => void
+type Emit = <E extends keyof Events>(event: E, detail: Events[E]) => void
 
-export function reportEvents(chat: Chat, tell: Tell): void {
+export function reportEvents(chat: Chat, tell: Emit): void {
   let before = chat.state
   chat.subscribe(state => {
     const { site, unread, queue, refused } = state

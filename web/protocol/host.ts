@@ -1,7 +1,7 @@
 // The panel's side of the talk with the page that it is on: what the page wants goes to the chat, what happens in the chat
 // is told to the page. The page's side is loader/.
 
-import { type Early, HELLO, type ToLoader, type ToPanel } from '../loader/messages.ts'
+import { type EarlyStart, HELLO, type ToLoader, type ToPanel } from '../loader/messages.ts'
 import type { BootOptions } from '../npm/index.d.ts'
 import { Chat } from './chat.ts'
 import { reportEvents } from './host-events.ts'
@@ -29,7 +29,7 @@ export interface HostActions {
   /** Shows the panel's document as a card of this height in CSS pixels above the bubble; null takes it away. Does nothing while the panel is open. */
   showCard(height: number | null): void
   /** What the bubble is called for those who cannot see it. */
-  nameBubble(open: string, close: string): void
+  setBubbleLabels(open: string, close: string): void
 }
 
 /**
@@ -38,25 +38,25 @@ export interface HostActions {
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
   // On a page of its own the panel is open: `/widget/?site=demo`.
-  if (parent === window) return begin({}, null)
-  let early: Early | undefined
+  if (parent === window) return startChat({}, null)
+  let early: EarlyStart | undefined
   const port = await new Promise<MessagePort>(resolve => {
     addEventListener('message', ({ data, source, ports: [port] }) => {
       if (source !== parent) return
       if (data === HELLO && port) resolve(port)
-      else if (Array.isArray(data) && data[0] === HELLO) early = data as Early
+      else if (Array.isArray(data) && data[0] === HELLO) early = data as EarlyStart
     })
   })
   const hello = () => port.postMessage(['hello'] satisfies ToLoader)
   if (early) {
-    const begun = begin(early[1], port, early[2])
+    const begun = startChat(early[1], port, early[2])
     hello()
     return begun
   }
   // Loaders of earlier releases tell it when they are asked.
   return new Promise(resolve => {
     port.onmessage = ({ data }: MessageEvent<ToPanel>) => {
-      if (data[0] === 'start') resolve(begin(data[1], port))
+      if (data[0] === 'start') resolve(startChat(data[1], port))
     }
     hello()
   })
@@ -66,29 +66,29 @@ export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> 
  * The node decides from the address which pages may frame the widget, so only the address can name the site.
  * Returns '', which no site has, unless it names exactly one.
  */
-function siteInAddress(): string {
+function siteFromUrl(): string {
   const [site, ...others] = new URLSearchParams(location.search).getAll('site')
   if (site === undefined) return parent === window ? 'demo' : ''
   return others.length > 0 ? '' : site
 }
 
-function begin(
+function startChat(
   options: Omit<BootOptions, 'site'>,
   port: MessagePort | null,
   hasPendingLogout = false,
 ): { chat: Chat; host: Host } {
   const { nodes, storage, proactive, facts, team, identity } = options
-  const site = siteInAddress()
-  const onLogoutFinished = hasPendingLogout ? () => host.tell('logged out') : undefined
+  const site = siteFromUrl()
+  const onLogoutFinished = hasPendingLogout ? () => host.post('logged out') : undefined
   const locale = options.locale || navigator.language
   const base = new URL('..', location.href).href
   const chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto' })
   if (facts) chat.about(facts)
   if (team) chat.setTeam(team)
-  reportEvents(chat, (event, detail) => host.tell(...(['event', event, detail] as ToLoader)))
+  reportEvents(chat, (event, detail) => host.post(...(['event', event, detail] as ToLoader)))
   void chat.start()
-  if (identity) host.hear(['identify', identity])
+  if (identity) host.handleCommand(['identify', identity])
   return { chat, host }
 }
 
@@ -108,34 +108,34 @@ class Host extends Observable<HostState> implements HostActions {
     this.#chat = chat
     this.#port = port
     this.state = { view: port ? 'closed' : 'open', isFullScreen: !port, locale, theme, prefill: null }
-    if (port) port.onmessage = ({ data }) => this.hear(data)
+    if (port) port.onmessage = ({ data }) => this.handleCommand(data)
     let told = ''
     const tellLook = () => {
       const { color, corner } = chat.state.site.appearance
-      if (chat.state.site.isLoaded && told !== `${color}${corner}`) this.tell('look', { color, corner })
+      if (chat.state.site.isLoaded && told !== `${color}${corner}`) this.post('look', { color, corner })
       told = `${color}${corner}`
     }
     chat.subscribe(tellLook)
   }
 
-  tell(...message: ToLoader): void {
+  post(...message: ToLoader): void {
     this.#port?.postMessage(message)
   }
 
   close(): void {
-    this.tell('close')
+    this.post('close')
   }
 
   open(): void {
-    this.tell('open')
+    this.post('open')
   }
 
   showCard(height: number | null): void {
-    this.tell('card', height)
+    this.post('card', height)
   }
 
-  nameBubble(open: string, close: string): void {
-    this.tell('look', { labels: [open, close] })
+  setBubbleLabels(open: string, close: string): void {
+    this.post('look', { labels: [open, close] })
   }
 
   #set(change: Partial<HostState>) {
@@ -144,7 +144,7 @@ class Host extends Observable<HostState> implements HostActions {
   }
 
   /** Does what the page says. */
-  hear([name, ...details]: ToPanel): void {
+  handleCommand([name, ...details]: ToPanel): void {
     const command = this.#commands[name as keyof Commands] as ((...details: unknown[]) => void) | undefined
     command?.(...details)
   }
@@ -165,18 +165,18 @@ class Host extends Observable<HostState> implements HostActions {
     label: label => this.#chat.about({ label }),
     update: ({ facts, team, locale, theme, identity }) => {
       // First, so that the facts belong to the new visitor.
-      if (identity) this.hear(['identify', identity])
+      if (identity) this.handleCommand(['identify', identity])
       if (facts) this.#chat.about(facts)
       if (team !== undefined) this.#chat.setTeam(team)
-      if (locale) this.hear(['setLocale', locale])
-      if (theme) this.hear(['setTheme', theme])
+      if (locale) this.handleCommand(['setLocale', locale])
+      if (theme) this.handleCommand(['setTheme', theme])
     },
     identify: identity => {
-      this.#chat.identify(identity).catch(() => this.tell('event', 'error', { reason: 'identity_refused' }))
+      this.#chat.identify(identity).catch(() => this.post('event', 'error', { reason: 'identity_refused' }))
     },
     shutdown: () => {
       // This device has forgotten the visitor in any case, also when no node is there to hear it.
-      const done = () => this.tell('gone')
+      const done = () => this.post('gone')
       this.#chat.logout().then(done, done)
     },
   }

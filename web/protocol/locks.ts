@@ -4,7 +4,7 @@
 const manager = () => globalThis.navigator?.locks
 
 /** Holds the name for as long as this page lives. False: another page does. */
-export function hold(name: string): Promise<boolean> {
+export function holdLock(name: string): Promise<boolean> {
   return new Promise(resolve => {
     const held = manager()?.request(`everdesk.${name}`, { ifAvailable: true }, lock => {
       resolve(lock !== null)
@@ -16,7 +16,7 @@ export function hold(name: string): Promise<boolean> {
 }
 
 /** Runs the action when no other page runs one of this name. */
-export async function alone<T>(name: string, action: () => Promise<T>): Promise<T> {
+export async function withLock<T>(name: string, action: () => Promise<T>): Promise<T> {
   let isBegun = false
   const run = () => {
     isBegun = true

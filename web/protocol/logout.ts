@@ -1,25 +1,29 @@
 // Removes a visitor from this device. Every step can be repeated, so a later page can finish an interrupted logout.
-import { ask } from './api.ts'
-import { type Account, keyOf, type Unsent } from './outbox.ts'
+import { requestAnyNode } from './api.ts'
+import { type Account, keyOf, type OutboxEntry } from './outbox.ts'
 import type { Store } from './store.ts'
 
 /** What the device stores for each site, apart from unsent messages. */
 const STORED = ['account', 'earlier', 'about', 'visit', 'begun', 'draft']
 
 /** Deletes the visitor's stored data, and revokes the stored token and `token`. `revoked` resolves when the node has answered or cannot be reached. */
-export async function forgetVisitor(
+export async function clearVisitor(
   store: Store,
   nodes: readonly string[],
   site: string,
   token?: string,
 ): Promise<{ revoked: Promise<unknown> }> {
   const account = await store.get<Account>(['account', site]).catch(() => undefined)
-  const unsent = await store.list<Unsent>(['unsent', site]).catch(() => [])
+  const unsent = await store.list<OutboxEntry>(['unsent', site]).catch(() => [])
   // The requests start before the token is deleted, and outlive the page.
   const requests = [...new Set([token, account?.token])].map(
     each =>
       each &&
-      ask(nodes, 'visitors/logout', { method: 'POST', headers: { Authorization: `Bearer ${each}` }, keepalive: true }),
+      requestAnyNode(nodes, 'visitors/logout', {
+        method: 'POST',
+        headers: { Authorization: `Bearer ${each}` },
+        keepalive: true,
+      }),
   )
   const revoked = Promise.allSettled(requests)
   const keys = [...STORED.map(name => [name, site]), ...unsent.map(entry => keyOf(site, entry))]

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { heartbeatMsMax, onDisturbance } from './network.ts'
+import { heartbeatMsMax, onNetworkChange } from './network.ts'
 
 let page: EventTarget & { hidden: boolean }
 let connection: EventTarget & { type?: string }
@@ -23,7 +23,7 @@ afterEach(() => {
 
 test('a machine that slept is noticed by its clock, and a hidden page is not taken for one', () => {
   const onSlept = vi.fn()
-  const stop = onDisturbance(onSlept)
+  const stop = onNetworkChange(onSlept)
   vi.advanceTimersByTime(60_000)
   expect(onSlept).not.toHaveBeenCalled()
   vi.setSystemTime(Date.now() + 600_000)
@@ -38,7 +38,7 @@ test('a machine that slept is noticed by its clock, and a hidden page is not tak
 
 test('a change of the network is told at once', () => {
   const onChange = vi.fn()
-  const stop = onDisturbance(onChange)
+  const stop = onNetworkChange(onChange)
   connection.dispatchEvent(new Event('change'))
   dispatchEvent(new Event('offline'))
   expect(onChange.mock.calls).toEqual([[0], [0]])

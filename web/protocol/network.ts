@@ -26,7 +26,7 @@ export function heartbeatMsMax(wanted_ms: number): number {
 }
 
 /** Calls `listener` when connections may have died without a word: the network changed, or the machine slept for so long. */
-export function onDisturbance(listener: (slept_ms: number) => void): () => void {
+export function onNetworkChange(listener: (slept_ms: number) => void): () => void {
   if (typeof document === 'undefined') return () => {}
   let looked = Date.now()
   const look = () => {

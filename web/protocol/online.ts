@@ -1,18 +1,18 @@
 // Who the visitor is, and everything that talks with a node for them. Pages load it behind their first screen, which does
 // not need it.
-import { Refused, retryAfterMs } from './api.ts'
+import { ApiError, retryAfterMs } from './api.ts'
 import { Connection } from './connection.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
-import { alone } from './locks.ts'
-import { forgetVisitor } from './logout.ts'
-import { onDisturbance } from './network.ts'
-import type { Account, Outbox, Unsent } from './outbox.ts'
+import { withLock } from './locks.ts'
+import { clearVisitor } from './logout.ts'
+import { onNetworkChange } from './network.ts'
+import type { Account, Outbox, OutboxEntry } from './outbox.ts'
 import { Profile } from './profile.ts'
-import { type Ask, Session } from './session.ts'
+import { type SendRequest, Session } from './session.ts'
 import type { Agent, ChatState, Identity } from './state.ts'
 import type { Store } from './store.ts'
-import { type Earlier, eventOf, timeline } from './timeline.ts'
+import { buildTimeline, eventOf, type MergedHistory } from './timeline.ts'
 import type { Connect } from './transport.ts'
 import { Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
@@ -21,16 +21,16 @@ const AGAIN_MS = 2000
 const LONG_WAIT_MS = 10_000
 const SENT_LOOK_MS = 100
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
-const pauseAfter = async (error: unknown) =>
-  (error instanceof Refused && retryAfterMs(await error.problem())) || AGAIN_MS
+const retryDelayMs = async (error: unknown) =>
+  (error instanceof ApiError && retryAfterMs(await error.problem())) || AGAIN_MS
 
 /** A node with a full disk or storage quota returns `overloaded` and a long wait. A short wait is a passing peak. */
 async function isLongOverload(error: unknown): Promise<boolean> {
-  const problem = error instanceof Refused ? await error.problem() : {}
+  const problem = error instanceof ApiError ? await error.problem() : {}
   return problem.error?.code === 'overloaded' && (retryAfterMs(problem) ?? 0) >= LONG_WAIT_MS
 }
 
-export interface OnlineParts {
+export interface OnlineOptions {
   nodes: readonly string[]
   site: string
   store: Store
@@ -52,7 +52,7 @@ export class Online {
   status: ChatState['connection'] = 'idle'
   refused: ChatState['refused'] = null
   account: Account | null = null
-  #parts: OnlineParts
+  #options: OnlineOptions
   #events: OnlineEvents
   #api: VisitorApi
   #fallback: Fallback
@@ -60,8 +60,8 @@ export class Online {
   #stopNetwork = () => {}
   #identity: Identity | undefined
   #ready: Promise<void> | null = null
-  #meeting: Promise<void> | null = null
-  #again: ReturnType<typeof setTimeout> | undefined
+  #pendingVisitor: Promise<void> | null = null
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
   #isEnding = false
   #isUnavailable = false
   /** The last `identify` call, until it settles. Never rejects. */
@@ -69,61 +69,61 @@ export class Online {
   /** Counts logouts. An answer to a request from before a logout must not log the visitor in again. */
   #logouts = 0
   #askedFirst = 0
-  #earlier: Earlier | undefined
+  #earlier: MergedHistory | undefined
   #rating: { score: number; comment?: string } | null = null
 
-  constructor(parts: OnlineParts, events: OnlineEvents) {
+  constructor(parts: OnlineOptions, events: OnlineEvents) {
     const { nodes, site, store, outbox, storage } = parts
-    this.#parts = parts
+    this.#options = parts
     this.#events = events
     this.#api = new VisitorApi(nodes, site)
     this.#fallback = new Fallback({
-      mayStore: () => this.profile.isKept && storage !== 'memory',
+      mayStore: () => this.profile.isPersistent && storage !== 'memory',
       onBetter: () => this.#connection.restartWhenIdle(),
     })
     this.#connection = new Connection(nodes, parts.connect ?? this.#fallback.connect, {
       hello: () => {
-        const { device, who } = outbox.speaker
+        const { device, who } = outbox.sender
         const resume = who?.session === this.session?.id ? this.#heads() : []
         return { token: who?.token ?? '', device, ...(resume.length && { resume }) }
       },
       heads: () => this.#heads(),
-      onWelcome: ({ sessions }) => this.#welcome(sessions),
-      onPush: frame => this.#hear(frame),
-      onUnauthorized: () => void this.#disown(),
+      onWelcome: ({ sessions }) => this.#handleWelcome(sessions),
+      onPush: frame => this.#handleFrame(frame),
+      onUnauthorized: () => void this.#handleUnauthorized(),
       onStatus: status => this.#setStatus(status),
     })
-    this.profile = new Profile(store, site, this.ask)
+    this.profile = new Profile(store, site, this.request)
     const target = () => this.account && { base: this.#connection.base, token: this.account.token }
     this.uploads = new Uploads(target, events.onChange)
   }
 
   /** Goes on as the visitor whom the device knows, and with what other pages left unsent. */
   async start(): Promise<void> {
-    this.#stopNetwork = onDisturbance(slept_ms => this.#connection.wake(slept_ms))
+    this.#stopNetwork = onNetworkChange(slept_ms => this.#connection.wake(slept_ms))
     this.#ready = this.#resume()
     await this.#ready
-    if (this.#parts.outbox.unsent.length) this.act()
+    if (this.#options.outbox.unsent.length) this.activate()
   }
 
   async #resume(): Promise<void> {
-    const { store, site, outbox } = this.#parts
+    const { store, site, outbox } = this.#options
     const [account, earlier] = await Promise.all([
-      this.#kept(),
-      store.get<Earlier>(['earlier', site]).catch(() => undefined),
+      this.#loadAccount(),
+      store.get<MergedHistory>(['earlier', site]).catch(() => undefined),
       this.profile.load(),
       outbox.adopt(),
     ])
     this.#earlier = earlier
     if (!account) return
-    this.profile.isKept = true
-    await this.#become(account)
+    this.profile.isPersistent = true
+    await this.#setAccount(account)
   }
 
   stop(): void {
     this.#ready = null
     this.#stopNetwork()
-    clearTimeout(this.#again)
+    clearTimeout(this.#retryTimer)
     this.profile.triggers.stop()
     this.session?.stop()
     this.#connection.close()
@@ -133,15 +133,16 @@ export class Online {
   wake(): void {
     this.#connection.wake()
     this.uploads.wake()
-    void this.#parts.outbox.adopt()
+    void this.#options.outbox.adopt()
     // Another tab may have made the visitor meanwhile, or said who they are.
     const logouts = this.#logouts
-    void this.#kept().then(account => {
-      if (logouts === this.#logouts && account && account.session !== this.account?.session) void this.#become(account)
+    void this.#loadAccount().then(account => {
+      if (logouts === this.#logouts && account && account.session !== this.account?.session)
+        void this.#setAccount(account)
     })
   }
 
-  ask: Ask = (verb, body, onAnswer) => this.#connection.ask(verb, body, onAnswer)
+  request: SendRequest = (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer)
 
   /** Connects anew, because somebody else is to speak, or to be told what is missing. */
   restart(): void {
@@ -151,42 +152,42 @@ export class Online {
   // --- who the visitor is
 
   /** The visitor does something: from now on there has to be one, and the device keeps who it is. */
-  act(): void {
-    if (!this.profile.isKept) {
-      this.profile.isKept = true
-      this.profile.keep()
+  activate(): void {
+    if (!this.profile.isPersistent) {
+      this.profile.isPersistent = true
+      this.profile.save()
       this.#fallback.store()
-      if (this.account) void this.#keep(this.account)
+      if (this.account) void this.#saveAccount(this.account)
     }
-    void this.meet()
+    void this.ensureVisitor()
   }
 
   /** Sees to it that there is a visitor. */
-  meet(): Promise<void> {
-    this.#meeting ??= this.#find().finally(() => {
-      this.#meeting = null
+  ensureVisitor(): Promise<void> {
+    this.#pendingVisitor ??= this.#findOrCreateVisitor().finally(() => {
+      this.#pendingVisitor = null
     })
-    return this.#meeting
+    return this.#pendingVisitor
   }
 
   /** Another tab's visitor, or a new one. */
-  async #find(): Promise<void> {
+  async #findOrCreateVisitor(): Promise<void> {
     const logouts = this.#logouts
     await this.#ready
     if (!this.#ready || this.account || logouts !== this.#logouts) return
-    clearTimeout(this.#again)
+    clearTimeout(this.#retryTimer)
     this.#setStatus('connecting')
     try {
       // Two tabs with their first messages are one visitor.
-      await alone(`account.${this.#parts.site}`, async () => {
-        const account = (await this.#kept()) ?? (await this.#api.visitor(this.#identity))
-        if (logouts === this.#logouts) await this.#become(account)
+      await withLock(`account.${this.#options.site}`, async () => {
+        const account = (await this.#loadAccount()) ?? (await this.#api.visitor(this.#identity))
+        if (logouts === this.#logouts) await this.#setAccount(account)
       })
     } catch (error) {
-      const isFinal = error instanceof Refused && !error.isTemporary
+      const isFinal = error instanceof ApiError && !error.isTemporary
       this.#isUnavailable = await isLongOverload(error)
       if (isFinal) this.refused = error.status === 404 ? 'no_site' : 'identity_required'
-      else this.#again = setTimeout(() => this.meet(), await pauseAfter(error))
+      else this.#retryTimer = setTimeout(() => this.ensureVisitor(), await retryDelayMs(error))
       this.#setStatus(isFinal ? 'idle' : 'offline')
     }
   }
@@ -208,7 +209,7 @@ export class Online {
       try {
         await previous
         await this.#ready
-        await this.#meeting
+        await this.#pendingVisitor
         releaseIfSameUser()
         if (logouts === this.#logouts) await this.#switchUser(identity, user)
       } finally {
@@ -227,43 +228,48 @@ export class Online {
     if (user && user === this.account?.user) return
     const logouts = this.#logouts
     // What was written until now belongs to the session that is merged: behind that it would open a talk of its own there.
-    while (this.#ready && this.account && this.#parts.outbox.unsent.length) await sleep(SENT_LOOK_MS)
+    while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(SENT_LOOK_MS)
     const { log, theirRead = 0 } = this.session ?? {}
-    const { isMerged, ...account } = await this.#prove(identity)
+    const { isMerged, ...account } = await this.#verifyIdentity(identity)
     if (logouts !== this.#logouts) return
-    void this.#keepEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
+    void this.#saveEarlier(isMerged && log ? { events: log.events, theirRead } : undefined)
     this.#identity = identity
-    this.profile.isKept = true
-    await this.#become({ ...account, user })
+    this.profile.isPersistent = true
+    await this.#setAccount({ ...account, user })
   }
 
   /** Asks until a node has judged the proof. */
-  async #prove(identity: Identity): Promise<Account & { isMerged: boolean }> {
+  async #verifyIdentity(identity: Identity): Promise<Account & { isMerged: boolean }> {
     for (;;) {
       try {
         return await this.#api.visitor(identity, this.account?.token)
       } catch (error) {
-        if (!(error instanceof Refused && error.isTemporary) || !this.#ready) throw error
-        await sleep(await pauseAfter(error))
+        if (!(error instanceof ApiError && error.isTemporary) || !this.#ready) throw error
+        await sleep(await retryDelayMs(error))
       }
     }
   }
 
   /** If this replaces a verified visitor, their facts are removed from the profile. */
-  async #become(account: Account): Promise<void> {
+  async #setAccount(account: Account): Promise<void> {
     if (this.#ready === null) return
     if (this.account?.user && account.session !== this.account.session) this.profile.replaceVisitor()
     if (account.session !== this.session?.id) {
       this.session?.stop()
       const { onChange, onLive } = this.#events
-      this.session = new Session(account.session, { ask: this.ask, onChange, onLive, onGap: () => this.restart() })
+      this.session = new Session(account.session, {
+        request: this.request,
+        onChange,
+        onLive,
+        onGap: () => this.restart(),
+      })
     }
     this.account = account
     this.refused = null
     this.#isUnavailable = false
     // Before anything is sent: the same visitor has to send it again after a reload.
-    if (this.profile.isKept) await this.#keep(account)
-    if (this.account === account) await this.#parts.outbox.identify(account)
+    if (this.profile.isPersistent) await this.#saveAccount(account)
+    if (this.account === account) await this.#options.outbox.identify(account)
     if (this.#ready === null || this.account !== account) return
     this.restart()
     this.#connection.open()
@@ -272,39 +278,39 @@ export class Online {
   }
 
   /** The token that just spoke is good no longer: the visitor has logged out, or was erased. */
-  async #disown(): Promise<void> {
-    const { outbox } = this.#parts
-    const isOurs = outbox.speaker.who?.token === this.account?.token
-    outbox.disown()
+  async #handleUnauthorized(): Promise<void> {
+    const { outbox } = this.#options
+    const isOurs = outbox.sender.who?.token === this.account?.token
+    outbox.dropSender()
     if (!isOurs) return this.#connection.open()
     this.profile.replaceVisitor()
-    await this.#forget()
-    if (outbox.unsent.length) await this.meet()
+    await this.#clearAccount()
+    if (outbox.unsent.length) await this.ensureVisitor()
   }
 
   async logout(): Promise<void> {
-    const { store, nodes, site, outbox } = this.#parts
+    const { store, nodes, site, outbox } = this.#options
     this.#logouts++
     await this.#ready
     const token = this.account?.token
-    clearTimeout(this.#again)
+    clearTimeout(this.#retryTimer)
     outbox.clear()
     this.profile.clear()
-    this.#fallback.forget()
-    const [{ revoked }] = await Promise.all([forgetVisitor(store, nodes, site, token), this.#forget()])
+    this.#fallback.clearStored()
+    const [{ revoked }] = await Promise.all([clearVisitor(store, nodes, site, token), this.#clearAccount()])
     await revoked
   }
 
-  async #forget(): Promise<void> {
+  async #clearAccount(): Promise<void> {
     const token = this.account?.token
     this.#connection.close()
     this.session?.stop()
     this.session = this.account = null
-    await this.#keepEarlier(undefined)
+    await this.#saveEarlier(undefined)
     this.#identity = undefined
     this.#isUnavailable = false
     this.#setStatus('idle')
-    if ((await this.#kept())?.token === token) await this.#keep(undefined)
+    if ((await this.#loadAccount())?.token === token) await this.#saveAccount(undefined)
   }
 
   // --- what the visitor does
@@ -319,18 +325,18 @@ export class Online {
 
   end(): void {
     this.#isEnding = true
-    this.goOn()
+    this.runDeferred()
   }
 
   rate(score: number, comment?: string): void {
     this.#rating = { score, ...(comment && { comment }) }
-    this.goOn()
+    this.runDeferred()
   }
 
   /** What has to wait until everything sent is acked, or until it is known which conversation it is. */
-  goOn(): void {
+  runDeferred(): void {
     const { session } = this
-    const { outbox } = this.#parts
+    const { outbox } = this.#options
     if (!session) return
     this.#gateTriggers()
     if (this.#isEnding && !outbox.unsent.length) {
@@ -346,16 +352,16 @@ export class Online {
       return
     }
     // Conversations are counted from the session's first event on.
-    const conversation = this.#read(id => ({ agent: id, name: null, picture: null })).count
+    const conversation = this.#buildTimeline(id => ({ agent: id, name: null, picture: null })).count
     const rate = { conversation, ...this.#rating }
     this.#rating = null
     outbox.add({ rate })
   }
 
   /** The part of the state that comes of the session. */
-  draw(agentOf: (id: string) => Agent) {
+  computeState(agentOf: (id: string) => Agent) {
     const { session, account, status, refused } = this
-    const { count: _, ...shown } = this.#read(agentOf)
+    const { count: _, ...shown } = this.#buildTimeline(agentOf)
     const conversation = shown.conversations.at(-1) ?? null
     return {
       ...shown,
@@ -374,10 +380,10 @@ export class Online {
     }
   }
 
-  #read(agentOf: (id: string) => Agent) {
+  #buildTimeline(agentOf: (id: string) => Agent) {
     const { session } = this
-    const { unsent, failed } = this.#parts.outbox
-    return timeline({
+    const { unsent, failed } = this.#options.outbox
+    return buildTimeline({
       earlier: this.#earlier,
       events: session?.log.events ?? [],
       unsent,
@@ -393,21 +399,21 @@ export class Online {
 
   // --- the node and the device
 
-  acked({ body, cid, files }: Unsent, ack: NonNullable<ServerFrame['ack']>): void {
-    this.#hear({ event: eventOf(body, { ...ack, cid }, files) })
+  handleAck({ body, cid, files }: OutboxEntry, ack: NonNullable<ServerFrame['ack']>): void {
+    this.#handleFrame({ event: eventOf(body, { ...ack, cid }, files) })
   }
 
-  #hear(frame: ServerFrame) {
+  #handleFrame(frame: ServerFrame) {
     const { event, triggers } = frame
     if (triggers) {
       this.profile.triggers.set(triggers)
       this.#gateTriggers()
-    } else if (!event) this.session?.hear(frame)
+    } else if (!event) this.session?.handleFrame(frame)
     else {
       // Who is erased is erased under both names.
-      if (event.kind === 'erased') void this.#keepEarlier(undefined)
+      if (event.kind === 'erased') void this.#saveEarlier(undefined)
       if (event.session === this.session?.id) this.session.push(event)
-      if (event.cid) this.#parts.outbox.settle(event.cid)
+      if (event.cid) this.#options.outbox.settle(event.cid)
     }
   }
 
@@ -428,14 +434,14 @@ export class Online {
     return log?.cursor === undefined ? [] : [{ session: id, seq: log.cursor }]
   }
 
-  #welcome(sessions: readonly { session: string; head: number }[]) {
+  #handleWelcome(sessions: readonly { session: string; head: number }[]) {
     this.#askedFirst = 0
     const ours = sessions.find(({ session }) => session === this.session?.id)
     if (ours) {
-      this.profile.welcome(ours.session)
-      this.session?.welcome(ours.head)
+      this.profile.handleWelcome(ours.session)
+      this.session?.handleWelcome(ours.head)
     }
-    this.#parts.outbox.restart()
+    this.#options.outbox.restart()
   }
 
   #setStatus(status: ChatState['connection']) {
@@ -443,18 +449,18 @@ export class Online {
     this.#events.onChange()
   }
 
-  async #keepEarlier(earlier: Earlier | undefined): Promise<void> {
+  async #saveEarlier(earlier: MergedHistory | undefined): Promise<void> {
     this.#earlier = earlier
-    await this.#parts.store.write([[['earlier', this.#parts.site], earlier]]).catch(() => {})
+    await this.#options.store.write([[['earlier', this.#options.site], earlier]]).catch(() => {})
   }
 
   /** A device that does not give it has not kept it. */
-  #kept(): Promise<Account | undefined> {
-    return this.#parts.store.get<Account>(['account', this.#parts.site]).catch(() => undefined)
+  #loadAccount(): Promise<Account | undefined> {
+    return this.#options.store.get<Account>(['account', this.#options.site]).catch(() => undefined)
   }
 
-  #keep(account: Account | undefined): Promise<void> {
-    return this.#parts.store.write([[['account', this.#parts.site], account]]).catch(() => {})
+  #saveAccount(account: Account | undefined): Promise<void> {
+    return this.#options.store.write([[['account', this.#options.site], account]]).catch(() => {})
   }
 }
 

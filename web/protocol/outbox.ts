@@ -4,8 +4,15 @@
 // - a device numbers its sends 1, 2, 3, ..., and each number has one `cid` and one text for ever;
 // - a page draws a new device each time, and never gives out numbers of another one. What a closed tab left is sent under
 //   that tab's own device, so it does no harm when two tabs do it, or when the device forgot the last of it.
-import { DISCONNECTED, type SendBody, type ServerFrame, type Verbs, type WireError, type WireFile } from './frames.ts'
-import { hold } from './locks.ts'
+import {
+  DISCONNECTED,
+  type Requests,
+  type SendBody,
+  type ServerFrame,
+  type WireError,
+  type WireFile,
+} from './frames.ts'
+import { holdLock } from './locks.ts'
 import type { Key, Store } from './store.ts'
 
 /** As whom something is sent. */
@@ -17,7 +24,7 @@ export interface Account {
   user?: string
 }
 
-export interface Unsent {
+export interface OutboxEntry {
   device: string
   n: number
   cid: string
@@ -36,17 +43,17 @@ interface Lane {
   device: string
   who: Account | null
   n: number
-  unsent: Unsent[]
+  unsent: OutboxEntry[]
 }
 
 type Ack = NonNullable<ServerFrame['ack']>
 
 export interface OutboxEvents {
   /** Asks the node; false when there is no connection. */
-  ask(body: Verbs['send'], onAnswer: (frame: ServerFrame) => void): boolean
-  onAck(entry: Unsent, ack: Ack): void
+  request(body: Requests['send'], onAnswer: (frame: ServerFrame) => void): boolean
+  onAck(entry: OutboxEntry, ack: Ack): void
   onChange(): void
-  /** Somebody else is to speak on the connection: see `speaker`. */
+  /** Somebody else is to speak on the connection: see `sender`. */
   onSpeaker(): void
 }
 
@@ -55,20 +62,20 @@ const UNACKED_MAX = 64
 const RETRY = new Set(['cid_gap', 'overloaded', 'unavailable', 'rate_limited', 'internal', DISCONNECTED.code])
 const PAUSE_MS_MAX = 5000
 
-export const random = (bytes: number) =>
+export const randomId = (bytes: number) =>
   Array.from(crypto.getRandomValues(new Uint8Array(bytes)), byte => byte.toString(16).padStart(2, '0')).join('')
 
 export class Outbox {
   /** Refused for good, until the visitor has them off the screen. */
-  failed: Unsent[] = []
+  failed: OutboxEntry[] = []
   #store: Store
   #site: string
   #events: OutboxEvents
   /** What others left comes first: it is older. The last one is this page's own. */
   #lanes: Lane[]
   /** The attempt at which an entry is on its way, on this connection. */
-  #sent = new Map<Unsent, number>()
-  #tried = new WeakSet<Unsent>()
+  #sent = new Map<OutboxEntry, number>()
+  #tried = new WeakSet<OutboxEntry>()
   #attempts = 0
   #strikes = 0
   #pause: ReturnType<typeof setTimeout> | undefined
@@ -81,11 +88,11 @@ export class Outbox {
   }
 
   /** Under which device, and as whom, the connection is to speak. */
-  get speaker(): { device: string; who: Account | null } {
+  get sender(): { device: string; who: Account | null } {
     return this.#lane
   }
 
-  get unsent(): readonly Unsent[] {
+  get unsent(): readonly OutboxEntry[] {
     return this.#lanes.flatMap(lane => lane.unsent)
   }
 
@@ -100,13 +107,13 @@ export class Outbox {
   /** Takes over what pages left that are gone. */
   async adopt(): Promise<void> {
     const speaker = this.#lane
-    const found = await this.#store.list<Unsent>(['unsent', this.#site]).catch(() => [])
+    const found = await this.#store.list<OutboxEntry>(['unsent', this.#site]).catch(() => [])
     const devices = new Set(found.map(entry => entry.device))
     for (const { device } of this.#lanes) devices.delete(device)
     for (const device of devices) {
-      if (!(await hold(device))) continue
+      if (!(await holdLock(device))) continue
       // Read again: its page may have gone on until the lock was free.
-      const left = await this.#store.list<Unsent>(['unsent', this.#site, device]).catch(() => [])
+      const left = await this.#store.list<OutboxEntry>(['unsent', this.#site, device]).catch(() => [])
       const lane: Lane = { device, who: left[0]?.who ?? null, n: left.at(-1)?.n ?? 0, unsent: [] }
       for (const entry of left) (entry.failure ? this.failed : lane.unsent).push(entry)
       if (lane.unsent.length) this.#lanes.splice(-1, 0, lane)
@@ -132,10 +139,17 @@ export class Outbox {
     for (const entry of lane.unsent) entry.who = who
   }
 
-  add(body: SendBody, files?: readonly WireFile[]): Unsent {
+  add(body: SendBody, files?: readonly WireFile[]): OutboxEntry {
     const lane = this.#own
-    if (lane.n === 0) void hold(lane.device)
-    const entry: Unsent = { device: lane.device, n: ++lane.n, cid: random(12), body, at: Date.now(), who: lane.who }
+    if (lane.n === 0) void holdLock(lane.device)
+    const entry: OutboxEntry = {
+      device: lane.device,
+      n: ++lane.n,
+      cid: randomId(12),
+      body,
+      at: Date.now(),
+      who: lane.who,
+    }
     if (files?.length) entry.files = files
     lane.unsent.push(entry)
     void this.#save([entry])
@@ -144,10 +158,10 @@ export class Outbox {
     return entry
   }
 
-  discard(cid: string): Unsent | undefined {
+  discard(cid: string): OutboxEntry | undefined {
     const entry = this.failed.find(each => each.cid === cid)
     this.failed = this.failed.filter(each => each !== entry)
-    if (entry) void this.#forget(entry)
+    if (entry) void this.#deleteStored(entry)
     this.#events.onChange()
     return entry
   }
@@ -156,17 +170,17 @@ export class Outbox {
    * The speaker's token is good no longer. What may have been taken under it is not sent as somebody else; what never
    * was on its way waits for the next visitor.
    */
-  disown(): void {
+  dropSender(): void {
     const lane = this.#lane
-    const isFresh = (entry: Unsent) => lane === this.#own && !this.#tried.has(entry)
-    for (const entry of lane.unsent.filter(each => !isFresh(each))) this.#refuse(entry, 'refused')
+    const isFresh = (entry: OutboxEntry) => lane === this.#own && !this.#tried.has(entry)
+    for (const entry of lane.unsent.filter(each => !isFresh(each))) this.#markFailed(entry, 'refused')
     if (lane === this.#own) this.#claim(lane, null)
     void this.#save(lane.unsent)
   }
 
   /** Forgets everything, sent or not. */
   clear(): void {
-    for (const entry of [...this.unsent, ...this.failed]) void this.#forget(entry)
+    for (const entry of [...this.unsent, ...this.failed]) void this.#deleteStored(entry)
     this.failed = []
     this.#lanes = [newLane(null)]
     this.#events.onChange()
@@ -191,8 +205,8 @@ export class Outbox {
       if (this.#sent.has(entry)) continue
       const attempt = ++this.#attempts
       const { cid, n, body } = entry
-      const isAsked = this.#events.ask({ session: who.session, cid, n, ...body }, frame => {
-        if (this.#sent.get(entry) === attempt) this.#answered(entry, frame)
+      const isAsked = this.#events.request({ session: who.session, cid, n, ...body }, frame => {
+        if (this.#sent.get(entry) === attempt) this.#handleResponse(entry, frame)
       })
       if (!isAsked) return
       this.#sent.set(entry, attempt)
@@ -203,38 +217,38 @@ export class Outbox {
   /** The node has it: an event with this `cid` is as good as the ack that was lost. */
   settle(cid: string): void {
     const entry = this.unsent.find(each => each.cid === cid)
-    if (entry) this.#take(entry)
+    if (entry) this.#dequeue(entry)
   }
 
-  #answered(entry: Unsent, { ack, error }: ServerFrame) {
+  #handleResponse(entry: OutboxEntry, { ack, error }: ServerFrame) {
     if (ack) {
       this.#strikes = 0
       this.#events.onAck(entry, ack)
-      this.#take(entry)
+      this.#dequeue(entry)
     } else if (error && RETRY.has(error.code)) {
-      this.#putOff(entry, error)
+      this.#retryLater(entry, error)
     } else {
-      this.#refuse(entry, error?.code === 'too_large' ? 'too_long' : 'refused')
+      this.#markFailed(entry, error?.code === 'too_large' ? 'too_long' : 'refused')
     }
   }
 
-  #refuse(entry: Unsent, failure: NonNullable<Unsent['failure']>) {
+  #markFailed(entry: OutboxEntry, failure: NonNullable<OutboxEntry['failure']>) {
     // What was done beside writing is shown as undone: nobody has a text to save.
     if ((entry.body.text ?? entry.body.note) !== undefined) {
       entry.failure = failure
       this.failed = [...this.failed, entry]
       void this.#save([entry])
     }
-    this.#take(entry)
+    this.#dequeue(entry)
   }
 
   /** Takes an entry out of its lane, and lets the next lane speak when that was the last one. */
-  #take(entry: Unsent) {
+  #dequeue(entry: OutboxEntry) {
     const lane = this.#lanes.find(each => each.unsent.includes(entry))
     if (!lane) return
     lane.unsent = lane.unsent.filter(each => each !== entry)
     this.#sent.delete(entry)
-    if (!entry.failure) void this.#forget(entry)
+    if (!entry.failure) void this.#deleteStored(entry)
     this.#events.onChange()
     if (lane.unsent.length || lane === this.#own) return this.flush()
     const isSpeaker = lane === this.#lane
@@ -242,7 +256,7 @@ export class Outbox {
     if (isSpeaker) this.#events.onSpeaker()
   }
 
-  #putOff(entry: Unsent, error: WireError) {
+  #retryLater(entry: OutboxEntry, error: WireError) {
     if (error.code === DISCONNECTED.code) return this.#sent.delete(entry)
     const { unsent } = this.#lane
     // Behind one that was put off all are gaps. They go again in their order.
@@ -266,21 +280,21 @@ export class Outbox {
     const old = lane.unsent
     Object.assign(lane, { device: newLane(null).device, n: old.length })
     lane.unsent = old.map((entry, i) => ({ ...entry, device: lane.device, n: i + 1 }))
-    void hold(lane.device)
+    void holdLock(lane.device)
     void this.#write([...old.map(entry => [keyOf(this.#site, entry), undefined] as const), ...this.#rows(lane.unsent)])
     this.#events.onChange()
     this.#events.onSpeaker()
   }
 
-  #rows(entries: readonly Unsent[]) {
+  #rows(entries: readonly OutboxEntry[]) {
     return entries.map(entry => [keyOf(this.#site, entry), entry] as const)
   }
 
-  #save(entries: readonly Unsent[]) {
+  #save(entries: readonly OutboxEntry[]) {
     return this.#write(this.#rows(entries))
   }
 
-  #forget(entry: Unsent) {
+  #deleteStored(entry: OutboxEntry) {
     return this.#write([[keyOf(this.#site, entry), undefined]])
   }
 
@@ -290,5 +304,5 @@ export class Outbox {
   }
 }
 
-const newLane = (who: Account | null): Lane => ({ device: `d-${random(8)}`, who, n: 0, unsent: [] })
-export const keyOf = (site: string, { device, n }: Unsent): Key => ['unsent', site, device, n]
+const newLane = (who: Account | null): Lane => ({ device: `d-${randomId(8)}`, who, n: 0, unsent: [] })
+export const keyOf = (site: string, { device, n }: OutboxEntry): Key => ['unsent', site, device, n]

@@ -1,6 +1,6 @@
 // What the page says of its visitor: facts, the team they chose, and the pages they see. Nodes hear it again on every new
 // connection.
-import type { Ask } from './session.ts'
+import type { SendRequest } from './session.ts'
 import type { Facts } from './state.ts'
 import type { Store } from './store.ts'
 import { nextPage, type Page, Triggers, type Visit } from './visit.ts'
@@ -10,7 +10,7 @@ const NAME_BYTES_MAX = 64
 const VALUE_BYTES_MAX = 1024
 
 /** As nodes take them: pages say all kinds of things, and one fault would keep out every fact. The newest stay. */
-function clean(facts: Facts): Facts {
+function sanitizeFacts(facts: Facts): Facts {
   const bytes = new TextEncoder()
   const isText = (text: string, bytes_max: number) => {
     const { length } = bytes.encode(text)
@@ -28,7 +28,7 @@ interface About {
 }
 
 /** The newest conversation that this device began, and the team that was chosen by then. */
-interface Begun {
+interface StartedConversation {
   key: string
   team: string
 }
@@ -41,24 +41,24 @@ export interface HeldFacts {
 export class Profile {
   readonly triggers: Triggers
   /** Whether the device may keep it: only once the visitor has acted. */
-  isKept = false
+  isPersistent = false
   #store: Store
   #site: string
-  #ask: Ask
+  #request: SendRequest
   #session: string | null = null
   #about: About = { facts: {} }
   /** The facts that this page set before its first `identify`; null after that call. */
   #earlyFacts: Facts | null = {}
   #held: HeldFacts | null = null
-  #begun: Begun | undefined
+  #begun: StartedConversation | undefined
   /** Nodes know something of it, so they must hear that there is nothing any more. */
-  #isTold = false
+  #hasSentAbout = false
   #visit: Visit | undefined
 
-  constructor(store: Store, site: string, ask: Ask) {
+  constructor(store: Store, site: string, ask: SendRequest) {
     this.#store = store
     this.#site = site
-    this.#ask = ask
+    this.#request = ask
     this.triggers = new Triggers(ask)
   }
 
@@ -67,7 +67,7 @@ export class Profile {
     const [about, visit, begun] = await Promise.all([
       this.#store.get<About>(['about', this.#site]).catch(() => undefined),
       this.#store.get<Visit>(['visit', this.#site]).catch(() => undefined),
-      this.#store.get<Begun>(['begun', this.#site]).catch(() => undefined),
+      this.#store.get<StartedConversation>(['begun', this.#site]).catch(() => undefined),
     ])
     this.#begun ??= begun
     this.#about = { ...about, ...this.#about, facts: { ...about?.facts, ...this.#about.facts } }
@@ -76,39 +76,39 @@ export class Profile {
   }
 
   /** To be said before the first message: it counts from the next conversation on. */
-  welcome(session: string): void {
+  handleWelcome(session: string): void {
     this.#session = session
-    this.#sayAbout()
-    this.#sayVisit()
+    this.#sendAbout()
+    this.#sendVisit()
   }
 
-  about(facts: Facts): void {
+  setFacts(facts: Facts): void {
     // The language describes the page, not the user, so it is never held.
     const { language, ...personal } = facts
-    this.#earlyFacts &&= clean({ ...this.#earlyFacts, ...personal })
+    this.#earlyFacts &&= sanitizeFacts({ ...this.#earlyFacts, ...personal })
     if (!this.#held) {
       this.#addFacts(facts)
       return
     }
-    this.#held.facts = clean({ ...this.#held.facts, ...personal })
+    this.#held.facts = sanitizeFacts({ ...this.#held.facts, ...personal })
     if (language) this.#addFacts({ language })
   }
 
   #addFacts(facts: Facts) {
-    this.#about = { ...this.#about, facts: clean({ ...this.#about.facts, ...facts }) }
-    this.#sayAbout()
+    this.#about = { ...this.#about, facts: sanitizeFacts({ ...this.#about.facts, ...facts }) }
+    this.#sendAbout()
   }
 
   setTeam(team: string | null): void {
     this.#about = { facts: this.#about.facts, ...(team && { team }) }
-    this.#sayAbout()
+    this.#sendAbout()
   }
 
   /** A message with this key opened a conversation. It stays with its team when another one is chosen for the next. */
-  begin(key: string): void {
+  startConversation(key: string): void {
     const { team } = this.#about
     this.#begun = team ? { key, team } : undefined
-    this.keep()
+    this.save()
   }
 
   teamOf(key: string): string | null {
@@ -117,12 +117,12 @@ export class Profile {
 
   visit(page: Page): void {
     this.#visit = nextPage(this.#visit, page, Date.now())
-    this.#sayVisit()
+    this.#sendVisit()
   }
 
   /** Writes down what was said until now. */
-  keep(): void {
-    if (!this.isKept) return
+  save(): void {
+    if (!this.isPersistent) return
     const rows = [
       [['about', this.#site], this.#hasAbout ? this.#about : undefined],
       [['visit', this.#site], this.#visit],
@@ -160,7 +160,7 @@ export class Profile {
     this.#earlyFacts &&= {}
     this.#visit &&= { ...this.#visit, trail: this.#visit.trail.slice(-1) }
     this.#session = null
-    this.keep()
+    this.save()
   }
 
   clear(): void {
@@ -169,27 +169,27 @@ export class Profile {
     this.#about = { facts: {} }
     this.#visit = this.#begun = undefined
     this.#session = null
-    this.#isTold = false
-    this.keep()
-    this.isKept = false
+    this.#hasSentAbout = false
+    this.save()
+    this.isPersistent = false
   }
 
-  #sayAbout() {
-    this.keep()
-    if (!this.#session || !(this.#hasAbout || this.#isTold)) return
-    this.#isTold = true
-    this.#ask('about', { session: this.#session, ...this.#about })
+  #sendAbout() {
+    this.save()
+    if (!this.#session || !(this.#hasAbout || this.#hasSentAbout)) return
+    this.#hasSentAbout = true
+    this.#request('about', { session: this.#session, ...this.#about })
   }
 
   get #hasAbout() {
     return this.#about.team !== undefined || Object.keys(this.#about.facts).length > 0
   }
 
-  #sayVisit() {
+  #sendVisit() {
     if (!this.#visit) return
-    this.keep()
-    this.triggers.turn(this.#visit)
+    this.save()
+    this.triggers.setVisit(this.#visit)
     const { trail, referrer, visits } = this.#visit
-    if (this.#session) this.#ask('visit', { session: this.#session, trail, referrer, visits })
+    if (this.#session) this.#request('visit', { session: this.#session, trail, referrer, visits })
   }
 }

@@ -2,7 +2,7 @@
  * `next`, but made of the parts of `previous` that are the same: so a screen draws only what changed. What has a `key` is
  * compared with what had it before, wherever that stood.
  */
-export function reuse<T>(previous: unknown, next: T): T {
+export function reuseUnchanged<T>(previous: unknown, next: T): T {
   if (previous === next || !next || typeof next !== 'object' || !previous || typeof previous !== 'object') return next
   const before = previous as Record<string, unknown>
   const after = next as Record<string, unknown>
@@ -11,7 +11,7 @@ export function reuse<T>(previous: unknown, next: T): T {
   let isSame = names.length === Object.keys(before).length
   for (const name of names) {
     const part = after[name] as { key?: unknown } | undefined
-    after[name] = reuse((keyed && part?.key && keyed.get(part.key)) || before[name], part)
+    after[name] = reuseUnchanged((keyed && part?.key && keyed.get(part.key)) || before[name], part)
     isSame &&= after[name] === before[name]
   }
   return isSame ? (previous as T) : next

@@ -1,8 +1,8 @@
 // What this page knows of the visitor's session, and the talk with the node about it: events and history, who has read how
 // far, who writes, the place in the queue, and the end of the conversation.
-import type { ServerFrame, SessionEvent, Verbs } from './frames.ts'
+import type { Requests, ServerFrame, SessionEvent } from './frames.ts'
 import { EventLog } from './log.ts'
-import type { QueuePlace } from './state.ts'
+import type { QueueStatus } from './state.ts'
 
 const HISTORY_PAGE = 100
 const TYPING_LAPSES_MS = 6000
@@ -11,10 +11,14 @@ const TELL_CURSOR_AFTER_MS = 200
 /** What a pong announced and no push brought by then is missing. */
 const MISSING_AFTER_MS = 2000
 
-export type Ask = <V extends keyof Verbs>(verb: V, body: Verbs[V], onAnswer?: (frame: ServerFrame) => void) => boolean
+export type SendRequest = <V extends keyof Requests>(
+  verb: V,
+  body: Requests[V],
+  onAnswer?: (frame: ServerFrame) => void,
+) => boolean
 
 export interface SessionEvents {
-  ask: Ask
+  request: SendRequest
   onChange(): void
   /** It happened now, and not before this page was there. */
   onLive(event: SessionEvent): void
@@ -28,7 +32,7 @@ export class Session {
   /** How far the agent has read, and the visitor; null: not known yet. */
   theirRead = 0
   myRead: number | null = null
-  queue: QueuePlace | null = null
+  queue: QueueStatus | null = null
   /** The id of the agent who is writing. */
   typing: string | null = null
   isAgentOnline: boolean | null = null
@@ -38,8 +42,8 @@ export class Session {
   #events: SessionEvents
   #seen: number | null = null
   #liveFrom: number | undefined
-  #lapse: ReturnType<typeof setTimeout> | undefined
-  #telling: ReturnType<typeof setTimeout> | undefined
+  #typingTimer: ReturnType<typeof setTimeout> | undefined
+  #cursorTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(id: string, events: SessionEvents) {
     this.id = id
@@ -47,7 +51,7 @@ export class Session {
   }
 
   /** A new connection follows the session, whose newest event is `head`. */
-  welcome(head: number): void {
+  handleWelcome(head: number): void {
     this.#liveFrom ??= head
     if (head === 0 && this.log.cursor === undefined) {
       this.log.cursor = 0
@@ -55,8 +59,8 @@ export class Session {
     }
     if (head === 0) this.hasHistory = true
     if (!this.hasHistory) void this.load()
-    this.#tellCursor()
-    this.#sayEnd()
+    this.#sendCursor()
+    this.#sendEnd()
   }
 
   push(event: SessionEvent): void {
@@ -65,13 +69,13 @@ export class Session {
     const isNew = event.seq > (this.log.cursor ?? 0)
     const isWhole = this.log.push(event)
     if (!isWhole) this.#events.onGap()
-    else if (isNew) this.#tellCursor()
+    else if (isNew) this.#sendCursor()
     this.#events.onChange()
     if (isNew && event.seq > (this.#liveFrom ?? event.seq)) this.#events.onLive(event)
   }
 
   /** Everything else that nodes say of a session. */
-  hear({ cursor, typing, presence, place, pong }: ServerFrame): void {
+  handleFrame({ cursor, typing, presence, place, pong }: ServerFrame): void {
     for (const { session, head } of pong?.heads ?? []) if (session === this.id) this.#expect(head)
     if ((cursor ?? typing ?? presence ?? place)?.session !== this.id) return
     if (cursor?.from.kind === 'visitor') this.myRead = Math.max(this.myRead ?? 0, cursor.read ?? 0)
@@ -83,10 +87,10 @@ export class Session {
   }
 
   /** The visitor has seen the events up to `cursor`. Default: all of them. */
-  read(cursor = this.log.cursor): void {
+  markRead(cursor = this.log.cursor): void {
     if (!cursor || cursor <= (this.myRead ?? 0)) return
     this.myRead = cursor
-    this.#tellCursor()
+    this.#sendCursor()
     this.#events.onChange()
   }
 
@@ -98,13 +102,13 @@ export class Session {
     this.#events.onChange()
     const { history } = await new Promise<ServerFrame>(resolve => {
       const page = { session: this.id, limit: HISTORY_PAGE, ...(before && { before }) }
-      if (!this.#events.ask('history', page, resolve)) resolve({})
+      if (!this.#events.request('history', page, resolve)) resolve({})
     })
     this.isLoading = false
     if (history) {
       this.hasHistory = true
       this.log.addHistory(history.events)
-      this.#tellCursor()
+      this.#sendCursor()
     }
     this.#events.onChange()
   }
@@ -112,20 +116,20 @@ export class Session {
   /** Ends the conversation that the visitor has before them. What they sent until now has been acked. */
   end(): void {
     this.#seen = this.log.cursor ?? 0
-    this.#sayEnd()
+    this.#sendEnd()
   }
 
   /** Goes on until a node has heard it: with the same `seen` it never ends a later conversation. */
-  #sayEnd() {
+  #sendEnd() {
     if (this.#seen === null) return
-    this.#events.ask('close', { session: this.id, seen: this.#seen }, ({ error }) => {
+    this.#events.request('close', { session: this.id, seen: this.#seen }, ({ error }) => {
       if (!error?.retry_after_ms && error?.code !== 'disconnected') this.#seen = null
     })
   }
 
   stop(): void {
-    clearTimeout(this.#lapse)
-    clearTimeout(this.#telling)
+    clearTimeout(this.#typingTimer)
+    clearTimeout(this.#cursorTimer)
   }
 
   #expect(head: number) {
@@ -136,21 +140,21 @@ export class Session {
     }, MISSING_AFTER_MS)
   }
 
-  #tellCursor() {
-    this.#telling ??= setTimeout(() => {
-      this.#telling = undefined
+  #sendCursor() {
+    this.#cursorTimer ??= setTimeout(() => {
+      this.#cursorTimer = undefined
       const received = this.log.cursor
       if (!received) return
       const read = this.myRead === null ? {} : { read: this.myRead }
-      this.#events.ask('cursor', { session: this.id, received, ...read }, frame => this.hear(frame))
+      this.#events.request('cursor', { session: this.id, received, ...read }, frame => this.handleFrame(frame))
     }, TELL_CURSOR_AFTER_MS)
   }
 
   #setTyping(agent: string | null) {
-    clearTimeout(this.#lapse)
+    clearTimeout(this.#typingTimer)
     this.typing = agent
     if (agent === null) return
-    this.#lapse = setTimeout(() => {
+    this.#typingTimer = setTimeout(() => {
       this.typing = null
       this.#events.onChange()
     }, TYPING_LAPSES_MS)

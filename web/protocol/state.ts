@@ -26,7 +26,7 @@ export interface ChatState {
   /** The newest, open or not. Null before the first message. */
   conversation: Conversation | null
   /** The place in the queue, while the conversation waits. */
-  queue: QueuePlace | null
+  queue: QueueStatus | null
   /** The agent who is writing just now. */
   typing: Agent | null
   /** Whether the conversation's agent has a console open. Null: not known. */
@@ -189,7 +189,7 @@ export interface Conversation {
   rating: { score: number; comment: string } | null
 }
 
-export interface QueuePlace {
+export interface QueueStatus {
   /** 1 is next, 0: an agent is being asked. */
   position: number
   waitMs: number | null

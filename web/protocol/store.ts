@@ -39,7 +39,7 @@ function compare(a: Key, b: Key): number {
 const TABLE = 'rows'
 const OPEN_WITHIN_MS = 2000
 
-const answer = <T>(request: IDBRequest<T>) =>
+const promisify = <T>(request: IDBRequest<T>) =>
   new Promise<T>((resolve, reject) => {
     request.onsuccess = () => resolve(request.result)
     request.onerror = () => reject(request.error)
@@ -49,7 +49,7 @@ function openDatabase(): Promise<IDBDatabase> {
   const opening = indexedDB.open('everdesk', 1)
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE)
   const late = new Promise<never>((_, reject) => setTimeout(reject, OPEN_WITHIN_MS))
-  return Promise.race([answer(opening), late])
+  return Promise.race([promisify(opening), late])
 }
 
 /** The device's store, or one in memory when there is none or it does not answer. */
@@ -80,12 +80,12 @@ class DeviceStore implements Store {
   }
 
   async get<T>(key: Key): Promise<T | undefined> {
-    return answer((await this.#rows('readonly')).get([...key]))
+    return promisify((await this.#rows('readonly')).get([...key]))
   }
 
   async list<T>(key: Key): Promise<T[]> {
     // A list is behind every number and text.
-    return answer((await this.#rows('readonly')).getAll(IDBKeyRange.bound([...key], [...key, []])))
+    return promisify((await this.#rows('readonly')).getAll(IDBKeyRange.bound([...key], [...key, []])))
   }
 
   async write(entries: readonly (readonly [Key, unknown])[]): Promise<void> {
@@ -102,7 +102,7 @@ class DeviceStore implements Store {
 }
 
 /** A store that can be used at once while it is being opened. */
-export function lateStore(opening: Promise<Store>): Store {
+export function deferredStore(opening: Promise<Store>): Store {
   return {
     get: async key => (await opening).get(key),
     list: async key => (await opening).list(key),

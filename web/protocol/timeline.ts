@@ -1,21 +1,21 @@
 // Turns the events of a session, and what is not sent yet, into what a screen shows. Pure: the same events make the same
 // timeline, in whatever order they came.
 import type { Party, SendBody, SessionEvent, WireFile } from './frames.ts'
-import type { Unsent } from './outbox.ts'
+import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
 
 /** What was said before the visitor said who they are: another session has it, and this page remembers it. */
-export interface Earlier {
+export interface MergedHistory {
   events: readonly SessionEvent[]
   theirRead: number
 }
 
-export interface Facts {
-  earlier?: Earlier
+export interface TimelineInput {
+  earlier?: MergedHistory
   /** In the order of their seqs. */
   events: readonly SessionEvent[]
-  unsent: readonly Unsent[]
-  failed: readonly Unsent[]
+  unsent: readonly OutboxEntry[]
+  failed: readonly OutboxEntry[]
   agentOf(id: string): Agent
   /** The team that the visitor chose for the conversation that begins with this item. */
   teamOf(key: string): string | null
@@ -37,7 +37,7 @@ export interface Timeline {
   count: number
 }
 
-type Open<T> = { -readonly [K in keyof T]: T[K] }
+type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 export function fileInfo(base: string, file: WireFile): FileInfo {
   const { id, name, type, bytes, width, height, thumbnail } = file
@@ -48,27 +48,27 @@ export function fileInfo(base: string, file: WireFile): FileInfo {
   return { id, name, type, bytes, url, image }
 }
 
-export function timeline(facts: Facts): Timeline {
-  return new Reader(facts).read()
+export function buildTimeline(facts: TimelineInput): Timeline {
+  return new TimelineBuilder(facts).build()
 }
 
 /** Reads the events once, in their order. */
-class Reader {
-  #facts: Facts
+class TimelineBuilder {
+  #facts: TimelineInput
   #items: TimelineItem[] = []
-  #messages = new Map<number, Open<MessageItem>>()
-  #conversations: Open<Conversation>[] = []
+  #messages = new Map<number, Mutable<MessageItem>>()
+  #conversations: Mutable<Conversation>[] = []
   #card: Card | null = null
   #count = 0
   #unread = 0
   #hasUnreadAnswer = false
   #firstUnread: number | null = null
 
-  constructor(facts: Facts) {
+  constructor(facts: TimelineInput) {
     this.#facts = facts
   }
 
-  read(): Timeline {
+  build(): Timeline {
     if (this.#facts.earlier) this.#readEarlier(this.#facts.earlier)
     for (const event of this.#facts.events) this.#add(event)
     const { unsent, failed } = this.#facts
@@ -85,7 +85,7 @@ class Reader {
   }
 
   /** Merging closes the conversation there and goes on with it here, as one. */
-  #readEarlier({ events, theirRead }: Earlier) {
+  #readEarlier({ events, theirRead }: MergedHistory) {
     const facts = this.#facts
     this.#facts = { ...facts, theirRead, myRead: null }
     const last = events.at(-1)
@@ -107,7 +107,7 @@ class Reader {
     this.#facts = facts
   }
 
-  get #last(): Open<Conversation> | undefined {
+  get #last(): Mutable<Conversation> | undefined {
     return this.#conversations.at(-1)
   }
 
@@ -159,7 +159,7 @@ class Reader {
     const { seq, ts, text = '', attachments = [], cid } = event
     const from = event.from?.kind ?? 'system'
     const isMine = from === 'visitor'
-    const item: Open<MessageItem> = {
+    const item: Mutable<MessageItem> = {
       kind: 'message',
       key: (isMine && cid) || `s${seq}`,
       seq,
@@ -178,20 +178,20 @@ class Reader {
     }
     this.#messages.set(seq, item)
     this.#items.push(item)
-    this.#say(item)
+    this.#recordMessage(item)
     if (isMine) this.#card = null
     else if (this.#countUnread(seq)) this.#hasUnreadAnswer = true
   }
 
   /** Keeps the conversation's last words; a visitor's message opens one when none is open. */
-  #say({ key, from, at, text, files }: MessageItem) {
-    if (from === 'visitor') this.#open(key, at)
+  #recordMessage({ key, from, at, text, files }: MessageItem) {
+    if (from === 'visitor') this.#ensureOpen(key, at)
     const last = this.#last
     if (last) Object.assign(last, { lastAt: at, lastText: text || (files[0]?.name ?? '') })
   }
 
   /** Sees to it that there is an open conversation: a message opens one, and so does merging. */
-  #open(key: string, at: number): Open<Conversation> {
+  #ensureOpen(key: string, at: number): Mutable<Conversation> {
     let last = this.#last
     if (!last || last.state === 'ended') {
       const team = this.#facts.teamOf(key)
@@ -214,7 +214,7 @@ class Reader {
   }
 
   #join(agent: Agent, head: { key: string; seq: number; at: number }) {
-    const last = this.#open(head.key, head.at)
+    const last = this.#ensureOpen(head.key, head.at)
     const isNew = last.state !== 'open' || last.agent?.agent !== agent.agent
     if (isNew) this.#items.push({ ...head, kind: 'joined', agent })
     Object.assign(last, { agent, state: 'open' })
@@ -232,7 +232,7 @@ class Reader {
     this.#card = { key, kind: agent ? 'invitation' : 'prompt', text, name: agent?.name ?? name, agent }
   }
 
-  #addUnsent({ cid, at, body, files = [], failure }: Unsent) {
+  #addUnsent({ cid, at, body, files = [], failure }: OutboxEntry) {
     if (body.edit || body.recall || body.react || body.rate || body.decline) {
       // What was done beside writing is shown as if it had happened.
       if (!failure) this.#add(eventOf(body, { session: '', seq: 0, ts: at }))
@@ -256,7 +256,7 @@ class Reader {
       failure: failure ?? null,
     }
     this.#items.push(item)
-    this.#say(item)
+    this.#recordMessage(item)
     this.#card = null
   }
 }
@@ -278,7 +278,7 @@ export function eventOf(
   return { ...head, kind: 'message', text, attachments, reply_to }
 }
 
-function react(item: Open<MessageItem>, emoji: string, isMine: boolean, on: boolean) {
+function react(item: Mutable<MessageItem>, emoji: string, isMine: boolean, on: boolean) {
   const whose = isMine ? 'isMine' : 'isTheirs'
   const known = item.reactions.find(reaction => reaction.emoji === emoji) ?? { emoji, isMine: false, isTheirs: false }
   const changed = { ...known, [whose]: on }

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { smallerPhoto } from './smaller-photo.ts'
+import { shrinkPhoto } from './shrink-photo.ts'
 import { FILE_BYTES_MAX, Uploads } from './uploads.ts'
 
-vi.mock('./smaller-photo.ts', () => ({ smallerPhoto: vi.fn() }))
+vi.mock('./shrink-photo.ts', () => ({ shrinkPhoto: vi.fn() }))
 
 /** What went to the node: the name in the address, and the file. */
 let sent: { name: string | null; body: File }[] = []
@@ -26,7 +26,7 @@ function makesLater(): () => void {
   const made = new Promise<File>(done => {
     finish = () => done(small)
   })
-  vi.mocked(smallerPhoto).mockReturnValue(made)
+  vi.mocked(shrinkPhoto).mockReturnValue(made)
   return () => finish()
 }
 
@@ -36,7 +36,7 @@ beforeEach(() => {
 })
 afterEach(() => {
   vi.unstubAllGlobals()
-  vi.mocked(smallerPhoto).mockReset()
+  vi.mocked(shrinkPhoto).mockReset()
 })
 const start = () => new Uploads(() => ({ base: 'https://chat.example/', token: 't' }), vi.fn())
 
@@ -51,7 +51,7 @@ it('a photo above the limit is made smaller, shown as under way meanwhile, and t
 })
 
 it('a photo that the browser cannot make smaller is refused as too large', async () => {
-  vi.mocked(smallerPhoto).mockResolvedValue(null)
+  vi.mocked(shrinkPhoto).mockResolvedValue(null)
   const uploads = start()
   uploads.add('a', photo())
   await vi.waitFor(() => expect(uploads.list).toMatchObject([{ state: 'failed', failure: 'too_large' }]))
@@ -62,9 +62,9 @@ it('a photo that is cancelled while it is made smaller is not sent', async () =>
   const finish = makesLater()
   const uploads = start()
   uploads.add('a', photo())
-  await vi.waitFor(() => expect(smallerPhoto).toHaveBeenCalled())
+  await vi.waitFor(() => expect(shrinkPhoto).toHaveBeenCalled())
   uploads.cancel('a')
-  expect(vi.mocked(smallerPhoto).mock.calls[0]?.[2]()).toBe(false)
+  expect(vi.mocked(shrinkPhoto).mock.calls[0]?.[2]()).toBe(false)
   finish()
   await new Promise(setImmediate)
   expect([uploads.list, sent]).toEqual([[], []])
@@ -78,5 +78,5 @@ it('other files go as they are, or are refused at once', () => {
   uploads.add('c', file('c.gif', 'image/gif', FILE_BYTES_MAX + 1))
   expect(uploads.list.map(({ failure }) => failure)).toEqual([null, 'too_large', 'too_large'])
   expect(sent).toEqual([{ name: 'a.jpg', body: whole }])
-  expect(smallerPhoto).not.toHaveBeenCalled()
+  expect(shrinkPhoto).not.toHaveBeenCalled()
 })

@@ -14,7 +14,7 @@ const FAILURES: Record<number, Upload['failure']> = { 413: 'too_large', 422: 'qu
 
 type Entry = { -readonly [K in keyof Upload]: Upload[K] }
 
-interface Running {
+interface ActiveUpload {
   source: File
   shown: Entry
   sent: WireFile | null
@@ -32,7 +32,7 @@ export interface UploadTarget {
 }
 
 export class Uploads {
-  #running = new Map<string, Running>()
+  #running = new Map<string, ActiveUpload>()
   #target: () => UploadTarget | null
   #onChange: () => void
 
@@ -51,7 +51,7 @@ export class Uploads {
     const state = failure ? 'failed' : 'uploading'
     const shown: Entry = { key, name: file.name, bytes: file.size, progress: 0, state, failure, file: null }
     this.#running.set(key, { source: file, shown, sent: null, request: null, retry: undefined, misses: 0 })
-    if (!failure) this.#begin(key)
+    if (!failure) this.#start(key)
     this.#onChange()
   }
 
@@ -72,10 +72,10 @@ export class Uploads {
 
   /** The visitor or the network is there now. */
   wake(): void {
-    for (const [key, { shown }] of this.#running) if (shown.state === 'waiting') this.#begin(key)
+    for (const [key, { shown }] of this.#running) if (shown.state === 'waiting') this.#start(key)
   }
 
-  #begin(key: string) {
+  #start(key: string) {
     const upload = this.#running.get(key)
     if (!upload) return
     clearTimeout(upload.retry)
@@ -103,28 +103,28 @@ export class Uploads {
   }
 
   /** Goes on with a smaller photo in the place of the one that was chosen. */
-  async #shrink(upload: Running) {
+  async #shrink(upload: ActiveUpload) {
     const { shown, source } = upload
     const isWanted = () => this.#running.get(shown.key) === upload
     shown.state = 'uploading'
-    const code = await import('./smaller-photo.ts').catch(() => null)
-    const photo = await code?.smallerPhoto(source, FILE_BYTES_MAX, isWanted)
+    const code = await import('./shrink-photo.ts').catch(() => null)
+    const photo = await code?.shrinkPhoto(source, FILE_BYTES_MAX, isWanted)
     if (!isWanted()) return
     if (photo) {
       upload.source = photo
       Object.assign(shown, { name: photo.name, bytes: photo.size })
-      this.#begin(shown.key)
+      this.#start(shown.key)
     } else if (!code && (!navigator.onLine || ++upload.misses < MISSES_MAX)) this.#wait(upload)
     else Object.assign(shown, { state: 'failed', failure: 'too_large' })
     this.#onChange()
   }
 
-  #wait(upload: Running, limited_ms?: number) {
+  #wait(upload: ActiveUpload, limited_ms?: number) {
     Object.assign(upload.shown, { state: 'waiting', progress: 0, isLimited: limited_ms !== undefined })
-    upload.retry = setTimeout(() => this.#begin(upload.shown.key), limited_ms ?? RETRY_MS)
+    upload.retry = setTimeout(() => this.#start(upload.shown.key), limited_ms ?? RETRY_MS)
   }
 
-  #end(upload: Running, request: XMLHttpRequest, base: string) {
+  #end(upload: ActiveUpload, request: XMLHttpRequest, base: string) {
     const { shown } = upload
     // A captive portal answers in the node's stead, with a page.
     const isPage = request.getResponseHeader('Content-Type')?.startsWith('text/html')
@@ -134,7 +134,7 @@ export class Uploads {
       upload.sent = JSON.parse(request.responseText) as WireFile
       Object.assign(shown, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
     } else if (status === 429) {
-      this.#wait(upload, pauseIn(request.responseText))
+      this.#wait(upload, retryDelayMs(request.responseText))
     } else if (status === 0 || status === 409 || (status >= 500 && !FAILURES[status])) {
       this.#wait(upload)
     } else {
@@ -143,7 +143,7 @@ export class Uploads {
   }
 }
 
-function pauseIn(body: string): number {
+function retryDelayMs(body: string): number {
   try {
     return retryAfterMs(JSON.parse(body)) ?? RETRY_MS
   } catch {

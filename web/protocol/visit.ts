@@ -1,6 +1,6 @@
 // Where the visitor is on the site, and when its triggers may speak. A page knows the time and how far it was scrolled;
 // everything else the node has looked at.
-import type { ServerFrame, Verbs, VisitedPage, WireTrigger } from './frames.ts'
+import type { Requests, ServerFrame, VisitedPage, WireTrigger } from './frames.ts'
 
 const PAGES_MAX = 20
 const URL_BYTES_MAX = 512
@@ -18,11 +18,11 @@ export interface Visit {
 
 export type Page = { url: string; title: string; referrer?: string }
 
-const isAddress = (url: string | undefined): url is string =>
+const isValidUrl = (url: string | undefined): url is string =>
   url !== undefined && /^https?:/.test(url) && new TextEncoder().encode(url).length <= URL_BYTES_MAX
 
 export function nextPage(visit: Visit | undefined, page: Page, now: number): Visit | undefined {
-  if (!isAddress(page.url)) return visit
+  if (!isValidUrl(page.url)) return visit
   const last = visit?.trail.at(-1)
   const title = [...page.title].slice(0, TITLE_CHARS_MAX).join('')
   if (visit && last && now - last.at < VISIT_ENDS_MS) {
@@ -30,30 +30,34 @@ export function nextPage(visit: Visit | undefined, page: Page, now: number): Vis
     return { ...visit, trail: [...visit.trail, { url: page.url, title, at: now }].slice(-PAGES_MAX) }
   }
   const begun: Visit = { since: now, trail: [{ url: page.url, title, at: now }], visits: (visit?.visits ?? 0) + 1 }
-  if (isAddress(page.referrer)) begun.referrer = page.referrer
+  if (isValidUrl(page.referrer)) begun.referrer = page.referrer
   return begun
 }
 
-type Ask = <V extends keyof Verbs>(verb: V, body: Verbs[V], onAnswer: (frame: ServerFrame) => void) => boolean
+type SendRequest = <V extends keyof Requests>(
+  verb: V,
+  body: Requests[V],
+  onAnswer: (frame: ServerFrame) => void,
+) => boolean
 
 /** Waits for what triggers wait for, and tells the node, one after the other. */
 export class Triggers {
-  #ask: Ask
+  #request: SendRequest
   #waiting: readonly WireTrigger[] = []
   #session = ''
   #pageAt = 0
   #siteAt = 0
   #scroll = 0
-  #isAsking = false
+  #isRequestPending = false
   #isPaused = true
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(ask: Ask) {
-    this.#ask = ask
+  constructor(ask: SendRequest) {
+    this.#request = ask
   }
 
   /** Another page, or the same one on a new connection. */
-  turn({ trail, since }: Visit): void {
+  setVisit({ trail, since }: Visit): void {
     const at = trail.at(-1)?.at ?? 0
     if (at !== this.#pageAt) this.#scroll = 0
     this.#pageAt = at
@@ -63,19 +67,19 @@ export class Triggers {
   set({ session, triggers }: NonNullable<ServerFrame['triggers']>): void {
     this.#session = session
     this.#waiting = triggers
-    this.#look()
+    this.#evaluate()
   }
 
   scrolled(percent: number): void {
     this.#scroll = Math.max(this.#scroll, percent)
-    this.#look()
+    this.#evaluate()
   }
 
   /** No trigger fires while paused, which is the initial state. */
   setPaused(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return
     this.#isPaused = isPaused
-    this.#look()
+    this.#evaluate()
   }
 
   stop(): void {
@@ -83,9 +87,9 @@ export class Triggers {
     clearTimeout(this.#timer)
   }
 
-  #look() {
+  #evaluate() {
     clearTimeout(this.#timer)
-    if (this.#isAsking || this.#isPaused) return
+    if (this.#isRequestPending || this.#isPaused) return
     const waits = this.#waiting.map(({ page_s = 0, site_s = 0, scroll = 0 }) =>
       scroll > this.#scroll
         ? Number.POSITIVE_INFINITY
@@ -95,15 +99,19 @@ export class Triggers {
     const trigger = this.#waiting[ripe]
     if (trigger) {
       this.#waiting = this.#waiting.filter(each => each !== trigger)
-      this.#isAsking = this.#ask('trigger', { session: this.#session, trigger: trigger.trigger }, ({ ok }) => {
-        this.#isAsking = false
-        // It was said, and nothing else is now.
-        if (ok) this.stop()
-        else this.#look()
-      })
+      this.#isRequestPending = this.#request(
+        'trigger',
+        { session: this.#session, trigger: trigger.trigger },
+        ({ ok }) => {
+          this.#isRequestPending = false
+          // It was said, and nothing else is now.
+          if (ok) this.stop()
+          else this.#evaluate()
+        },
+      )
       return
     }
     const next = Math.min(...waits)
-    if (Number.isFinite(next)) this.#timer = setTimeout(() => this.#look(), next)
+    if (Number.isFinite(next)) this.#timer = setTimeout(() => this.#evaluate(), next)
   }
 }

@@ -1,5 +1,5 @@
 // What a visitor asks over HTTP: who they are, and what was said.
-import { ask, Refused } from './api.ts'
+import { ApiError, requestAnyNode } from './api.ts'
 import type { Account } from './outbox.ts'
 import type { Identity } from './state.ts'
 
@@ -22,10 +22,10 @@ export class VisitorApi {
   async visitor(identity?: Identity, was?: string): Promise<Account & { isMerged: boolean }> {
     const body = identity ? { identity, was } : {}
     const path = `sites/${encodeURIComponent(this.#site)}/visitors`
-    const answer = await ask(this.#nodes, path, post(body)).catch(async error => {
+    const answer = await requestAnyNode(this.#nodes, path, post(body)).catch(async error => {
       const altcha = await solveChallengeOf(error)
       if (!altcha) throw error
-      return ask(this.#nodes, path, post({ ...body, altcha }))
+      return requestAnyNode(this.#nodes, path, post({ ...body, altcha }))
     })
     const { visitor, session, token, merged } = await answer.json()
     return { visitor, session, token, isMerged: merged === true }
@@ -33,11 +33,11 @@ export class VisitorApi {
 
   async transcript(token: string, format: 'html' | 'json'): Promise<Blob> {
     const path = `visitors/transcript${format === 'json' ? '?format=json' : ''}`
-    return (await ask(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()
+    return (await requestAnyNode(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()
   }
 
   mailTranscript(token: string): Promise<'sent' | 'no_address' | 'later'> {
-    return ask(this.#nodes, 'visitors/transcript/mail', post({}, token)).then(
+    return requestAnyNode(this.#nodes, 'visitors/transcript/mail', post({}, token)).then(
       () => 'sent' as const,
       error => (error.isTemporary ? 'later' : 'no_address'),
     )
@@ -46,7 +46,7 @@ export class VisitorApi {
 
 /** Null if there is no challenge or it cannot be solved here, as on plain HTTP pages, which lack `crypto.subtle`. */
 async function solveChallengeOf(error: unknown) {
-  const challenge = error instanceof Refused && (await error.problem()).challenge
+  const challenge = error instanceof ApiError && (await error.problem()).challenge
   if (!challenge || !crypto.subtle) return null
   return import('./challenge.ts').then(({ solve }) => solve(challenge)).catch(() => null)
 }

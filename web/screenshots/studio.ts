@@ -17,7 +17,7 @@ import { consoleEn } from '../ui/words/console-en.ts'
 import { consoleZhCN } from '../ui/words/console-zh-CN.ts'
 import { en } from '../ui/words/en.ts'
 import { zhCN } from '../ui/words/zh-CN.ts'
-import { type Language, type Say, speaker } from '../ui/words.ts'
+import { createTranslator, type Language, type Translator } from '../ui/words.ts'
 import { shops } from './shop.ts'
 
 const IMAGES = resolve(import.meta.dirname, '../../docs/images')
@@ -34,7 +34,7 @@ type Scope = Page | Locator | FrameLocator
 
 export class Studio {
   readonly language: Language
-  readonly say: Say<Key>
+  readonly say: Translator<Key>
   readonly shop: typeof shops.en
   readonly cluster: Cluster
   #browser: Browser
@@ -42,7 +42,7 @@ export class Studio {
 
   private constructor(language: Language, cluster: Cluster, browser: Browser) {
     this.language = language
-    this.say = speaker<Key>(WORDS[language], language)
+    this.say = createTranslator<Key>(WORDS[language], language)
     this.shop = shops[language]
     this.cluster = cluster
     this.#browser = browser

@@ -68,7 +68,7 @@ async function buildInto(outDir) {
     const input = { [page.replace('/', '-')]: join(WEB, page, 'index.html') }
     await build({ ...quiet, configFile: join(WEB, 'vite.config.ts'), build: { outDir, rolldownOptions: { input } } })
   }
-  for (const script of ['loader', 'console/notices']) {
+  for (const script of ['loader', 'console/notifications']) {
     await build({ ...quiet, configFile: join(WEB, script, 'vite.config.ts'), build: { outDir } })
   }
   const rows = filesIn(outDir).map(file => row(outDir, file))

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { type Account, lastLogin, login } from '../api/account.ts'
-import { Refused } from '../protocol/api.ts'
+import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from './console-words.ts'
 import { LoginForm } from './login-form.tsx'
 
@@ -35,7 +35,7 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
         login(nodes, site.trim(), name.trim(), password).then(onLogin)
       }
       explain={error => {
-        const key = ERRORS[error instanceof Refused ? error.status : 0] ?? 'in.nobody'
+        const key = ERRORS[error instanceof ApiError ? error.status : 0] ?? 'in.nobody'
         return { text: say(key), fields: key === 'in.wrong' ? FIELDS : [] }
       }}
     >

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import { Icon } from './icon.tsx'
 import { desk } from './icons.ts'
 import { last } from './list.ts'
-import { hrefOf, plainName } from './text.ts'
+import { safeHref, sanitizeName } from './text.ts'
 
 const COLOURS = 6
 
@@ -18,10 +18,10 @@ export function Avatar(props: {
 }) {
   const [broken, setBroken] = useState<string | null>(null)
   const { name, size = 32, id = name ?? '' } = props
-  const picture = hrefOf(props.picture ?? '')
+  const picture = safeHref(props.picture ?? '')
   const isPicture = picture !== null && picture !== broken
   return (
-    <span class={`av s${size} c${colourOf(id)}`} aria-hidden="true">
+    <span class={`av s${size} c${colorOf(id)}`} aria-hidden="true">
       {isPicture && <img src={picture} alt="" onError={() => setBroken(picture)} />}
       {!isPicture && (initials(name ?? '') || <Icon path={desk} size={16} />)}
       {props.isOnline && <span class="dot online" />}
@@ -31,7 +31,7 @@ export function Avatar(props: {
 
 /** Two letters of a Latin name, of its first and last part if it has some; the last character of a Chinese one. */
 export function initials(name: string): string {
-  const parts = plainName(name)
+  const parts = sanitizeName(name)
     .split(/\s+/)
     .flatMap(part => [part.match(/[\p{L}\p{N}]/gu) ?? []])
     .filter(letters => letters.length > 0)
@@ -42,7 +42,7 @@ export function initials(name: string): string {
   return (family ? [first[0], family[0]] : first.slice(0, 2)).join('').toUpperCase()
 }
 
-function colourOf(id: string): number {
+function colorOf(id: string): number {
   let sum = 0
   for (let at = 0; at < id.length; at++) sum = (sum * 31 + id.charCodeAt(at)) % 8191
   return (sum % COLOURS) + 1

@@ -1,9 +1,17 @@
-import { useSay } from './say.ts'
+import { useTranslator } from './translator.ts'
 import type { consoleEn } from './words/console-en.ts'
-import { type Key, type Language, localeOf, type Say, speaker, spoken, type Word } from './words.ts'
+import {
+  createTranslator,
+  type Key,
+  type Language,
+  localeOf,
+  resolveLanguage,
+  type Translator,
+  type Word,
+} from './words.ts'
 
 export type ConsoleKey = Key | keyof typeof consoleEn
-export type ConsoleSay = Say<ConsoleKey>
+export type ConsoleTranslator = Translator<ConsoleKey>
 
 type ConsoleWords = Readonly<Record<ConsoleKey, Word>>
 
@@ -19,10 +27,10 @@ const loaders: Record<Language, () => Promise<ConsoleWords>> = {
   }),
 }
 
-export async function speakConsole(locale: string): Promise<ConsoleSay> {
-  const language = spoken(locale)
-  return speaker(await loaders[language](), language, localeOf(locale, language))
+export async function loadConsoleTranslator(locale: string): Promise<ConsoleTranslator> {
+  const language = resolveLanguage(locale)
+  return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-/** The words of the reader's language. Pages of the console have called `setSay` with what `speakConsole` gave. */
-export const useWords = () => useSay() as ConsoleSay
+/** The words of the reader's language. Pages of the console have called `setTranslator` with what `loadConsoleTranslator` gave. */
+export const useWords = () => useTranslator() as ConsoleTranslator

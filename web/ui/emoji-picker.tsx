@@ -1,6 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks'
 import './emoji.css'
-import { useSay } from './say.ts'
+import { useTranslator } from './translator.ts'
 
 const COLUMNS = 8
 const EMOJI = [
@@ -11,7 +11,7 @@ const EMOJI = [
 
 /** Emoji to put into the text. Arrows move, `Esc` closes. */
 export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => void; onClose: () => void }) {
-  const say = useSay()
+  const say = useTranslator()
   const root = useRef<HTMLFieldSetElement>(null)
   const all = () => [...(root.current?.querySelectorAll<HTMLElement>('button') ?? [])]
   useEffect(() => {

@@ -3,9 +3,9 @@ import type { FileInfo } from '../protocol/state.ts'
 import { file as fileIcon } from './action-icons.ts'
 import './file-view.css'
 import { Icon } from './icon.tsx'
-import { useSay } from './say.ts'
 import { fileKind, fileSize } from './sizes.ts'
-import { hrefOf, plainName } from './text.ts'
+import { safeHref, sanitizeName } from './text.ts'
+import { useTranslator } from './translator.ts'
 
 const WIDTH_MAX = 212
 /** With words below it. */
@@ -14,10 +14,10 @@ const HEIGHT_MAX = 260
 
 /** A file of a message: pictures are shown, everything else is saved. */
 export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: boolean }) {
-  const say = useSay()
+  const say = useTranslator()
   const [isBroken, setBroken] = useState(false)
-  const href = hrefOf(file.url) ?? undefined
-  const name = plainName(file.name)
+  const href = safeHref(file.url) ?? undefined
+  const name = sanitizeName(file.name)
   if (file.image && href && !isBroken) {
     const { width, height, thumbnail } = file.image
     // Its room is kept before it arrives, so that nothing moves while somebody reads.
@@ -25,7 +25,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
     return (
       <a class="picture" href={href} target="_blank" rel="noopener noreferrer">
         <img
-          src={hrefOf(thumbnail) ?? href}
+          src={safeHref(thumbnail) ?? href}
           alt={say('file.image', { name })}
           width={Math.max(48, Math.round(width * scale))}
           height={Math.max(32, Math.round(height * scale))}

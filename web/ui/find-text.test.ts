@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { fits, split } from './find-text.ts'
+import { matchesQuery, splitAtMatch } from './find-text.ts'
 
 const nfd = (text: string) => text.normalize('NFD')
 
@@ -31,7 +31,7 @@ describe('fits', () => {
     ['anything', ''],
     ['anything', ' '],
   ])('%s is found by %s', (text, query) => {
-    expect(fits(text, query)).toBe(true)
+    expect(matchesQuery(text, query)).toBe(true)
   })
 
   it.each([
@@ -45,7 +45,7 @@ describe('fits', () => {
     ['Jose', 'josef'],
     ['Jo se', 'jose'],
   ])('%s is not found by %s, which is something else', (text, query) => {
-    expect(fits(text, query)).toBe(false)
+    expect(matchesQuery(text, query)).toBe(false)
   })
 })
 
@@ -62,11 +62,11 @@ describe('split', () => {
     [nfd('대한민국'), '민', [nfd('대한'), nfd('민'), nfd('국')]],
     ['ｶﾞﾑとﾊﾟﾝ', 'パン', ['ｶﾞﾑと', 'ﾊﾟﾝ', '']],
   ])('%s has %s where people see it', (text, query, parts) => {
-    expect(split(text, query)).toEqual(parts)
+    expect(splitAtMatch(text, query)).toEqual(parts)
   })
 
   it('says that there is nothing to mark', () => {
-    expect(split('José', '')).toBeNull()
-    expect(split('José', 'x')).toBeNull()
+    expect(splitAtMatch('José', '')).toBeNull()
+    expect(splitAtMatch('José', 'x')).toBeNull()
   })
 })

@@ -35,10 +35,10 @@ function foldPiece(piece: string): string {
 const fold = (text: string) => text.replace(PIECES, foldPiece)
 
 /** Whether the text holds what was typed. When nothing was typed, every text does. */
-export const fits = (text: string, query: string) => fold(text).includes(fold(query).trim())
+export const matchesQuery = (text: string, query: string) => fold(text).includes(fold(query).trim())
 
 /** The text before what was typed, what was typed as the text has it, and the text behind; null: it is not there. */
-export function split(text: string, query: string): [before: string, found: string, after: string] | null {
+export function splitAtMatch(text: string, query: string): [before: string, found: string, after: string] | null {
   const sought = fold(query).trim()
   const start = sought ? fold(text).indexOf(sought) : -1
   if (start < 0) return null

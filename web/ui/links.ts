@@ -1,18 +1,18 @@
 // Links and emoji in what people wrote.
-import { hrefOf } from './text.ts'
+import { safeHref } from './text.ts'
 
-export type Piece = { text: string; href?: string }
+export type TextSegment = { text: string; href?: string }
 
 const ADDRESS = /\bhttps?:\/\/[^\s<>"'`\u3000-\u303f\uff00-\uffef\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]+/gi
 const TRAILING = /[.,;:!?*_~)\]}]+$/
 
 /** Finds the links in a text. Only `http` and `https` become one. */
-export function pieces(text: string): Piece[] {
-  const found: Piece[] = []
+export function splitLinks(text: string): TextSegment[] {
+  const found: TextSegment[] = []
   let end = 0
   for (const match of text.matchAll(ADDRESS)) {
     const address = withoutTrailing(match[0])
-    const href = hrefOf(address)
+    const href = safeHref(address)
     if (!href) continue
     if (match.index > end) found.push({ text: text.slice(end, match.index) })
     found.push({ text: address, href })

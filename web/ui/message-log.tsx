@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { down } from './action-icons.ts'
 import { Icon } from './icon.tsx'
 import './message-log.css'
-import { useSay } from './say.ts'
+import { useTranslator } from './translator.ts'
 import type { useScroll } from './use-scroll.ts'
 
 interface MessageLogProps {
@@ -19,7 +19,7 @@ interface MessageLogProps {
 
 /** The scrolling frame around the messages of a conversation. */
 export function MessageLog({ scroll, isLoading, status, jumpLabel, children }: MessageLogProps) {
-  const say = useSay()
+  const say = useTranslator()
   return (
     <div class="log-frame">
       <div

@@ -1,8 +1,8 @@
 // How people are called on the screen.
 
 import type { Person } from '../api/types.ts'
-import type { ConsoleSay } from './console-words.ts'
-import { plainName, shorten } from './text.ts'
+import type { ConsoleTranslator } from './console-words.ts'
+import { sanitizeName, truncate } from './text.ts'
 
 const NAME_CHARS_MAX = 80
 
@@ -10,9 +10,9 @@ const NAME_CHARS_MAX = 80
 export function visitorName(
   line: { session: string; name: string | null } | undefined,
   session: string,
-  say: ConsoleSay,
+  say: ConsoleTranslator,
 ) {
-  const name = shorten(plainName(line?.name ?? ''), NAME_CHARS_MAX)
+  const name = truncate(sanitizeName(line?.name ?? ''), NAME_CHARS_MAX)
   return name || say('con.visitor', { id: session.slice(0, 4).toUpperCase() })
 }
 
@@ -20,4 +20,4 @@ export function visitorName(
 export const shortName = (name: string) => (/\p{Script=Han}/u.test(name) ? name : (name.split(/\s+/)[0] ?? name))
 
 export const personName = (people: readonly Person[], agent: string | null) =>
-  shorten(plainName(people.find(each => each.agent === agent)?.name ?? agent ?? ''), NAME_CHARS_MAX)
+  truncate(sanitizeName(people.find(each => each.agent === agent)?.name ?? agent ?? ''), NAME_CHARS_MAX)

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { Found } from './found.tsx'
+import { Highlight } from './highlight.tsx'
 import { Icon } from './icon.tsx'
 import { Modal } from './modal.tsx'
 
@@ -101,7 +101,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
               >
                 {option.face ?? <Icon path={option.icon ?? ''} size={16} />}
                 <span class="cut" dir="auto">
-                  <Found text={option.text} query={query} />
+                  <Highlight text={option.text} query={query} />
                 </span>
                 {option.hint && <span class="option-hint">{option.hint}</span>}
               </div>

@@ -1,4 +1,4 @@
-import { useSay } from './say.ts'
+import { useTranslator } from './translator.ts'
 
 interface SendFailureProps {
   class: string
@@ -8,7 +8,7 @@ interface SendFailureProps {
 
 /** The line below a message that could not be sent. The message stays visible, so its text can be copied. */
 export function SendFailure({ class: className, item, outbox }: SendFailureProps) {
-  const say = useSay()
+  const say = useTranslator()
   return (
     <p class={`${className} is-bad`} role="alert">
       {say(item.failure === 'too_long' ? 'talk.too_long' : 'talk.failed')}

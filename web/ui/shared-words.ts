@@ -1,6 +1,6 @@
-import { useSay } from './say.ts'
+import { useTranslator } from './translator.ts'
 import type { sharedEn } from './words/shared-en.ts'
-import type { Key, Say } from './words.ts'
+import type { Key, Translator } from './words.ts'
 
 /** What the administration and the page about the cluster both say. */
-export const useSharedWords = () => useSay() as Say<Key | keyof typeof sharedEn>
+export const useSharedWords = () => useTranslator() as Translator<Key | keyof typeof sharedEn>

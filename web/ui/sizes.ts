@@ -1,7 +1,7 @@
 // How large texts and files are.
 
 const encoder = new TextEncoder()
-export const bytesOf = (text: string) => encoder.encode(text).length
+export const byteLength = (text: string) => encoder.encode(text).length
 
 /** `1.2 MB` */
 export function fileSize(bytes: number, locale: string): string {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { isEmojiOnly, pieces } from './links.ts'
+import { isEmojiOnly, splitLinks } from './links.ts'
 import { fileSize } from './sizes.ts'
-import { hrefOf, plainName } from './text.ts'
+import { safeHref, sanitizeName } from './text.ts'
 
-const links = (text: string) => pieces(text).flatMap(piece => (piece.href ? [piece.text] : []))
+const links = (text: string) => splitLinks(text).flatMap(piece => (piece.href ? [piece.text] : []))
 
 describe('pieces', () => {
   it('keeps every character of the text', () => {
@@ -15,7 +15,7 @@ describe('pieces', () => {
       '见https://a.example。好',
     ]) {
       expect(
-        pieces(text)
+        splitLinks(text)
           .map(piece => piece.text)
           .join(''),
       ).toBe(text)
@@ -49,14 +49,14 @@ describe('pieces', () => {
 })
 
 it('takes only http and https as an address', () => {
-  expect(hrefOf('https://a.example/b')).toBe('https://a.example/b')
+  expect(safeHref('https://a.example/b')).toBe('https://a.example/b')
   for (const address of [' javascript:alert(1)', 'blob:https://a.example/1', 'mailto:a@b.example', '/demo', ''])
-    expect(hrefOf(address)).toBeNull()
+    expect(safeHref(address)).toBeNull()
 })
 
 it('shows names without marks that turn their direction', () => {
-  expect(plainName('evil\u202egpj.exe')).toBe('evilgpj.exe')
-  expect(plainName(' a\nb\u0000 ')).toBe('a b')
+  expect(sanitizeName('evil\u202egpj.exe')).toBe('evilgpj.exe')
+  expect(sanitizeName(' a\nb\u0000 ')).toBe('a b')
 })
 
 it('draws only up to three emoji large', () => {

@@ -3,7 +3,7 @@ import { useEffect } from 'preact/hooks'
 const KEY = 'everdesk.console.theme'
 type Theme = 'light' | 'dark'
 
-function kept(): Theme | null {
+function storedTheme(): Theme | null {
   try {
     return localStorage.getItem(KEY) as Theme | null
   } catch {
@@ -11,19 +11,19 @@ function kept(): Theme | null {
   }
 }
 
-const system = () => (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light')
-export const shownTheme = (): Theme => (document.documentElement.dataset.theme as Theme | undefined) ?? system()
+const systemTheme = () => (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light')
+export const currentTheme = (): Theme => (document.documentElement.dataset.theme as Theme | undefined) ?? systemTheme()
 
 /** As the agent chose it on this device, or else the system's. */
 export function useTheme(): void {
   useEffect(() => {
-    const theme = kept()
+    const theme = storedTheme()
     if (theme) document.documentElement.dataset.theme = theme
   }, [])
 }
 
-export function switchTheme(): void {
-  const theme = shownTheme() === 'dark' ? 'light' : 'dark'
+export function toggleTheme(): void {
+  const theme = currentTheme() === 'dark' ? 'light' : 'dark'
   document.documentElement.dataset.theme = theme
   try {
     localStorage.setItem(KEY, theme)

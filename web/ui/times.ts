@@ -1,7 +1,7 @@
 // Dates and times as a reader of a locale writes them.
-import { madeOnce } from './made-once.ts'
+import { createCache } from './cache.ts'
 
-export interface Times {
+export interface TimeFormats {
   /** `14:05` */
   clock(at: number): string
   /** `today`, `yesterday`, `Monday`, `12 January`: a day as it stands in a sentence. */
@@ -10,20 +10,20 @@ export interface Times {
   ago(at: number, justNow: string, now?: number): string
 }
 
-const made = new Map<string, Times>()
+const made = new Map<string, TimeFormats>()
 
-export function times(locale: string): Times {
+export function timeFormats(locale: string): TimeFormats {
   const known = made.get(locale)
   if (known) return known
-  const format = (options: Intl.DateTimeFormatOptions) => madeOnce(() => new Intl.DateTimeFormat(locale, options))
+  const format = (options: Intl.DateTimeFormatOptions) => createCache(() => new Intl.DateTimeFormat(locale, options))
   const clock = format({ hour: 'numeric', minute: '2-digit' })
   const weekday = format({ weekday: 'long' })
   const date = format({ day: 'numeric', month: 'long' })
   const shortDate = format({ day: 'numeric', month: 'short' })
-  const days = madeOnce(() => new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }))
-  const minutes = madeOnce(() => new Intl.RelativeTimeFormat(locale, { style: 'short' }))
+  const days = createCache(() => new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }))
+  const minutes = createCache(() => new Intl.RelativeTimeFormat(locale, { style: 'short' }))
 
-  const fresh: Times = {
+  const fresh: TimeFormats = {
     clock: at => clock().format(at),
     day(at, now = Date.now()) {
       const away = dayNumber(at) - dayNumber(now)

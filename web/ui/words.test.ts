@@ -7,7 +7,7 @@ import { consoleEn } from './words/console-en.ts'
 import { consoleZhCN } from './words/console-zh-CN.ts'
 import { en } from './words/en.ts'
 import { zhCN } from './words/zh-CN.ts'
-import { speak, speaker, spoken, type Word } from './words.ts'
+import { createTranslator, loadTranslator, resolveLanguage, type Word } from './words.ts'
 
 const places = (word: Word) => {
   const text = typeof word === 'string' ? word : word.other
@@ -29,7 +29,7 @@ it('means one thing by a key', () => {
 })
 
 it('picks the language of the reader, or English', () => {
-  expect(['zh-CN', 'zh-TW', 'ZH', 'en-GB', 'fr', '', 'x'].map(spoken)).toEqual([
+  expect(['zh-CN', 'zh-TW', 'ZH', 'en-GB', 'fr', '', 'x'].map(resolveLanguage)).toEqual([
     'zh-CN',
     'zh-CN',
     'zh-CN',
@@ -42,15 +42,15 @@ it('picks the language of the reader, or English', () => {
 
 describe('speaker', () => {
   it('puts numbers and names in, whatever they hold', () => {
-    const say = speaker(en, 'en')
+    const say = createTranslator(en, 'en')
     expect(say('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
     expect(say('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
     expect(say('talk.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
   })
 
   it('keeps dates in the region of the reader', async () => {
-    expect((await speak('en-GB')).locale).toBe('en-GB')
-    expect((await speak('fr-CA')).locale).toBe('en')
-    expect((await speak('not a locale')).locale).toBe('en')
+    expect((await loadTranslator('en-GB')).locale).toBe('en-GB')
+    expect((await loadTranslator('fr-CA')).locale).toBe('en')
+    expect((await loadTranslator('not a locale')).locale).toBe('en')
   })
 })

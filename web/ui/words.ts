@@ -1,6 +1,6 @@
 // One language at a time: `words/` has a file for each, and only the reader's is loaded. A new language is a new file
 // there and a line in `loaders`.
-import { madeOnce } from './made-once.ts'
+import { createCache } from './cache.ts'
 import type { en } from './words/en.ts'
 
 /** A text with `{places}`; with plural forms where a number `n` is said. */
@@ -18,7 +18,7 @@ export type Language = keyof typeof loaders
 const RIGHT_TO_LEFT = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/i
 
 /** The language that is spoken to a reader of `locale`: the same, another region's, or English. */
-export function spoken(locale: string): Language {
+export function resolveLanguage(locale: string): Language {
   const known = Object.keys(loaders) as Language[]
   const base = (tag: string) => tag.toLowerCase().split('-')[0]
   return (
@@ -29,7 +29,7 @@ export function spoken(locale: string): Language {
 }
 
 /** Says things in one language. */
-export interface Say<Known extends string = Key> {
+export interface Translator<Known extends string = Key> {
   (key: Known, places?: Readonly<Record<string, string | number>>): string
   /** Of the words, for `lang`. */
   readonly language: string
@@ -38,13 +38,13 @@ export interface Say<Known extends string = Key> {
   readonly direction: 'ltr' | 'rtl'
 }
 
-export function speaker<Known extends string>(
+export function createTranslator<Known extends string>(
   words: Readonly<Record<Known, Word>>,
   language: string,
   locale = language,
-): Say<Known> {
-  const plural = madeOnce(() => new Intl.PluralRules(locale))
-  const figure = madeOnce(() => new Intl.NumberFormat(locale))
+): Translator<Known> {
+  const plural = createCache(() => new Intl.PluralRules(locale))
+  const figure = createCache(() => new Intl.NumberFormat(locale))
   const say = (key: Known, places: Readonly<Record<string, string | number>> = {}) => {
     const word = words[key]
     const text = typeof word === 'string' ? word : (word[plural().select(Number(places.n))] ?? word.other)
@@ -57,15 +57,15 @@ export function speaker<Known extends string>(
 }
 
 /** Loads the words for a reader. */
-export async function speak(locale: string): Promise<Say> {
-  const language = spoken(locale)
-  return speaker(await loaders[language](), language, localeOf(locale, language))
+export async function loadTranslator(locale: string): Promise<Translator> {
+  const language = resolveLanguage(locale)
+  return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
 /** The reader's region, where it fits the words. */
 export const localeOf = (locale: string, language: string) => (isSameLanguage(locale, language) ? locale : language)
 
-const directionOf = (language: string): Say['direction'] => (RIGHT_TO_LEFT.test(language) ? 'rtl' : 'ltr')
+const directionOf = (language: string): Translator['direction'] => (RIGHT_TO_LEFT.test(language) ? 'rtl' : 'ltr')
 
 function isSameLanguage(locale: string, language: string): boolean {
   try {

@@ -6,11 +6,11 @@ import '../ui/tokens.css'
 import '../ui/ui.css'
 import { brandOf } from '../ui/brand.ts'
 import { lazy } from '../ui/lazy.tsx'
-import { setSay } from '../ui/say.ts'
 import { useStore } from '../ui/store.ts'
-import { type Say, speak } from '../ui/words.ts'
+import { setTranslator } from '../ui/translator.ts'
+import { loadTranslator, type Translator } from '../ui/words.ts'
+import { agentName } from './agent-name.ts'
 import { Panel, type Screen } from './panel.tsx'
-import { nameOf } from './who.ts'
 import './widget.css'
 
 const ProactiveCard = lazy(() => import('./card.tsx').then(file => file.ProactiveCard))
@@ -20,22 +20,22 @@ interface AppOptions {
   host: HostActions
   first?: Screen | undefined
   /** Those of the host's language; without them nothing is shown until they are loaded. */
-  words?: Say
+  words?: Translator
 }
 
 /** Everything of the widget that is not the bubble: the panel, or a card above the bubble. */
 export function App({ chat, host, first, words }: AppOptions) {
   const state = useStore(chat)
   const page = useStore(host)
-  const say = useSpeech(page.locale, words)
-  useColours(page.theme, state.site.appearance.color)
+  const say = useLoadedTranslator(page.locale, words)
+  useColors(page.theme, state.site.appearance.color)
   useEffect(() => {
     if (!say) return
-    host.nameBubble(say('bubble.open'), say('bubble.close'))
-    document.title = say('talk.title', { name: nameOf(null, state.site, say) })
+    host.setBubbleLabels(say('bubble.open'), say('bubble.close'))
+    document.title = say('talk.title', { name: agentName(null, state.site, say) })
   }, [say, host, state.site])
   if (!say) return null
-  setSay(say)
+  setTranslator(say)
   const isCard = page.view !== 'open' && state.card !== null
   return (
     <Fragment key={say.language}>
@@ -47,13 +47,13 @@ export function App({ chat, host, first, words }: AppOptions) {
   )
 }
 
-function useSpeech(locale: string, first: Say | undefined): Say | null {
-  const [say, setSpoken] = useState<Say | null>(() => first ?? null)
+function useLoadedTranslator(locale: string, first: Translator | undefined): Translator | null {
+  const [say, setSpoken] = useState<Translator | null>(() => first ?? null)
   const [loaded, setLoaded] = useState(first ? locale : null)
   useEffect(() => {
     if (loaded === locale) return
     let isWanted = true
-    speak(locale).then(next => {
+    loadTranslator(locale).then(next => {
       if (!isWanted) return
       setSpoken(() => next)
       setLoaded(locale)
@@ -70,7 +70,7 @@ function useSpeech(locale: string, first: Say | undefined): Say | null {
   return say
 }
 
-function useColours(theme: HostState['theme'], color: string | undefined) {
+function useColors(theme: HostState['theme'], color: string | undefined) {
   useEffect(() => {
     const system = matchMedia('(prefers-color-scheme: dark)')
     const root = document.documentElement

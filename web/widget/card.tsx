@@ -5,17 +5,17 @@ import type { Card } from '../protocol/state.ts'
 import { Avatar } from '../ui/avatar.tsx'
 import { Icon } from '../ui/icon.tsx'
 import { close } from '../ui/icons.ts'
-import { useSay } from '../ui/say.ts'
-import { plainName } from '../ui/text.ts'
+import { sanitizeName } from '../ui/text.ts'
+import { useTranslator } from '../ui/translator.ts'
 import './card.css'
-import { nameOf } from './who.ts'
+import { agentName } from './agent-name.ts'
 
 const FIRST_GUESS = 92
 
 /** What a trigger or an agent says before the visitor has written, above the bubble. */
 export function ProactiveCard(props: { card: Card; chat: ChatActions; host: HostActions; isSeen: boolean }) {
   const { card, chat, host, isSeen } = props
-  const say = useSay()
+  const say = useTranslator()
   const root = useRef<HTMLDivElement>(null)
   const name = card.name ?? card.agent?.name ?? chat.state.site.appearance.name ?? null
 
@@ -34,11 +34,11 @@ export function ProactiveCard(props: { card: Card; chat: ChatActions; host: Host
 
   return (
     <main ref={root} class="proactive">
-      <h1 class="sr">{say('talk.title', { name: nameOf(null, chat.state.site, say) })}</h1>
+      <h1 class="sr">{say('talk.title', { name: agentName(null, chat.state.site, say) })}</h1>
       <button type="button" class="proactive-open" onClick={() => host.open()}>
         <Avatar name={name} picture={card.agent?.picture} id={card.agent?.agent} />
         <span class="proactive-said">
-          {name && <b class="cut">{plainName(name)}</b>}
+          {name && <b class="cut">{sanitizeName(name)}</b>}
           <span dir="auto" class="proactive-text">
             {card.text}
           </span>

@@ -2,11 +2,11 @@ import { useEffect } from 'preact/hooks'
 import type { ChatActions } from '../protocol/actions.ts'
 import type { ChatState } from '../protocol/state.ts'
 import { Avatar } from '../ui/avatar.tsx'
-import { useSay } from '../ui/say.ts'
-import { times } from '../ui/times.ts'
+import { timeFormats } from '../ui/times.ts'
+import { useTranslator } from '../ui/translator.ts'
 import './earlier.css'
+import { agentName } from './agent-name.ts'
 import { Header } from './header.tsx'
-import { nameOf } from './who.ts'
 
 interface EarlierProps {
   state: ChatState
@@ -18,8 +18,8 @@ interface EarlierProps {
 
 /** All conversations, the newest first. */
 export function EarlierConversations({ state, chat, onBack, onClose, onPick }: EarlierProps) {
-  const say = useSay()
-  const { ago } = times(say.locale)
+  const say = useTranslator()
+  const { ago } = timeFormats(say.locale)
   const isOnline = state.connection !== 'offline'
   const more = () => {
     if (state.hasEarlier && !state.isLoadingEarlier && isOnline) chat.loadEarlier().catch(() => {})
@@ -39,7 +39,7 @@ export function EarlierConversations({ state, chat, onBack, onClose, onPick }: E
               />
               <span class="last-said">
                 <span class="last-who">
-                  <b class="cut">{nameOf(agent, state.site, say)}</b>
+                  <b class="cut">{agentName(agent, state.site, say)}</b>
                   <span class="quiet">{ago(lastAt, say('now'))}</span>
                 </span>
                 <span class="cut" dir="auto">

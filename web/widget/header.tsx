@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { Icon } from '../ui/icon.tsx'
 import { back, close } from '../ui/icons.ts'
-import { useSay } from '../ui/say.ts'
+import { useTranslator } from '../ui/translator.ts'
 
 export interface HeaderProps {
   title: string
@@ -17,7 +17,7 @@ export interface HeaderProps {
 }
 
 export function Header(props: HeaderProps) {
-  const say = useSay()
+  const say = useTranslator()
   const title = useRef<HTMLHeadingElement>(null)
   useEffect(() => {
     if (props.takesFocus) title.current?.focus()

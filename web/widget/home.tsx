@@ -4,11 +4,11 @@ import { localized } from '../protocol/state.ts'
 import { Avatar } from '../ui/avatar.tsx'
 import { Icon } from '../ui/icon.tsx'
 import { close, desk, next } from '../ui/icons.ts'
-import { useSay } from '../ui/say.ts'
-import { plainName } from '../ui/text.ts'
-import { times } from '../ui/times.ts'
-import { openingOf } from './opening.ts'
-import { nameOf } from './who.ts'
+import { sanitizeName } from '../ui/text.ts'
+import { timeFormats } from '../ui/times.ts'
+import { useTranslator } from '../ui/translator.ts'
+import { agentName } from './agent-name.ts'
+import { describeOpening } from './opening.ts'
 
 const FACES_MAX = 3
 const TOPICS_MAX = 4
@@ -25,7 +25,7 @@ interface HomeProps {
 }
 
 export function Home(props: HomeProps) {
-  const say = useSay()
+  const say = useTranslator()
   const title = useRef<HTMLHeadingElement>(null)
   const { site, conversation, conversations, hasEarlier } = props.state
   const { appearance } = site
@@ -37,7 +37,7 @@ export function Home(props: HomeProps) {
     <main class={`home ${site.isLoaded || props.state.refused ? '' : 'is-loading'}`}>
       <header class="hero">
         <p class="hero-top">
-          <span class="cut">{plainName(appearance.name ?? '')}</span>
+          <span class="cut">{sanitizeName(appearance.name ?? '')}</span>
           <button type="button" class="ib" aria-label={say('close')} onClick={props.onClose}>
             <Icon path={close} />
           </button>
@@ -78,7 +78,7 @@ export function Home(props: HomeProps) {
 }
 
 function Start({ state, onStart }: HomeProps) {
-  const say = useSay()
+  const say = useTranslator()
   const { site, refused } = state
   if (refused) return <p class="card start">{say(refused === 'no_site' ? 'net.no_site' : 'net.identity')}</p>
   const minutes = site.replyMinutes && Math.max(1, Math.round(site.replyMinutes))
@@ -93,7 +93,7 @@ function Start({ state, onStart }: HomeProps) {
           </span>
         )}
         <div>
-          <h2>{site.isOpen ? say('home.here') : openingOf(site.opens, say)}</h2>
+          <h2>{site.isOpen ? say('home.here') : describeOpening(site.opens, say)}</h2>
           {site.isOpen ? minutes && <p>{say('home.pace', { n: minutes })}</p> : <p>{say('shut.how')}</p>}
         </div>
       </div>
@@ -105,10 +105,10 @@ function Start({ state, onStart }: HomeProps) {
 }
 
 function LastConversation({ state, onContinue }: HomeProps) {
-  const say = useSay()
+  const say = useTranslator()
   const { conversation, unread, site, isAgentOnline } = state
   if (!conversation) return null
-  const name = nameOf(conversation.agent, site, say)
+  const name = agentName(conversation.agent, site, say)
   return (
     <button type="button" class="card last-conversation" onClick={onContinue}>
       <Avatar
@@ -120,7 +120,7 @@ function LastConversation({ state, onContinue }: HomeProps) {
       <span class="last-said">
         <span class="last-who">
           <b class="cut">{name}</b>
-          <span class="quiet">{times(say.locale).ago(conversation.lastAt, say('now'))}</span>
+          <span class="quiet">{timeFormats(say.locale).ago(conversation.lastAt, say('now'))}</span>
         </span>
         <span class="cut" dir="auto">
           {conversation.lastText.slice(0, 200) || say('talk.file')}

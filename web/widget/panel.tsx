@@ -3,19 +3,19 @@ import type { ChatActions } from '../protocol/actions.ts'
 import type { HostActions, HostState } from '../protocol/host.ts'
 import type { ChatState } from '../protocol/state.ts'
 import { lazy } from '../ui/lazy.tsx'
-import { useSay } from '../ui/say.ts'
+import { useTranslator } from '../ui/translator.ts'
+import { agentName } from './agent-name.ts'
+import type { ConversationSelection } from './conversation/conversation.tsx'
 import { Header } from './header.tsx'
 import { Home } from './home.tsx'
-import type { Shown } from './talk/talk.tsx'
-import { nameOf } from './who.ts'
 
-const Talk = lazy(() => import('./talk/talk.tsx').then(file => file.Talk))
-const FirstMessage = lazy(() => import('./write/first-message.tsx').then(file => file.FirstMessage))
+const ConversationScreen = lazy(() => import('./conversation/conversation.tsx').then(file => file.ConversationScreen))
+const PreChatForm = lazy(() => import('./pre-chat/pre-chat-form.tsx').then(file => file.PreChatForm))
 const EarlierConversations = lazy(() => import('./earlier.tsx').then(file => file.EarlierConversations))
 
 export type Screen =
   | { name: 'home' }
-  | { name: 'talk'; shown: Shown; answerTo?: string }
+  | { name: 'talk'; shown: ConversationSelection; answerTo?: string }
   /** Fields before the first message, or the form while the site is closed. */
   | { name: 'write' }
   | { name: 'earlier' }
@@ -32,7 +32,7 @@ export interface PanelProps {
 }
 
 export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) {
-  const say = useSay()
+  const say = useTranslator()
   const [screen, setScreen] = useState<Screen>(first ?? { name: 'home' })
   // Once the visitor has gone somewhere, nothing takes them elsewhere.
   const hasChosen = useRef(Boolean(first))
@@ -66,14 +66,14 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
     start()
   }, [page.prefill?.count])
   useEffect(() => {
-    const timer = setTimeout(() => Talk.preload(), 300)
+    const timer = setTimeout(() => ConversationScreen.preload(), 300)
     return () => clearTimeout(timer)
   }, [])
 
   const onClose = () => host.close()
   const onBack = () => go({ name: 'home' })
   const waiting = (
-    <Waiting title={nameOf(state.conversation?.agent ?? null, state.site, say)} onBack={onBack} onClose={onClose} />
+    <Waiting title={agentName(state.conversation?.agent ?? null, state.site, say)} onBack={onBack} onClose={onClose} />
   )
 
   return (
@@ -83,7 +83,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
       data-view={page.view}
       role="dialog"
       aria-modal={page.isFullScreen}
-      aria-label={say('talk.title', { name: nameOf(null, state.site, say) })}
+      aria-label={say('talk.title', { name: agentName(null, state.site, say) })}
       onKeyDown={event => {
         if (event.key === 'Escape' && !event.isComposing) onClose()
       }}
@@ -99,7 +99,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
         />
       )}
       {screen.name === 'talk' && (
-        <Talk
+        <ConversationScreen
           until={waiting}
           state={state}
           chat={chat}
@@ -113,7 +113,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
         />
       )}
       {screen.name === 'write' && (
-        <FirstMessage
+        <PreChatForm
           until={waiting}
           state={state}
           chat={chat}

@@ -3,26 +3,26 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { Checks, Segments, Switch, TextField } from '../parts/form.tsx'
-import { ProblemLine, SavedMark } from '../parts/notice.tsx'
-import { Loaded, Title } from '../parts/section.tsx'
-import { useAct, useKnown, useSite, useUnsaved } from '../site/use-site.ts'
+import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
+import { CheckboxGroup, SegmentedControl, Switch, TextField } from '../components/form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './appearance.css'
 import { ColorField } from './color-field.tsx'
 import { Preview } from './preview.tsx'
-import { type AppearanceSettings, cleaned, hasValidPrivacyUrl, languageName, withField } from './settings.ts'
+import { type AppearanceSettings, hasValidPrivacyUrl, languageName, withField, withoutEmptyTexts } from './settings.ts'
 
 const PATH = 'appearance'
 const TOPICS_MAX = 4
 
 /** How the widget looks. Visitors see it once it is published. */
 export function Appearance() {
-  const known = useKnown<AppearanceSettings>(PATH)
+  const known = useResource<AppearanceSettings>(PATH)
   return (
-    <Loaded path={PATH} known={known}>
+    <AsyncContent path={PATH} known={known}>
       {published => <Editor published={published} tag={known.tag} />}
-    </Loaded>
+    </AsyncContent>
   )
 }
 
@@ -31,18 +31,18 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   const site = useSite()
   const [draft, setDraft] = useState<AppearanceSettings | null>(null)
   const [language, setLanguage] = useState(say.language)
-  const teams = useKnown<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
-  const { act, problem, state, clear } = useAct()
+  const teams = useResource<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
+  const { act, problem, state, clear } = useAction()
   const [wasSubmitted, setSubmitted] = useState(false)
   const form = useRef<HTMLDivElement>(null)
   const settings = draft ?? published
-  useUnsaved(draft !== null)
+  useUnsavedWarning(draft !== null)
   const change = (part: AppearanceSettings) => setDraft({ ...settings, ...part })
   const publish = async () => {
     const isValid = hasValidPrivacyUrl(settings)
     setSubmitted(!isValid)
     if (!isValid) return form.current?.querySelector<HTMLElement>('[type=url]')?.focus()
-    if (await act(() => site.write('PUT', PATH, cleaned(settings), { tag }))) setDraft(null)
+    if (await act(() => site.write('PUT', PATH, withoutEmptyTexts(settings), { tag }))) setDraft(null)
   }
   const loadNewer = () => {
     clear()
@@ -56,8 +56,8 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   return (
     <div class="edit">
       <div class="edit-form" ref={form}>
-        <Title of={say('nav.appearance')}>
-          {draft === null && <SavedMark state={state} />}
+        <SectionTitle of={say('nav.appearance')}>
+          {draft === null && <SaveIndicator state={state} />}
           <button
             type="button"
             class="btn main small"
@@ -66,8 +66,8 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
           >
             {say('look.publish')}
           </button>
-        </Title>
-        <ProblemLine problem={problem} onNewer={loadNewer} />
+        </SectionTitle>
+        <ErrorMessage problem={problem} onNewer={loadNewer} />
         <TextField
           label={say('look.name')}
           hint={say('look.name_why')}
@@ -76,7 +76,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
           onText={name => change({ name })}
         />
         <ColorField color={settings.color ?? ''} onPick={color => change({ color })} />
-        <Segments
+        <SegmentedControl
           label={say('look.language')}
           value={language}
           options={languages.map(tag => [tag, languageName(tag)] as const)}
@@ -130,7 +130,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
         />
         <div class="opt">
           <span>{say('look.corner')}</span>
-          <Segments
+          <SegmentedControl
             label={say('look.corner')}
             value={settings.corner ?? 'right'}
             options={[
@@ -141,7 +141,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
           />
         </div>
         {teams.length > 0 && (
-          <Checks
+          <CheckboxGroup
             label={say('look.teams')}
             hint={say('look.teams_why')}
             options={teams.map(({ team, name }) => [team, name] as const)}

@@ -2,12 +2,12 @@ import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { check, mail } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { times } from '../../ui/times.ts'
-import { Code } from '../parts/code.tsx'
-import { Segments, TextField } from '../parts/form.tsx'
-import { ProblemLine, SavedMark } from '../parts/notice.tsx'
-import { Loaded, Title } from '../parts/section.tsx'
-import { useAct, useKnown, useSite, useUnsaved } from '../site/use-site.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { Code } from '../components/code.tsx'
+import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
+import { SegmentedControl, TextField } from '../components/form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './appearance.css'
 import { Preview } from './preview.tsx'
@@ -29,16 +29,16 @@ export function Install() {
   const say = useWords()
   const site = useSite()
   const [kind, setKind] = useState<keyof typeof SNIPPETS>('html')
-  const known = useKnown<AppearanceSettings>(PATH)
+  const known = useResource<AppearanceSettings>(PATH)
   const node = site.api.nodes[0] ?? ''
   const snippet = SNIPPETS[kind](node, site.account.site)
   const body = encodeURIComponent(`${say('put.why')}\n\n${snippet}`)
   return (
     <div class="edit">
       <div class="edit-form">
-        <Title of={say('put.title')} />
+        <SectionTitle of={say('put.title')} />
         <p class="about">{say('put.why')}</p>
-        <Segments
+        <SegmentedControl
           label={say('put.kind')}
           value={kind}
           options={[
@@ -55,10 +55,10 @@ export function Install() {
             {say('put.send')}
           </a>
         </p>
-        <SeenPage />
-        <Loaded path={PATH} known={known}>
+        <LastSeenPage />
+        <AsyncContent path={PATH} known={known}>
           {settings => <Origins key={settings.origins?.join()} settings={settings} tag={known.tag} />}
-        </Loaded>
+        </AsyncContent>
       </div>
       {known.value && <Preview settings={known.value} locale={say.language} />}
     </div>
@@ -66,11 +66,11 @@ export function Install() {
 }
 
 /** The page that loaded the widget last. */
-function SeenPage() {
+function LastSeenPage() {
   const say = useWords()
   const site = useSite()
   const path = `${PATH}/pages`
-  const { value } = useKnown<SiteResponse<'EmbeddingPagesView'>>(path)
+  const { value } = useResource<SiteResponse<'EmbeddingPagesView'>>(path)
   useEffect(() => {
     const timer = setInterval(() => document.hidden || void site.load(path), LOOK_EVERY_MS)
     return () => clearInterval(timer)
@@ -83,7 +83,7 @@ function SeenPage() {
         <b>{say(newest ? 'put.there' : 'put.waiting')}</b>
         <span class="cut" dir="auto">
           {newest
-            ? `${newest.url ?? say('put.unnamed')} · ${times(say.locale).ago(newest.at_ms, say('now'))}`
+            ? `${newest.url ?? say('put.unnamed')} · ${timeFormats(say.locale).ago(newest.at_ms, say('now'))}`
             : say('put.waiting_why')}
         </span>
       </span>
@@ -96,8 +96,8 @@ function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string 
   const site = useSite()
   const before = (settings.origins ?? []).join('\n')
   const [text, setText] = useState(before)
-  const { act, problem, state } = useAct()
-  useUnsaved(text !== before)
+  const { act, problem, state } = useAction()
+  useUnsavedWarning(text !== before)
   const save = () => {
     const origins = text.split(/[\s,，]+/).filter(Boolean)
     return act(() => site.write('PUT', PATH, { ...settings, origins }, { tag }))
@@ -118,12 +118,12 @@ function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string 
         value={text}
         onText={setText}
       />
-      <ProblemLine problem={problem} />
+      <ErrorMessage problem={problem} />
       <p class="save-row">
         <button type="submit" class="btn" aria-disabled={text === before}>
           {say('do.save')}
         </button>
-        {text === before && <SavedMark state={state} />}
+        {text === before && <SaveIndicator state={state} />}
       </p>
     </form>
   )

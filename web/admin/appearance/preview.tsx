@@ -3,19 +3,19 @@ import type { SiteResponse } from '../../api/schemas.ts'
 import { down } from '../../ui/action-icons.ts'
 import { brandOf } from '../../ui/brand.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { shownTheme } from '../../ui/theme.ts'
-import { Segments } from '../parts/form.tsx'
-import type { Previewed } from '../preview/previewed.ts'
-import { useKnown } from '../site/use-site.ts'
+import { currentTheme } from '../../ui/theme.ts'
+import { SegmentedControl } from '../components/form.tsx'
+import type { PreviewOptions } from '../preview/options.ts'
+import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { type AppearanceSettings, shownAs } from './settings.ts'
+import { type AppearanceSettings, toWidgetAppearance } from './settings.ts'
 
 interface Props {
   settings: AppearanceSettings
   locale: string
 }
 
-type Colleagues = SiteResponse<'Agents'>
+type PublicAgents = SiteResponse<'Agents'>
 const FACES_MAX = 3
 
 /** The real widget, with what is being edited. */
@@ -23,10 +23,10 @@ export function Preview({ settings, locale }: Props) {
   const say = useWords()
   const frame = useRef<HTMLIFrameElement>(null)
   const [isReady, setReady] = useState(false)
-  const [screen, setScreen] = useState<Previewed['screen']>('home')
-  const [theme, setTheme] = useState<Previewed['theme']>(shownTheme)
-  const teams = useKnown<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
-  const people = useKnown<Colleagues>('agents').value?.agents ?? []
+  const [screen, setScreen] = useState<PreviewOptions['screen']>('home')
+  const [theme, setTheme] = useState<PreviewOptions['theme']>(currentTheme)
+  const teams = useResource<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
+  const people = useResource<PublicAgents>('agents').value?.agents ?? []
   const agents = people
     .filter(({ display_name, suspended }) => display_name && !suspended)
     .slice(0, FACES_MAX)
@@ -40,12 +40,12 @@ export function Preview({ settings, locale }: Props) {
     addEventListener('message', hear)
     return () => removeEventListener('message', hear)
   }, [])
-  const told: Previewed = {
+  const told: PreviewOptions = {
     kind: 'preview',
     screen,
     theme,
     locale,
-    appearance: shownAs(settings),
+    appearance: toWidgetAppearance(settings),
     teams: teams.filter(({ team }) => !settings.teams?.length || settings.teams.includes(team)),
     agents,
     said: [say('look.visitor_says'), say('look.agent_says')],
@@ -58,7 +58,7 @@ export function Preview({ settings, locale }: Props) {
   return (
     <section class="see" aria-label={say('look.preview')}>
       <div class="see-what">
-        <Segments
+        <SegmentedControl
           label={say('look.screen')}
           value={screen}
           options={[
@@ -68,7 +68,7 @@ export function Preview({ settings, locale }: Props) {
           ]}
           onPick={setScreen}
         />
-        <Segments
+        <SegmentedControl
           label={say('look.theme')}
           value={theme}
           options={[

@@ -5,7 +5,7 @@ import type { Appearance as Shown } from '../../protocol/state.ts'
 export type AppearanceSettings = SiteSchema<'Appearance'>
 
 /** Settings without empty texts: an empty field means that nothing is set. */
-export function cleaned(settings: AppearanceSettings): AppearanceSettings {
+export function withoutEmptyTexts(settings: AppearanceSettings): AppearanceSettings {
   const greeting = Object.entries(settings.greeting ?? {}).filter(([, text]) => text.trim())
   const topics = Object.entries(settings.topics ?? {})
     .map(([language, texts]) => [language, texts.map(text => text.trim()).filter(Boolean)] as const)
@@ -24,7 +24,7 @@ export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean
 }
 
 /** What the widget would be told once this is published. */
-export const shownAs = (settings: AppearanceSettings) => cleaned(settings) as Shown
+export const toWidgetAppearance = (settings: AppearanceSettings) => withoutEmptyTexts(settings) as Shown
 
 /** Asks for something before the first message, or no longer; answers that visitors may leave out stay as they are. */
 export function withField(settings: AppearanceSettings, name: string, isAsked: boolean): AppearanceSettings {

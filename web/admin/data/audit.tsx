@@ -1,8 +1,8 @@
 import { AuditLog, type AuditPage } from '../../ui/audit-log.tsx'
-import { ProblemLine } from '../parts/notice.tsx'
-import { Title } from '../parts/section.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SectionTitle } from '../components/section.tsx'
 import { useNames } from '../people/people-data.ts'
-import { useAct, useSite } from '../site/use-site.ts'
+import { useAction, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
 
 /** What an act is about, by the beginning of its path. */
@@ -34,7 +34,7 @@ export function Audit() {
   const say = useWords()
   const site = useSite()
   const people = useNames()
-  const { act, problem } = useAct()
+  const { act, problem } = useAction()
   const nameOf = (who: string) => {
     const agent = /^agent:(.+)$/.exec(who)?.[1]
     return (agent && people.find(each => each.agent === agent)?.name) ?? who
@@ -45,9 +45,9 @@ export function Audit() {
   }
   return (
     <>
-      <Title of={say('tab.audit')} />
+      <SectionTitle of={say('tab.audit')} />
       <p class="about">{say('audit.about')}</p>
-      <ProblemLine problem={problem} />
+      <ErrorMessage problem={problem} />
       <AuditLog read={query => site.api.get<AuditPage>(`audit?${query}`)} act={act} nameOf={nameOf} aboutOf={aboutOf} />
     </>
   )

@@ -1,22 +1,22 @@
 import { useState } from 'preact/hooks'
 import type { SiteSchema } from '../../api/schemas.ts'
-import { SelectField, TextField } from '../parts/form.tsx'
-import { Rows } from '../parts/rows.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { EditableList } from '../components/editable-list.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
 /** The schema is a union: an entry has either a network or a word. */
-type Blocked = Pick<SiteSchema<'BlockedView'>, 'name'> &
+type BlocklistEntry = Pick<SiteSchema<'BlockedView'>, 'name'> &
   Partial<Extract<SiteSchema<'Blocked'>, { network: string }> & Extract<SiteSchema<'Blocked'>, { word: string }>>
 
-const pathOf = ({ name }: Pick<Blocked, 'name'>) => `blocklist/${encodeURIComponent(name)}`
+const pathOf = ({ name }: Pick<BlocklistEntry, 'name'>) => `blocklist/${encodeURIComponent(name)}`
 
 /** Networks and words that are not let through. */
 export function Blocklist() {
   const say = useWords()
   return (
-    <Rows<{ blocked: readonly Blocked[] }, Blocked>
+    <EditableList<{ blocked: readonly BlocklistEntry[] }, BlocklistEntry>
       title="tab.blocklist"
       about="block.about"
       one="block.one"
@@ -39,8 +39,8 @@ export function Blocklist() {
 }
 
 interface SheetProps {
-  blocked: Blocked | null
-  others: readonly Blocked[]
+  blocked: BlocklistEntry | null
+  others: readonly BlocklistEntry[]
   onClose: () => void
 }
 

@@ -1,9 +1,9 @@
 import type { SiteResponse } from '../../api/schemas.ts'
-import { TextField } from '../parts/form.tsx'
-import { SaveForm } from '../parts/save-form.tsx'
-import { Loaded, Title } from '../parts/section.tsx'
+import { TextField } from '../components/form.tsx'
+import { SaveForm } from '../components/save-form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { useDraft } from '../site/use-draft.ts'
-import { useKnown, useSite } from '../site/use-site.ts'
+import { useResource, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
 import { StorageUse } from './storage-use.tsx'
 
@@ -24,14 +24,14 @@ const FIELDS: readonly (readonly [Days, AdminKey, AdminKey])[] = [
 /** For how long conversations and logins are kept. */
 export function Retention() {
   const say = useWords()
-  const known = useKnown<Settings>('settings')
+  const known = useResource<Settings>('settings')
   return (
     <>
-      <Title of={say('tab.retention')} />
+      <SectionTitle of={say('tab.retention')} />
       <StorageUse />
-      <Loaded path="settings" known={known}>
+      <AsyncContent path="settings" known={known}>
         {settings => <Form settings={settings} />}
-      </Loaded>
+      </AsyncContent>
     </>
   )
 }
@@ -48,7 +48,7 @@ function Form({ settings }: { settings: Settings }) {
       go: say('do.save'),
       stay: say('cancel'),
     }
-    if (isShorter && !(await site.ask(question))) return false
+    if (isShorter && !(await site.confirm(question))) return false
     const { retention_days, archive_after_days, archive_files_after_hours, login_idle_days, login_max_days } = value
     return site.write('PUT', 'settings', {
       retention_days,

@@ -1,5 +1,5 @@
 import type { SiteResponse } from '../../api/schemas.ts'
-import { useKnown } from '../site/use-site.ts'
+import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
 type Storage = SiteResponse<'StorageView'>
@@ -9,7 +9,7 @@ const MIB = 1 << 20
 /** How much of its storage quota the site uses. Nodes measure this only for sites with a quota. */
 export function StorageUse() {
   const say = useWords()
-  const { used_bytes: used = null, quota_bytes: quota } = useKnown<Storage>('storage').value ?? {}
+  const { used_bytes: used = null, quota_bytes: quota } = useResource<Storage>('storage').value ?? {}
   if (!quota || used === null) return null
   const sizes = { used: Math.round((10 * used) / MIB) / 10, quota: Math.round(quota / MIB) }
   return (

@@ -4,23 +4,23 @@ import type { InboxPage } from '../../api/types.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
 import { visitorName } from '../../ui/names.ts'
 import { saveFile } from '../../ui/save-file.ts'
-import { times } from '../../ui/times.ts'
-import { TextField } from '../parts/form.tsx'
-import { ProblemLine } from '../parts/notice.tsx'
-import { Empty, Title } from '../parts/section.tsx'
+import { timeFormats } from '../../ui/times.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { TextField } from '../components/form.tsx'
+import { EmptyState, SectionTitle } from '../components/section.tsx'
 import type { Site } from '../site/site.ts'
-import { useAct, useSite } from '../site/use-site.ts'
+import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
-type Part = SiteSchema<'Export'>
+type ExportPage = SiteSchema<'Export'>
 
 const FOUND_MAX = 20
 
 /** Everything that is kept of a visitor. It comes part by part, and is one file. */
-async function exported(site: Site, visitor: string): Promise<string> {
+async function fetchExport(site: Site, visitor: string): Promise<string> {
   const events: object[] = []
   for (let after = ''; ; ) {
-    const part: Part = await site.api.get(`visitors/${visitor}/export${after && `?after=${after}`}`)
+    const part: ExportPage = await site.api.get(`visitors/${visitor}/export${after && `?after=${after}`}`)
     events.push(...part.events)
     if (!part.next) return JSON.stringify({ session: part.session, earlier: part.earlier, events }, null, 2)
     after = part.next
@@ -33,7 +33,7 @@ export function Visitors() {
   const site = useSite()
   const [query, setQuery] = useState('')
   const [found, setFound] = useState<readonly LineView[] | null>(null)
-  const { act, problem } = useAct()
+  const { act, problem } = useAction()
   const search = async () => {
     const asked = new URLSearchParams({
       who: query.trim(),
@@ -51,15 +51,15 @@ export function Visitors() {
       go: say('erase.go'),
       stay: say('cancel'),
     }
-    if (!(await site.ask(question))) return
+    if (!(await site.confirm(question))) return
     const isErased = await act(() => site.write('DELETE', `visitors/${line.visitor}`))
     if (isErased) setFound((found ?? []).filter(each => each.visitor !== line.visitor))
   }
   const save = (line: LineView) =>
-    act(async () => saveFile(`visitor-${line.visitor}.json`, await exported(site, line.visitor), 'application/json'))
+    act(async () => saveFile(`visitor-${line.visitor}.json`, await fetchExport(site, line.visitor), 'application/json'))
   return (
     <>
-      <Title of={say('tab.visitors')} />
+      <SectionTitle of={say('tab.visitors')} />
       <p class="about">{say('erase.about')}</p>
       <form
         class="plain-form"
@@ -75,14 +75,14 @@ export function Visitors() {
           </button>
         </p>
       </form>
-      <ProblemLine problem={problem} />
-      {found?.length === 0 && <Empty title={say('empty.found')} />}
+      <ErrorMessage problem={problem} />
+      {found?.length === 0 && <EmptyState title={say('empty.found')} />}
       <ul class="rows">
         {(found ?? []).map(line => (
           <li key={line.session}>
             <div>
               <b dir="auto">{visitorName(line, line.session, say)}</b>{' '}
-              <span class="quiet">{times(say.locale).ago(line.at_ms, say('now'))}</span>
+              <span class="quiet">{timeFormats(say.locale).ago(line.at_ms, say('now'))}</span>
               <span class="cut" dir="auto">
                 {line.email ?? line.text}
               </span>

@@ -1,6 +1,6 @@
 // Canned replies out of a table.
 import type { TeamSettings } from '../people/people-data.ts'
-import { type Column, type Fault, narrow, readTable } from './table.ts'
+import { type Column, type ImportError, readTable, toHalfWidth } from './table.ts'
 
 export interface CannedRow {
   row: number
@@ -34,15 +34,15 @@ const TEXT_BYTES_MAX = 8192
 
 export async function readCanned(text: string, teams: readonly TeamSettings[]) {
   const table = await readTable(text, CANNED_COLUMNS)
-  const faults: Fault[] = [...table.faults]
+  const faults: ImportError[] = [...table.faults]
   const seen = new Map<string, number>()
   const rows: CannedRow[] = []
   for (const { row, cells } of table.rows) {
-    const shortcut = narrow(cells.shortcut).replace(/^\//, '')
+    const shortcut = toHalfWidth(cells.shortcut).replace(/^\//, '')
     const team = cells.team ? teamOf(cells.team, teams) : null
     const place = `${shortcut} ${team}`
     const earlier = seen.get(place)
-    const refuse = (fault: Omit<Fault, 'row'>) => faults.push({ row, ...fault })
+    const refuse = (fault: Omit<ImportError, 'row'>) => faults.push({ row, ...fault })
     if (!shortcut) refuse({ text: 'csv.no_shortcut' })
     else if (!SHORTCUT.test(shortcut)) refuse({ text: 'csv.bad_shortcut', places: { name: shortcut } })
     else if (!cells.text) refuse({ text: 'csv.no_text', places: { name: shortcut } })
@@ -60,5 +60,6 @@ export async function readCanned(text: string, teams: readonly TeamSettings[]) {
 
 /** The id of a team by its name, in any letter case and width, or by its id; undefined: there is none. */
 export const teamOf = (name: string, teams: readonly TeamSettings[]) =>
-  teams.find(team => [team.name, team.team].some(each => narrow(each).toLowerCase() === narrow(name).toLowerCase()))
-    ?.team
+  teams.find(team =>
+    [team.name, team.team].some(each => toHalfWidth(each).toLowerCase() === toHalfWidth(name).toLowerCase()),
+  )?.team

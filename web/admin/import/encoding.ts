@@ -8,7 +8,7 @@ const SAMPLE_BYTES = 65_536
 const isCommon = (byte: number) => (byte >= 0xa1 && byte <= 0xa3) || (byte >= 0xb0 && byte <= 0xd7)
 const isLetter = (byte = 0) => (byte | 0x20) >= 0x61 && (byte | 0x20) <= 0x7a
 
-export function encodingOf(bytes: Uint8Array): Encoding {
+export function detectEncoding(bytes: Uint8Array): Encoding {
   const [first, second] = bytes
   if (first === 0xff && second === 0xfe) return 'utf-16le'
   if (first === 0xfe && second === 0xff) return 'utf-16be'
@@ -19,14 +19,14 @@ export function encodingOf(bytes: Uint8Array): Encoding {
   })
   const [even = 0, odd = 0] = empty
   if (even + odd > 0) return odd >= even ? 'utf-16le' : 'utf-16be'
-  if (fits(bytes, 'utf-8')) return 'utf-8'
-  return fits(bytes, 'gb18030') && isChinese(bytes) ? 'gb18030' : 'windows-1252'
+  if (canDecode(bytes, 'utf-8')) return 'utf-8'
+  return canDecode(bytes, 'gb18030') && isChinese(bytes) ? 'gb18030' : 'windows-1252'
 }
 
 export const decode = (bytes: Uint8Array, encoding: Encoding): string =>
   new TextDecoder(encoding).decode(bytes).replace(/^\ufeff/, '')
 
-function fits(bytes: Uint8Array, encoding: Encoding): boolean {
+function canDecode(bytes: Uint8Array, encoding: Encoding): boolean {
   try {
     new TextDecoder(encoding, { fatal: true }).decode(bytes)
     return true

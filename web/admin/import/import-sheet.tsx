@@ -1,24 +1,24 @@
 import { useEffect, useState } from 'preact/hooks'
-import { Code } from '../parts/code.tsx'
-import { SelectField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
-import { linkTo, type TeamSettings } from '../people/people-data.ts'
-import { problemOf } from '../site/problem.ts'
+import { Code } from '../components/code.tsx'
+import { SelectField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { passwordLinkUrl, type TeamSettings } from '../people/people-data.ts'
+import { toProblem } from '../site/problem.ts'
 import type { Site } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
-import { decode, ENCODINGS, type Encoding, encodingOf } from './encoding.ts'
+import { decode, detectEncoding, ENCODINGS, type Encoding } from './encoding.ts'
 import './import.css'
-import type { Fault } from './table.ts'
+import type { ImportError } from './table.ts'
 
-interface Line {
+interface NumberedRow {
   row: number
 }
 
-export interface Kind<Row extends Line> {
+export interface Importer<Row extends NumberedRow> {
   title: AdminKey
   about: AdminKey
-  read(text: string, teams: readonly TeamSettings[]): Promise<{ rows: readonly Row[]; faults: readonly Fault[] }>
+  read(text: string, teams: readonly TeamSettings[]): Promise<{ rows: readonly Row[]; faults: readonly ImportError[] }>
   /** What is shown of a row before it is imported. */
   draw(row: Row): readonly [string, string]
   /** Answers what has to be kept of it: a link for a new colleague. */
@@ -30,14 +30,14 @@ export interface Kind<Row extends Line> {
 const SHOWN_MAX = 5
 const FAULTS_MAX = 50
 
-interface Refusal {
+interface RowError {
   row: number
   text: string
 }
 
 /** A file is chosen, looked at, and then imported row by row. */
-export function ImportSheet<Row extends Line>(props: {
-  kind: Kind<Row>
+export function ImportSheet<Row extends NumberedRow>(props: {
+  kind: Importer<Row>
   teams: readonly TeamSettings[]
   onClose: () => void
 }) {
@@ -46,10 +46,10 @@ export function ImportSheet<Row extends Line>(props: {
   const site = useSite()
   const [bytes, setBytes] = useState<Uint8Array | null>(null)
   const [encoding, setEncoding] = useState<Encoding>('utf-8')
-  const [found, setFound] = useState<Awaited<ReturnType<Kind<Row>['read']>> | null>(null)
+  const [found, setFound] = useState<Awaited<ReturnType<Importer<Row>['read']>> | null>(null)
   const [done, setDone] = useState<number | null>(null)
   const [links, setLinks] = useState<readonly string[]>([])
-  const [refused, setRefused] = useState<readonly Refusal[]>([])
+  const [refused, setRefused] = useState<readonly RowError[]>([])
   const [isOver, setOver] = useState(false)
 
   useEffect(() => {
@@ -63,7 +63,7 @@ export function ImportSheet<Row extends Line>(props: {
   const choose = async (file: File | undefined) => {
     if (!file) return
     const next = new Uint8Array(await file.arrayBuffer())
-    setEncoding(encodingOf(next))
+    setEncoding(detectEncoding(next))
     setBytes(next)
   }
   const run = async () => {
@@ -72,9 +72,9 @@ export function ImportSheet<Row extends Line>(props: {
     for (const [at, row] of rows.entries()) {
       try {
         const link = await kind.write(site, row)
-        if (link) setLinks(all => [...all, `${kind.draw(row)[0]}: ${linkTo(site, link)}`])
+        if (link) setLinks(all => [...all, `${kind.draw(row)[0]}: ${passwordLinkUrl(site, link)}`])
       } catch (error) {
-        const { text, detail } = await problemOf(error)
+        const { text, detail } = await toProblem(error)
         setRefused(all => [...all, { row: row.row, text: [say(text), detail].filter(Boolean).join(' ') }])
       }
       setDone(at + 1)
@@ -84,7 +84,7 @@ export function ImportSheet<Row extends Line>(props: {
   const rows = found?.rows ?? []
   const isRunning = done !== null && done < rows.length
   const isDone = done !== null && !isRunning
-  const faults: Refusal[] = [
+  const faults: RowError[] = [
     ...(found?.faults ?? []).map(({ row, text, places }) => ({ row: row ?? 0, text: say(text, places) })),
     ...refused,
   ]

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { readCanned } from './canned-import.ts'
-import { decode, type Encoding, encodingOf } from './encoding.ts'
+import { decode, detectEncoding, type Encoding } from './encoding.ts'
 import { readPeople } from './people-import.ts'
 
 const teams = [{ team: 't1', name: 'Returns', accept_s: 0, helps: false, shares: true }]
@@ -27,7 +27,7 @@ function encode(text: string, encoding: Encoding, hasMark = false): Uint8Array {
   return Uint8Array.from(encoding === 'utf-16be' ? bytes.swap16() : bytes)
 }
 
-const read = (bytes: Uint8Array) => readCanned(decode(bytes, encodingOf(bytes)), teams)
+const read = (bytes: Uint8Array) => readCanned(decode(bytes, detectEncoding(bytes)), teams)
 
 const chinese = 'shortcut,text,team\npolicy,"签收后 30 天内，可以免费退换",\npole,新的杆子今天寄出,Returns\n'
 const western = 'shortcut,text,team\npreis,"Schöne Grüße, das kostet 5 Euro",\ngroesse,Größe wählen,Returns\n'

@@ -1,8 +1,8 @@
 // Colleagues out of a table.
 import type { Role } from '../../api/types.ts'
-import { listOf, type TeamSettings } from '../people/people-data.ts'
+import { parseList, type TeamSettings } from '../people/people-data.ts'
 import { teamOf } from './canned-import.ts'
-import { type Column, type Fault, narrow, readTable } from './table.ts'
+import { type Column, type ImportError, readTable, toHalfWidth } from './table.ts'
 
 export interface PersonRow {
   row: number
@@ -44,18 +44,18 @@ const LOGIN = /^(?!\.+$)[A-Za-z0-9._@-]{1,64}$/
 
 export async function readPeople(text: string, teams: readonly TeamSettings[]) {
   const table = await readTable(text, PEOPLE_COLUMNS)
-  const faults: Fault[] = [...table.faults]
+  const faults: ImportError[] = [...table.faults]
   const seen = new Map<string, number>()
   const rows: PersonRow[] = []
   for (const { row, cells } of table.rows) {
     const { shown } = cells
-    const name = narrow(cells.name)
-    const role = ROLES[narrow(cells.role).toLowerCase()]
-    const named = listOf(cells.teams).map(each => ({ each, team: teamOf(each, teams) }))
+    const name = toHalfWidth(cells.name)
+    const role = ROLES[toHalfWidth(cells.role).toLowerCase()]
+    const named = parseList(cells.teams).map(each => ({ each, team: teamOf(each, teams) }))
     const unknown = named.find(({ team }) => !team)
     const earlier = seen.get(name.toLowerCase())
-    const capacity = cells.capacity === '' ? null : Number(narrow(cells.capacity))
-    const refuse = (fault: Omit<Fault, 'row'>) => faults.push({ row, ...fault })
+    const capacity = cells.capacity === '' ? null : Number(toHalfWidth(cells.capacity))
+    const refuse = (fault: Omit<ImportError, 'row'>) => faults.push({ row, ...fault })
     if (!name) refuse({ text: 'csv.no_login' })
     else if (!LOGIN.test(name)) refuse({ text: 'csv.bad_login', places: { name } })
     else if (!role) refuse({ text: 'csv.bad_role', places: { name: cells.role } })
@@ -66,7 +66,7 @@ export async function readPeople(text: string, teams: readonly TeamSettings[]) {
     else {
       seen.set(name.toLowerCase(), row)
       const ids = named.flatMap(({ team }) => team ?? [])
-      rows.push({ row, name, shown, role, teams: ids, skills: listOf(cells.skills), capacity })
+      rows.push({ row, name, shown, role, teams: ids, skills: parseList(cells.skills), capacity })
     }
   }
   return { rows, faults }

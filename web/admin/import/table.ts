@@ -3,7 +3,7 @@ import type { AdminKey } from '../words.ts'
 
 export interface Column<Key extends string = string> {
   key: Key
-  /** What its header may be called, the best first; see `plain`. */
+  /** What its header may be called, the best first; see `normalizeHeader`. */
   names: readonly string[]
   isNeeded?: boolean
 }
@@ -14,7 +14,7 @@ export interface Row<Key extends string = string> {
   cells: Readonly<Record<Key, string>>
 }
 
-export interface Fault {
+export interface ImportError {
   /** Null: it concerns the whole file. */
   row: number | null
   text: AdminKey
@@ -23,7 +23,7 @@ export interface Fault {
 
 export interface Table<Key extends string = string> {
   rows: readonly Row<Key>[]
-  faults: readonly Fault[]
+  faults: readonly ImportError[]
 }
 
 /** What the last row begins with when it adds up the others. */
@@ -43,11 +43,11 @@ const TOTALS = new Set([
 const DELIMITERS = [',', ';', '\t', '|']
 
 /** With Latin letters and digits of the usual width: Chinese input methods also write ４ and Ａ. */
-export const narrow = (text: string) => text.normalize('NFKC')
+export const toHalfWidth = (text: string) => text.normalize('NFKC')
 
 /** A header without what people and programs write differently: letter case, spaces, marks, wide letters. */
-const plain = (text: string) =>
-  narrow(text)
+const normalizeHeader = (text: string) =>
+  toHalfWidth(text)
     .toLowerCase()
     .replace(/[^\p{L}\p{N}]/gu, '')
 
@@ -60,7 +60,7 @@ export async function readTable<Key extends string>(
   const even = text.replace(/\r\n?/g, '\n')
   const readings = DELIMITERS.map(delimiter => {
     const { data, errors } = parse<string[]>(even, { delimiter, newline: '\n' })
-    return { data, errors, header: headerOf(data, columns) }
+    return { data, errors, header: findHeader(data, columns) }
   })
   const best = readings.reduce((a, b) => (b.header.places.size > a.header.places.size ? b : a))
   const { data, errors, header } = best
@@ -72,10 +72,10 @@ export async function readTable<Key extends string>(
     const named = columns.map(({ key }) => [key, cells[header.places.get(key) ?? -1]?.trim() ?? ''])
     return [{ row: at + 1, cells: Object.fromEntries(named) as Record<Key, string> }]
   })
-  const faults: Fault[] = [...new Set(quotes)].map(row => ({ row, text: 'csv.quote' }))
+  const faults: ImportError[] = [...new Set(quotes)].map(row => ({ row, text: 'csv.quote' }))
   const last = rows.at(-1)
   const [label, ...sums] = (data[(last?.row ?? 0) - 1] ?? []).map(cell => cell.trim()).filter(Boolean)
-  if (last && label && TOTALS.has(plain(label)) && sums.every(sum => /^[\d.,]+$/.test(narrow(sum)))) {
+  if (last && label && TOTALS.has(normalizeHeader(label)) && sums.every(sum => /^[\d.,]+$/.test(toHalfWidth(sum)))) {
     rows.pop()
     faults.push({ row: last.row, text: 'csv.total', places: { name: label } })
   }
@@ -84,9 +84,9 @@ export async function readTable<Key extends string>(
 }
 
 /** The first row that names every column that is needed, and where the columns stand. */
-function headerOf<Key extends string>(rows: readonly (readonly string[])[], columns: readonly Column<Key>[]) {
+function findHeader<Key extends string>(rows: readonly (readonly string[])[], columns: readonly Column<Key>[]) {
   for (const [at, cells] of rows.entries()) {
-    const names = cells.map(plain)
+    const names = cells.map(normalizeHeader)
     const places = new Map<Key, number>()
     for (const { key, names: known } of columns) {
       const taken = [...places.values()]

@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks'
 import type { AttributeView } from '../../api/types.ts'
-import { SelectField, TextField } from '../parts/form.tsx'
-import { Rows } from '../parts/rows.tsx'
-import { Sheet } from '../parts/sheet.tsx'
-import { listOf } from '../people/people-data.ts'
+import { EditableList } from '../components/editable-list.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { parseList } from '../people/people-data.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
@@ -14,7 +14,7 @@ const pathOf = ({ whose, name }: AttributeView) => `attributes/${whose}/${encode
 export function Attributes() {
   const say = useWords()
   return (
-    <Rows<{ attributes: readonly AttributeView[] }, AttributeView>
+    <EditableList<{ attributes: readonly AttributeView[] }, AttributeView>
       title="tab.attributes"
       about="attr.about"
       one="attr.one"
@@ -53,7 +53,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
   const isTaken = others.some(({ whose, name }) => whose === draft.whose && name === draft.name.trim())
   const save = () => {
     const { type, title } = draft
-    return site.write('PUT', pathOf(draft), { type, title, ...(type === 'choice' && { options: listOf(options) }) })
+    return site.write('PUT', pathOf(draft), { type, title, ...(type === 'choice' && { options: parseList(options) }) })
   }
   return (
     <Sheet

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { LabelView } from '../../api/types.ts'
-import { TextField } from '../parts/form.tsx'
-import { Rows } from '../parts/rows.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { EditableList } from '../components/editable-list.tsx'
+import { TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
@@ -10,7 +10,7 @@ const pathOf = ({ label }: LabelView) => `labels/${encodeURIComponent(label)}`
 
 export function Labels() {
   return (
-    <Rows<{ labels: readonly LabelView[] }, LabelView>
+    <EditableList<{ labels: readonly LabelView[] }, LabelView>
       title="tab.labels"
       about="labels.about"
       one="labels.one"

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { TextField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
-import { useKnown, useSite } from '../site/use-site.ts'
+import { TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { type Desk, listOf, seatBody, seatOf } from './people-data.ts'
+import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
 import { type SeatDraft, SeatFields } from './seat-fields.tsx'
 
 interface Props {
@@ -17,7 +17,7 @@ const BEGIN: SeatDraft = { role: 'agent', capacity: '6', teams: [], skills: '' }
 export function Invite({ onClose, onLink }: Props) {
   const say = useWords()
   const site = useSite()
-  const desk = useKnown<Desk>('desk').value
+  const desk = useResource<Desk>('desk').value
   const [name, setName] = useState('')
   const [draft, setDraft] = useState(BEGIN)
   // After a refusal further on, the person is there already: only the rest is done again.
@@ -31,7 +31,7 @@ export function Invite({ onClose, onLink }: Props) {
     }
     if (draft.role !== 'viewer') {
       const { teams, capacity, skills } = draft
-      const seat = { ...seatOf(null, agent), teams, capacity: Number(capacity), skills: listOf(skills) }
+      const seat = { ...seatOf(null, agent), teams, capacity: Number(capacity), skills: parseList(skills) }
       await site.write('PUT', `seats/${agent}`, seatBody(seat), { changes: ['desk'] })
     }
     const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)

@@ -4,7 +4,7 @@ import { peopleFrom } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
-import { useKnown } from '../site/use-site.ts'
+import { useResource } from '../site/use-site.ts'
 
 export type TeamSettings = SiteResponse<'TeamView'>
 
@@ -31,15 +31,15 @@ export const seatBody = ({ capacity, teams, skills, channels }: SeatSettings) =>
 
 /** Everybody under the names by which colleagues know them. */
 export function useNames() {
-  const agents = useKnown<SiteResponse<'Agents'>>('agents').value?.agents ?? []
+  const agents = useResource<SiteResponse<'Agents'>>('agents').value?.agents ?? []
   return peopleFrom(agents, undefined)
 }
 
 /** Where an invited colleague chooses a password. */
-export const linkTo = (site: Site, link: string) => `${site.api.nodes[0]}console/#${link}`
+export const passwordLinkUrl = (site: Site, link: string) => `${site.api.nodes[0]}console/#${link}`
 
 /** Words that somebody wrote with commas, spaces of any kind around them, or lines between them. */
-export const listOf = (text: string): string[] => [
+export const parseList = (text: string): string[] => [
   ...new Set(
     text
       .split(/[,，、;；\n]/)

@@ -1,26 +1,26 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { AgentView } from '../../api/types.ts'
-import { addressOf } from '../../protocol/api.ts'
+import { resolveUrl } from '../../protocol/api.ts'
 import { pen } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { plus } from '../../ui/console-icons.ts'
-import { fits } from '../../ui/find-text.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { TextField } from '../components/form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { ImportSheet } from '../import/import-sheet.tsx'
-import { peopleKind } from '../import/kinds.ts'
-import { TextField } from '../parts/form.tsx'
-import { ProblemLine } from '../parts/notice.tsx'
-import { Loaded, Title } from '../parts/section.tsx'
-import { useAct, useKnown, useSite } from '../site/use-site.ts'
+import { peopleImporter } from '../import/importers.ts'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { Invite } from './invite.tsx'
-import { NewLink } from './new-link.tsx'
+import { PasswordLink } from './password-link.tsx'
 import { CAPACITY_MAX, type Desk, rankOf, seatOf } from './people-data.ts'
 import { PersonMenu } from './person-menu.tsx'
 import { PersonSheet } from './person-sheet.tsx'
 
-type Opened =
+type OpenSheet =
   { sheet: 'invite' | 'import' } | { sheet: 'edit'; person: AgentView } | { sheet: 'link'; link: string; name: string }
 /** From so many people on there is a field to search in. */
 const SEARCH_FROM = 12
@@ -30,12 +30,12 @@ export const nameOf = ({ display_name, name }: AgentView) => display_name || nam
 export function People() {
   const say = useWords()
   const site = useSite()
-  const known = useKnown<SiteResponse<'Agents'>>('agents')
-  const desk = useKnown<Desk>('desk').value
-  const [opened, open] = useState<Opened | null>(null)
+  const known = useResource<SiteResponse<'Agents'>>('agents')
+  const desk = useResource<Desk>('desk').value
+  const [opened, open] = useState<OpenSheet | null>(null)
   const [query, setQuery] = useState('')
-  const { act, problem } = useAct()
-  const isFound = ({ name, display_name }: AgentView) => fits(`${name} ${display_name ?? ''}`, query)
+  const { act, problem } = useAction()
+  const isFound = ({ name, display_name }: AgentView) => matchesQuery(`${name} ${display_name ?? ''}`, query)
   const teamsOf = (agent: string) =>
     (desk?.teams ?? []).filter(({ team }) => seatOf(desk, agent).teams.includes(team)).map(({ name }) => name)
   const roomOf = ({ agent, role }: AgentView) => {
@@ -44,7 +44,7 @@ export function People() {
   }
   return (
     <>
-      <Title of={say('tab.people')}>
+      <SectionTitle of={say('tab.people')}>
         <button type="button" class="btn small" onClick={() => open({ sheet: 'import' })}>
           {say('csv.import')}
         </button>
@@ -52,9 +52,9 @@ export function People() {
           <Icon path={plus} size={14} />
           {say('who.invite')}
         </button>
-      </Title>
-      <ProblemLine problem={problem} />
-      <Loaded path="agents" known={known}>
+      </SectionTitle>
+      <ErrorMessage problem={problem} />
+      <AsyncContent path="agents" known={known}>
         {({ agents }) => (
           <>
             {agents.length >= SEARCH_FROM && <TextField label={say('do.search')} value={query} onText={setQuery} />}
@@ -79,7 +79,7 @@ export function People() {
                           <Avatar
                             name={nameOf(person)}
                             id={person.agent}
-                            picture={addressOf(site.api.nodes[0], person.picture)}
+                            picture={resolveUrl(site.api.nodes[0], person.picture)}
                             size={28}
                           />
                           <span class="cut" dir="auto">
@@ -120,17 +120,17 @@ export function People() {
             </div>
           </>
         )}
-      </Loaded>
+      </AsyncContent>
       {opened?.sheet === 'invite' && (
         <Invite onClose={() => open(null)} onLink={(link, name) => open({ sheet: 'link', link, name })} />
       )}
       {opened?.sheet === 'import' && (
-        <ImportSheet kind={peopleKind} teams={desk?.teams ?? []} onClose={() => open(null)} />
+        <ImportSheet kind={peopleImporter} teams={desk?.teams ?? []} onClose={() => open(null)} />
       )}
       {opened?.sheet === 'edit' && desk && (
         <PersonSheet person={opened.person} desk={desk} onClose={() => open(null)} />
       )}
-      {opened?.sheet === 'link' && <NewLink {...opened} onClose={() => open(null)} />}
+      {opened?.sheet === 'link' && <PasswordLink {...opened} onClose={() => open(null)} />}
     </>
   )
 }

@@ -31,7 +31,7 @@ export function PersonMenu({ person, act, onLink }: Props) {
   }
   /** Each ends what they are doing just now, so it is asked first. */
   const ask = async (title: string, text: string, go: string, work: () => Promise<unknown>) => {
-    if (await site.ask({ title, text, go, stay: say('cancel') })) await act(work)
+    if (await site.confirm({ title, text, go, stay: say('cancel') })) await act(work)
   }
   const suspend = () =>
     ask(say('who.suspend_ask', { name }), say('who.suspend_why'), say('who.suspend'), () =>

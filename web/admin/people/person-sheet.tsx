@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { AgentView } from '../../api/types.ts'
-import { TextField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { nameOf } from './people.tsx'
-import { type Desk, listOf, seatBody, seatOf } from './people-data.ts'
+import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
 import { SeatFields } from './seat-fields.tsx'
 
 interface Props {
@@ -37,12 +37,12 @@ export function PersonSheet({ person, desk, onClose }: Props) {
       go: say('do.save'),
       stay: say('cancel'),
     }
-    if (isMe && isOther('role') && !(await site.ask(question))) return false
+    if (isMe && isOther('role') && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
     if (isOther('shown')) await site.write('PUT', `${path}/profile`, { name: draft.shown.trim() || null })
     if (isOther('capacity', 'teams', 'skills')) {
       const { teams, capacity, skills } = draft
-      const next = { ...seat, teams, capacity: Number(capacity), skills: listOf(skills) }
+      const next = { ...seat, teams, capacity: Number(capacity), skills: parseList(skills) }
       await site.write('PUT', `seats/${person.agent}`, seatBody(next), { changes: ['desk'] })
     }
     // Last: whoever gives away their own role may do nothing else afterwards.

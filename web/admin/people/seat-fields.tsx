@@ -1,5 +1,5 @@
 import type { Role } from '../../api/types.ts'
-import { Checks, SelectField, TextField } from '../parts/form.tsx'
+import { CheckboxGroup, SelectField, TextField } from '../components/form.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { type Desk, ROLES, rankOf } from './people-data.ts'
@@ -46,7 +46,7 @@ export function SeatFields({ draft, desk, isPeer, change }: Props) {
             onText={capacity => change({ capacity })}
           />
           {desk && desk.teams.length > 0 && (
-            <Checks
+            <CheckboxGroup
               label={say('con.teams')}
               options={desk.teams.map(({ team, name }) => [team, name] as const)}
               chosen={draft.teams}

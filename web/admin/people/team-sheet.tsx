@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { Person } from '../../api/types.ts'
-import { Checks, Switch, TextField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { type Desk, seatBody, seatOf, type TeamSettings } from './people-data.ts'
@@ -38,7 +38,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   }
   const remove = async () => {
     const question = { title: say('ask.remove', { name: team.name }), text: say('team.remove_why') }
-    if (!(await site.ask({ ...question, go: say('do.remove'), stay: say('cancel') }))) return
+    if (!(await site.confirm({ ...question, go: say('do.remove'), stay: say('cancel') }))) return
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
   }
@@ -58,7 +58,7 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
         value={draft.name}
         onText={name => change({ name })}
       />
-      <Checks
+      <CheckboxGroup
         label={say('tab.people')}
         options={people
           .filter(({ role, suspended }) => role !== 'viewer' && !suspended)

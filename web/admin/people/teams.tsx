@@ -3,9 +3,9 @@ import { pen } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { Empty, Loaded, Title } from '../parts/section.tsx'
-import { useKnown } from '../site/use-site.ts'
-import { type AdminSay, useWords } from '../words.ts'
+import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { useResource } from '../site/use-site.ts'
+import { type AdminTranslator, useWords } from '../words.ts'
 import { type Desk, type TeamSettings, useNames } from './people-data.ts'
 import { TeamSheet } from './team-sheet.tsx'
 
@@ -13,28 +13,28 @@ const FACES_MAX = 4
 const NEW: TeamSettings = { team: '', name: '', accept_s: 0, helps: false, shares: true }
 
 /** `offered for 30 s; helps others` */
-function howOf({ accept_s, helps }: TeamSettings, say: AdminSay): string {
+function describeTeam({ accept_s, helps }: TeamSettings, say: AdminTranslator): string {
   const first = accept_s ? say('team.offered', { n: accept_s }) : say('team.given')
   return helps ? `${first}${say('team.and_helps')}` : first
 }
 
 export function Teams() {
   const say = useWords()
-  const known = useKnown<Desk>('desk')
+  const known = useResource<Desk>('desk')
   const people = useNames()
   const [opened, open] = useState<TeamSettings | null>(null)
   return (
     <>
-      <Title of={say('tab.teams')}>
+      <SectionTitle of={say('tab.teams')}>
         <button type="button" class="btn main small" onClick={() => open(NEW)}>
           <Icon path={plus} size={14} />
           {say('team.one')}
         </button>
-      </Title>
-      <Loaded path="desk" known={known}>
+      </SectionTitle>
+      <AsyncContent path="desk" known={known}>
         {({ teams, seats }) =>
           teams.length === 0 ? (
-            <Empty title={say('team.none')} text={say('team.none_why')} />
+            <EmptyState title={say('team.none')} text={say('team.none_why')} />
           ) : (
             <div class="table">
               <table>
@@ -57,12 +57,12 @@ export function Teams() {
                         </span>
                       </td>
                       <td>
-                        <Faces
+                        <Avatars
                           agents={seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)}
                           people={people}
                         />
                       </td>
-                      <td class="quiet not-on-phone">{howOf(team, say)}</td>
+                      <td class="quiet not-on-phone">{describeTeam(team, say)}</td>
                       <td>
                         <span class="acts">
                           <button
@@ -82,7 +82,7 @@ export function Teams() {
             </div>
           )
         }
-      </Loaded>
+      </AsyncContent>
       {opened && known.value && (
         <TeamSheet team={opened} desk={known.value} people={people} onClose={() => open(null)} />
       )}
@@ -90,7 +90,7 @@ export function Teams() {
   )
 }
 
-function Faces({ agents, people }: { agents: readonly string[]; people: ReturnType<typeof useNames> }) {
+function Avatars({ agents, people }: { agents: readonly string[]; people: ReturnType<typeof useNames> }) {
   const names = agents.map(agent => people.find(each => each.agent === agent)?.name ?? agent)
   return (
     <span class="faces" title={names.join(', ')}>

@@ -5,10 +5,10 @@ import { App } from '../../widget/app.tsx'
 import type { Screen } from '../../widget/panel.tsx'
 import { conversation, joined, message, state } from '../../widget/states/fixtures.ts'
 import { PreviewChat, PreviewHost } from '../../widget/states/preview.ts'
-import type { Previewed } from './previewed.ts'
+import type { PreviewOptions } from './options.ts'
 
 const DAY = 24 * 60 * 60 * 1000
-const FIRST: Record<Previewed['screen'], Screen> = {
+const FIRST: Record<PreviewOptions['screen'], Screen> = {
   home: { name: 'home' },
   talk: { name: 'talk', shown: 'newest' },
   closed: { name: 'home' },
@@ -16,13 +16,13 @@ const FIRST: Record<Previewed['screen'], Screen> = {
 
 let shown: { screen: string; chat: PreviewChat; host: PreviewHost } | undefined
 
-function siteOf({ screen, appearance, teams, agents }: Previewed): SiteInfo {
+function siteOf({ screen, appearance, teams, agents }: PreviewOptions): SiteInfo {
   const isOpen = screen !== 'closed'
   const opens = isOpen ? null : new Date(Date.now() + DAY).setHours(9, 0, 0, 0)
   return { isLoaded: true, isOpen, opens, appearance, teams, agents, replyMinutes: isOpen ? 2 : null }
 }
 
-function show(told: Previewed) {
+function show(told: PreviewOptions) {
   const { screen, theme, locale, agents, said } = told
   const site = siteOf(told)
   const page = { view: 'open', isFullScreen: false, locale, theme, prefill: null } as const
@@ -50,6 +50,6 @@ HTMLElement.prototype.focus = () => {}
 
 addEventListener('message', ({ origin, source, data }) => {
   // Browser extensions write to frames, too.
-  if (origin === location.origin && source === parent && data?.kind === 'preview') show(data as Previewed)
+  if (origin === location.origin && source === parent && data?.kind === 'preview') show(data as PreviewOptions)
 })
 parent.postMessage('ready', location.origin)

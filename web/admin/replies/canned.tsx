@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { CannedView } from '../../api/types.ts'
+import { EditableList } from '../components/editable-list.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import { ImportSheet } from '../import/import-sheet.tsx'
-import { cannedKind } from '../import/kinds.ts'
-import { SelectField, TextField } from '../parts/form.tsx'
-import { Rows } from '../parts/rows.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { cannedImporter } from '../import/importers.ts'
 import type { Desk, TeamSettings } from '../people/people-data.ts'
-import { useKnown, useSite } from '../site/use-site.ts'
+import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
 type CannedReplies = SiteResponse<'CannedReplies'>
@@ -18,11 +18,11 @@ export const cannedPath = ({ shortcut, team }: Pick<CannedView, 'shortcut' | 'te
 
 export function Canned() {
   const say = useWords()
-  const teams = useKnown<Desk>('desk').value?.teams ?? []
+  const teams = useResource<Desk>('desk').value?.teams ?? []
   const [isImporting, setImporting] = useState(false)
   const teamName = (id: string | null) => teams.find(({ team }) => team === id)?.name ?? id
   return (
-    <Rows<CannedReplies, CannedView>
+    <EditableList<CannedReplies, CannedView>
       title="tab.canned"
       about="canned.about"
       one="canned.one"
@@ -44,8 +44,8 @@ export function Canned() {
       <button type="button" class="btn small" onClick={() => setImporting(true)}>
         {say('csv.import')}
       </button>
-      {isImporting && <ImportSheet kind={cannedKind} teams={teams} onClose={() => setImporting(false)} />}
-    </Rows>
+      {isImporting && <ImportSheet kind={cannedImporter} teams={teams} onClose={() => setImporting(false)} />}
+    </EditableList>
   )
 }
 

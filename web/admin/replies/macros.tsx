@@ -4,12 +4,12 @@ import type { MacroView } from '../../api/types.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { SelectField, TextField } from '../parts/form.tsx'
-import { Rows } from '../parts/rows.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { EditableList } from '../components/editable-list.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
-import { useKnown, useSite } from '../site/use-site.ts'
-import { type AdminSay, useWords } from '../words.ts'
+import { useResource, useSite } from '../site/use-site.ts'
+import { type AdminTranslator, useWords } from '../words.ts'
 
 const KINDS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
 type Kind = (typeof KINDS)[number]
@@ -44,7 +44,7 @@ function actionOf({ kind, text }: Step): Action {
   return { [kind]: text }
 }
 
-const told = (action: Action, say: AdminSay, desk: Desk | null) => {
+const describeAction = (action: Action, say: AdminTranslator, desk: Desk | null) => {
   const { kind, text } = stepOf(action)
   const shown = kind === 'transfer' ? (desk?.teams.find(({ team }) => team === text)?.name ?? text) : text
   return `${say(`macro.${kind}`)}${shown && `: ${shown}`}`
@@ -52,9 +52,9 @@ const told = (action: Action, say: AdminSay, desk: Desk | null) => {
 
 export function Macros() {
   const say = useWords()
-  const desk = useKnown<Desk>('desk').value
+  const desk = useResource<Desk>('desk').value
   return (
-    <Rows<{ macros: readonly MacroView[] }, MacroView>
+    <EditableList<{ macros: readonly MacroView[] }, MacroView>
       title="tab.macros"
       about="macro.about"
       one="macro.one"
@@ -67,7 +67,7 @@ export function Macros() {
         <>
           <b dir="auto">{name}</b>
           <span class="cut" dir="auto">
-            {actions.map(action => told(action, say, desk)).join(' · ')}
+            {actions.map(action => describeAction(action, say, desk)).join(' · ')}
           </span>
         </>
       )}
@@ -90,7 +90,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
   const isTaken = others.some(each => each.name === name.trim())
   const [before] = useState<readonly Step[]>(() => macro?.actions.map(stepOf) ?? [{ kind: 'say', text: '' }])
   const [steps, setSteps] = useState(before)
-  const labels = useKnown<SiteResponse<'Labels'>>('labels').value?.labels ?? []
+  const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
   const change = (at: number, part: Partial<Step>) =>
     setSteps(steps.map((step, each) => (each === at ? { ...step, ...part } : step)))
   const save = async () => {

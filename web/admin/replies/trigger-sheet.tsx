@@ -1,15 +1,23 @@
 import { useState } from 'preact/hooks'
-import { SelectField, Switch, TextField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { SelectField, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import type { Desk } from '../people/people-data.ts'
-import { useKnown, useSite } from '../site/use-site.ts'
+import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { CHOICES, NEW, PAIRS, type Trigger, type Written, whenOf, written } from './trigger.ts'
+import {
+  CHOICES,
+  type ConditionFields,
+  NEW_TRIGGER,
+  PAIRS,
+  parseConditions,
+  type Trigger,
+  toConditionFields,
+} from './trigger.ts'
 
 const DAYS = 7
 const MORE_NUMBERS = ['site_s', 'visits_min', 'visits_max'] as const
 const MORE_LISTS = ['referrer', 'language', 'country'] as const
-const MORE: readonly (keyof Written)[] = [...MORE_NUMBERS, ...MORE_LISTS, ...PAIRS]
+const MORE: readonly (keyof ConditionFields)[] = [...MORE_NUMBERS, ...MORE_LISTS, ...PAIRS]
 
 interface Props {
   trigger: Trigger | null
@@ -20,11 +28,11 @@ interface Props {
 export function TriggerSheet({ trigger, others, onClose }: Props) {
   const say = useWords()
   const site = useSite()
-  const [before] = useState(trigger ?? NEW)
+  const [before] = useState(trigger ?? NEW_TRIGGER)
   const [draft, setDraft] = useState(before)
-  const [first] = useState(() => written(before.when))
+  const [first] = useState(() => toConditionFields(before.when))
   const [when, setWhen] = useState(first)
-  const teams = useKnown<Desk>('desk').value?.teams ?? []
+  const teams = useResource<Desk>('desk').value?.teams ?? []
   const change = (part: Partial<Trigger>) => setDraft({ ...draft, ...part })
   const isTaken = others.some(({ name }) => name === draft.name.trim())
   const again = typeof draft.again === 'object' ? 'days' : draft.again
@@ -32,10 +40,14 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
     const { text, enabled, priority, team } = draft
     const name = draft.name.trim()
     const rule = { text, enabled, priority, team: team || null, speaks_as: draft.speaks_as?.trim() || null }
-    await site.write('PUT', `triggers/${encodeURIComponent(name)}`, { ...rule, again: draft.again, when: whenOf(when) })
+    await site.write('PUT', `triggers/${encodeURIComponent(name)}`, {
+      ...rule,
+      again: draft.again,
+      when: parseConditions(when),
+    })
     if (trigger && trigger.name !== name) await site.write('DELETE', `triggers/${encodeURIComponent(trigger.name)}`)
   }
-  const field = (name: keyof Written) => ({
+  const field = (name: keyof ConditionFields) => ({
     label: say(`trig.${name}`),
     value: when[name],
     onText: (text: string) => setWhen({ ...when, [name]: text }),

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { whenOf, written } from './trigger.ts'
+import { parseConditions, toConditionFields } from './trigger.ts'
 
 it('conditions of a trigger come through the form unchanged', () => {
   const when = {
@@ -10,9 +10,9 @@ it('conditions of a trigger come through the form unchanged', () => {
     attributes: { plan: 'pro' },
     online: false,
   }
-  expect(whenOf(written(when))).toEqual(when)
+  expect(parseConditions(toConditionFields(when))).toEqual(when)
 })
 
 it('an empty form has no conditions', () => {
-  expect(whenOf(written({ page: [], campaign: {}, online: null }))).toEqual({})
+  expect(parseConditions(toConditionFields({ page: [], campaign: {}, online: null }))).toEqual({})
 })

@@ -2,27 +2,27 @@
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
 /** The schema does not say that the values of `campaign` and `attributes` are strings. */
-export type When = Override<
+export type TriggerConditions = Override<
   SiteSchema<'When'>,
   { campaign?: Readonly<Record<string, string>>; attributes?: Readonly<Record<string, string>> }
 >
 
 export type Trigger = Override<
   SiteSchema<'CountedTrigger'> & SiteResponse<'CountedTrigger', 'enabled' | 'again' | 'priority'>,
-  { when: When; spoken?: number; answered?: number }
+  { when: TriggerConditions; spoken?: number; answered?: number }
 >
 
-export const NEW: Trigger = { name: '', enabled: true, text: '', again: 'once', priority: 0, when: {} }
+export const NEW_TRIGGER: Trigger = { name: '', enabled: true, text: '', again: 'once', priority: 0, when: {} }
 
 export const LISTS = ['page', 'referrer', 'language', 'country'] as const
 export const NUMBERS = ['page_s', 'site_s', 'scroll', 'visits_min', 'visits_max'] as const
 export const PAIRS = ['campaign', 'attributes'] as const
 export const CHOICES = ['online', 'open', 'identified'] as const
 type Field = (typeof LISTS | typeof NUMBERS | typeof PAIRS | typeof CHOICES)[number]
-export type Written = Readonly<Record<Field, string>>
+export type ConditionFields = Readonly<Record<Field, string>>
 
 /** Lines of `name=value`. */
-const pairsOf = (text: string) =>
+const parsePairs = (text: string) =>
   Object.fromEntries(
     text.split('\n').flatMap(line => {
       const at = line.indexOf('=')
@@ -30,7 +30,7 @@ const pairsOf = (text: string) =>
     }),
   )
 
-export function written(when: When): Written {
+export function toConditionFields(when: TriggerConditions): ConditionFields {
   const lists = LISTS.map(name => [name, (when[name] ?? []).join('\n')])
   const numbers = NUMBERS.map(name => [name, when[name] == null ? '' : String(when[name])])
   const pairs = PAIRS.map(name => [
@@ -40,16 +40,16 @@ export function written(when: When): Written {
       .join('\n'),
   ])
   const choices = CHOICES.map(name => [name, when[name] == null ? '' : String(when[name])])
-  return Object.fromEntries([...lists, ...numbers, ...pairs, ...choices]) as Written
+  return Object.fromEntries([...lists, ...numbers, ...pairs, ...choices]) as ConditionFields
 }
 
 /** Only what somebody has filled in: what is left out need not hold. */
-export function whenOf(text: Written): When {
+export function parseConditions(text: ConditionFields): TriggerConditions {
   const lines = (value: string) => value.split(/[\n,，]/).flatMap(line => line.trim() || [])
   return Object.fromEntries([
     ...LISTS.filter(name => text[name].trim()).map(name => [name, lines(text[name])]),
     ...NUMBERS.filter(name => text[name] !== '').map(name => [name, Number(text[name])]),
-    ...PAIRS.filter(name => text[name].trim()).map(name => [name, pairsOf(text[name])]),
+    ...PAIRS.filter(name => text[name].trim()).map(name => [name, parsePairs(text[name])]),
     ...CHOICES.filter(name => text[name]).map(name => [name, text[name] === 'true']),
   ])
 }

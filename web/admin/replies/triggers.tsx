@@ -1,5 +1,5 @@
-import { Rows } from '../parts/rows.tsx'
-import { useAct, useSite } from '../site/use-site.ts'
+import { EditableList } from '../components/editable-list.tsx'
+import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import type { Trigger } from './trigger.ts'
 import { TriggerSheet } from './trigger-sheet.tsx'
@@ -10,13 +10,13 @@ const pathOf = ({ name }: Trigger) => `triggers/${encodeURIComponent(name)}`
 export function Triggers() {
   const say = useWords()
   const site = useSite()
-  const { act } = useAct()
+  const { act } = useAction()
   const turn = (trigger: Trigger) => {
     const { name, spoken, answered, ...rule } = trigger
     void act(() => site.write('PUT', pathOf(trigger), { ...rule, enabled: !trigger.enabled }))
   }
   return (
-    <Rows<{ triggers: readonly Trigger[] }, Trigger>
+    <EditableList<{ triggers: readonly Trigger[] }, Trigger>
       title="tab.triggers"
       about="trig.about"
       one="trig.one"

@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { stepsOf } from './report.ts'
+import { axisTicks } from './report.ts'
 
 /** Until it is known how much room there is. */
 const WIDTH = 638
@@ -36,9 +36,9 @@ function useWidth() {
 }
 
 /** Where the middle of a column is. */
-const centre = (at: number, count: number, width: number) => LEFT + ((width - LEFT) / count) * (at + 0.5)
+const columnCenter = (at: number, count: number, width: number) => LEFT + ((width - LEFT) / count) * (at + 0.5)
 
-function Frame(props: {
+function ChartFrame(props: {
   max: number
   width: number
   height: number
@@ -52,7 +52,7 @@ function Frame(props: {
   const every = Math.ceil((columns.length * LABEL_PX) / (width - LEFT))
   return (
     <>
-      {stepsOf(max, isTime).map(step => (
+      {axisTicks(max, isTime).map(step => (
         <g key={step}>
           <path class="g" d={`M${LEFT - 6} ${y(step)}H${width}`} />
           <text x="0" y={y(step) + 4}>
@@ -66,8 +66,8 @@ function Frame(props: {
             key={key}
             x={
               at === columns.length - 1
-                ? Math.min(centre(at, columns.length, width), width - 20)
-                : centre(at, columns.length, width)
+                ? Math.min(columnCenter(at, columns.length, width), width - 20)
+                : columnCenter(at, columns.length, width)
             }
             y={height - 4}
             text-anchor="middle"
@@ -81,7 +81,7 @@ function Frame(props: {
 }
 
 /** Columns from zero. The last is paler: its day is not over. */
-export function Bars(props: ChartProps & { values: readonly number[]; format: (value: number) => string }) {
+export function BarChart(props: ChartProps & { values: readonly number[]; format: (value: number) => string }) {
   const { title, columns, values, format, height = 132 } = props
   const max = Math.max(...values, 1)
   const bottom = height - 20
@@ -89,10 +89,10 @@ export function Bars(props: ChartProps & { values: readonly number[]; format: (v
   const wide = Math.min(44, ((width - LEFT) / columns.length) * 0.72)
   return (
     <svg class="chart" viewBox={`0 0 ${width} ${height}`} height={height} ref={chart} role="img" aria-label={title}>
-      <Frame max={max} width={width} height={height} columns={columns} format={format} />
+      <ChartFrame max={max} width={width} height={height} columns={columns} format={format} />
       {values.map((value, at) => {
         const tall = (value / max) * (bottom - TOP)
-        const middle = centre(at, columns.length, width)
+        const middle = columnCenter(at, columns.length, width)
         return (
           <g key={columns[at]?.key}>
             <rect
@@ -115,14 +115,14 @@ export function Bars(props: ChartProps & { values: readonly number[]; format: (v
   )
 }
 
-interface Line {
+interface Series {
   name: string
   /** Null: nothing happened then. */
   values: readonly (number | null)[]
 }
 
 /** Lines over time, told apart by dashes, too; each has its name at its end. */
-export function Lines(props: ChartProps & { lines: readonly Line[]; format: (value: number) => string }) {
+export function LineChart(props: ChartProps & { lines: readonly Series[]; format: (value: number) => string }) {
   const { title, columns, lines, format, height = 118 } = props
   const max = Math.max(...lines.flatMap(({ values }) => values.map(value => value ?? 0)), 1)
   const { chart, width } = useWidth()
@@ -130,10 +130,10 @@ export function Lines(props: ChartProps & { lines: readonly Line[]; format: (val
   const y = (value: number) => bottom - (value / max) * (bottom - TOP)
   return (
     <svg class="chart" viewBox={`0 0 ${width} ${height}`} height={height} ref={chart} role="img" aria-label={title}>
-      <Frame isTime max={max} width={width} height={height} columns={columns} format={format} />
+      <ChartFrame isTime max={max} width={width} height={height} columns={columns} format={format} />
       {lines.map(({ name, values }, line) => {
         const points = values.flatMap((value, at) =>
-          value === null ? [] : [[centre(at, columns.length, width), y(value)] as const],
+          value === null ? [] : [[columnCenter(at, columns.length, width), y(value)] as const],
         )
         const end = points.at(-1)
         return (

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
-import { speaker } from '../../ui/words.ts'
-import type { AdminSay } from '../words.ts'
-import { duration, periodOf, stepsOf } from './report.ts'
+import { createTranslator } from '../../ui/words.ts'
+import type { AdminTranslator } from '../words.ts'
+import { axisTicks, formatDuration, periodOf } from './report.ts'
 
-const say = speaker(adminSystemsEn, 'en', 'en-GB') as unknown as AdminSay
+const say = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
 
 it('durations are shown with their units', () => {
-  expect([null, 38_000, 130_000, 3_720_000, 172_800_000].map(ms => duration(ms, say))).toEqual([
+  expect([null, 38_000, 130_000, 3_720_000, 172_800_000].map(ms => formatDuration(ms, say))).toEqual([
     '–',
     '38 s',
     '2 min 10 s',
@@ -24,8 +24,8 @@ it('a week is today and the six days before', () => {
 })
 
 it('scales have round steps', () => {
-  expect(stepsOf(231)).toEqual([0, 100, 200])
-  expect(stepsOf(0)).toEqual([0])
-  expect(stepsOf(7)).toEqual([0, 5])
-  expect(stepsOf(171_000, true)).toEqual([0, 60_000, 120_000])
+  expect(axisTicks(231)).toEqual([0, 100, 200])
+  expect(axisTicks(0)).toEqual([0])
+  expect(axisTicks(7)).toEqual([0, 5])
+  expect(axisTicks(171_000, true)).toEqual([0, 60_000, 120_000])
 })

@@ -1,10 +1,10 @@
 // Figures of a site, as the API gives them, and how they are said.
 import type { Override, SiteResponse } from '../../api/schemas.ts'
-import type { AdminSay } from '../words.ts'
+import type { AdminTranslator } from '../words.ts'
 
-export type Times = SiteResponse<'TimesView', 'count' | 'p50' | 'p90'>
+export type DurationStats = SiteResponse<'TimesView', 'count' | 'p50' | 'p90'>
 
-export type Figures = Override<
+export type ReportMetrics = Override<
   SiteResponse<
     'RowView',
     | 'from'
@@ -19,18 +19,18 @@ export type Figures = Override<
     | 'presence'
   >,
   {
-    first_response: Times
-    abandonment: Times
+    first_response: DurationStats
+    abandonment: DurationStats
     csat: SiteResponse<'CsatView', 'ratings' | 'satisfied'>
     presence: SiteResponse<'PresenceView', 'online' | 'busy' | 'load'> | null
   }
 >
 
-export type Report = Override<SiteResponse<'ReportView', 'partial' | 'rows'>, { rows: readonly Figures[] }>
+export type Report = Override<SiteResponse<'ReportView', 'partial' | 'rows'>, { rows: readonly ReportMetrics[] }>
 
 const DAY_MS = 86_400_000
 
-export const zone = () => Intl.DateTimeFormat().resolvedOptions().timeZone
+export const localTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone
 
 /** Whole days of the reader's calendar up to now, and as long a time before them. */
 export function periodOf(days: number, now: number) {
@@ -45,7 +45,7 @@ export function queryOf(more: Readonly<Record<string, string | number>>): string
 }
 
 /** `38 s`, `2 min 10 s`, `1 h 2 min`, `2 days` */
-export function duration(ms: number | null, say: AdminSay): string {
+export function formatDuration(ms: number | null, say: AdminTranslator): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)
   const minutes = Math.floor(seconds / 60)
@@ -56,7 +56,7 @@ export function duration(ms: number | null, say: AdminSay): string {
 }
 
 /** `share`: 0 to 1; null where there is nothing to divide. */
-export const percent = (share: number | null, say: AdminSay, more: Intl.NumberFormatOptions = {}) =>
+export const formatPercent = (share: number | null, say: AdminTranslator, more: Intl.NumberFormatOptions = {}) =>
   share === null
     ? '–'
     : new Intl.NumberFormat(say.locale, {
@@ -65,7 +65,7 @@ export const percent = (share: number | null, say: AdminSay, more: Intl.NumberFo
         ...more,
       }).format(share)
 
-export const shareOf = (part: number, whole: number) => (whole > 0 ? part / whole : null)
+export const ratio = (part: number, whole: number) => (whole > 0 ? part / whole : null)
 
 /** Round numbers: 1, 2 or 5 and noughts behind. */
 const roundNumber = (rough: number) => {
@@ -77,7 +77,7 @@ const ROUND_SECONDS = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600
 const roundTime = (rough: number) => (ROUND_SECONDS.find(each => each * 1000 >= rough) ?? 864_000) * 1000
 
 /** Up to three steps of a scale from 0 that read easily. */
-export function stepsOf(max: number, isTime = false): number[] {
+export function axisTicks(max: number, isTime = false): number[] {
   const rough = Math.max(max / 3, 1)
   const step = isTime ? roundTime(rough) : roundNumber(rough)
   return Array.from({ length: Math.floor(max / step) + 1 }, (_, at) => at * step)

@@ -3,14 +3,23 @@ import { save as saveIcon } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { saveFile } from '../../ui/save-file.ts'
-import { SelectField } from '../parts/form.tsx'
-import { ProblemLine } from '../parts/notice.tsx'
-import { Empty, Loaded, Title } from '../parts/section.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SelectField } from '../components/form.tsx'
+import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
 import { type Desk, useNames } from '../people/people-data.ts'
-import { useAct, useKnown, useSite } from '../site/use-site.ts'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { Bars, Lines } from './charts.tsx'
-import { duration, type Figures, percent, periodOf, queryOf, type Report, shareOf, zone } from './report.ts'
+import { BarChart, LineChart } from './charts.tsx'
+import {
+  formatDuration,
+  formatPercent,
+  localTimeZone,
+  periodOf,
+  queryOf,
+  type Report,
+  type ReportMetrics,
+  ratio,
+} from './report.ts'
 import './reports.css'
 
 const PERIODS = ['7', '30', '90'] as const
@@ -21,22 +30,22 @@ export function Reports() {
   const site = useSite()
   const [days, setDays] = useState<(typeof PERIODS)[number]>('7')
   const [team, setTeam] = useState('')
-  const teams = useKnown<Desk>('desk').value?.teams ?? []
+  const teams = useResource<Desk>('desk').value?.teams ?? []
   const { from, to, before } = useMemo(() => periodOf(Number(days), Date.now()), [days])
-  const { act, problem } = useAct()
-  const asked = { from, to, team, zone: zone() }
+  const { act, problem } = useAction()
+  const asked = { from, to, team, zone: localTimeZone() }
   const byDay = queryOf({ ...asked, group_by: 'day' })
-  const known = useKnown<Report>(byDay)
-  const total = useKnown<Report>(queryOf(asked)).value?.rows[0]
-  const earlier = useKnown<Report>(queryOf({ ...asked, from: before, to: from })).value?.rows[0]
+  const known = useResource<Report>(byDay)
+  const total = useResource<Report>(queryOf(asked)).value?.rows[0]
+  const earlier = useResource<Report>(queryOf({ ...asked, from: before, to: from })).value?.rows[0]
   const save = async () => {
     const group_by = team ? 'day' : 'day,agent'
-    const table = await site.api.file(queryOf({ ...asked, group_by, format: 'csv' }))
+    const table = await site.api.getFile(queryOf({ ...asked, group_by, format: 'csv' }))
     saveFile('everdesk-report.csv', table, 'text/csv')
   }
   return (
     <>
-      <Title of={say('nav.reports')}>
+      <SectionTitle of={say('nav.reports')}>
         <SelectField
           isBare
           label={say('rep.period')}
@@ -62,27 +71,27 @@ export function Reports() {
         >
           <Icon path={saveIcon} size={16} />
         </button>
-      </Title>
-      <ProblemLine problem={problem} />
-      {total && <Four total={total} earlier={earlier} />}
-      <Loaded path={byDay} known={known}>
+      </SectionTitle>
+      <ErrorMessage problem={problem} />
+      {total && <SummaryCards total={total} earlier={earlier} />}
+      <AsyncContent path={byDay} known={known}>
         {report => (
           <>
             {report.partial && <p class="strip warn">{say('rep.partial')}</p>}
             {report.rows.some(({ opened, closed }) => opened + closed > 0) ? (
               <Charts rows={report.rows} />
             ) : (
-              <Empty title={say('rep.nothing')} text={say('rep.days', { n: Number(days) })} />
+              <EmptyState title={say('rep.nothing')} text={say('rep.days', { n: Number(days) })} />
             )}
           </>
         )}
-      </Loaded>
-      {!team && <ByPerson path={queryOf({ from, to, zone: zone(), group_by: 'agent' })} />}
+      </AsyncContent>
+      {!team && <AgentTable path={queryOf({ from, to, zone: localTimeZone(), group_by: 'agent' })} />}
     </>
   )
 }
 
-function Four({ total, earlier }: { total: Figures; earlier: Figures | undefined }) {
+function SummaryCards({ total, earlier }: { total: ReportMetrics; earlier: ReportMetrics | undefined }) {
   const say = useWords()
   const figure = new Intl.NumberFormat(say.locale)
   const change = earlier && earlier.opened > 0 ? total.opened / earlier.opened - 1 : null
@@ -91,21 +100,24 @@ function Four({ total, earlier }: { total: Figures; earlier: Figures | undefined
     {
       name: say('rep.opened'),
       value: figure.format(total.opened),
-      about: change === null ? '' : say('rep.change', { share: percent(change, say, { signDisplay: 'exceptZero' }) }),
+      about:
+        change === null ? '' : say('rep.change', { share: formatPercent(change, say, { signDisplay: 'exceptZero' }) }),
     },
     {
       name: say('rep.first'),
-      value: duration(first.p50, say),
-      about: first.p90 === null ? '' : say('rep.within', { time: duration(first.p90, say) }),
+      value: formatDuration(first.p50, say),
+      about: first.p90 === null ? '' : say('rep.within', { time: formatDuration(first.p90, say) }),
     },
     {
       name: say('rep.gave_up'),
-      value: percent(shareOf(total.abandoned, total.closed), say),
-      about: total.abandoned ? say('rep.after', { n: total.abandoned, time: duration(abandonment.p50, say) }) : '',
+      value: formatPercent(ratio(total.abandoned, total.closed), say),
+      about: total.abandoned
+        ? say('rep.after', { n: total.abandoned, time: formatDuration(abandonment.p50, say) })
+        : '',
     },
     {
       name: say('rep.satisfied'),
-      value: percent(csat.satisfied === null ? null : csat.satisfied / 100, say),
+      value: formatPercent(csat.satisfied === null ? null : csat.satisfied / 100, say),
       about: say('rep.ratings', { n: csat.ratings }),
     },
   ]
@@ -124,7 +136,7 @@ function Four({ total, earlier }: { total: Figures; earlier: Figures | undefined
   )
 }
 
-function Charts({ rows }: { rows: readonly Figures[] }) {
+function Charts({ rows }: { rows: readonly ReportMetrics[] }) {
   const say = useWords()
   const figure = new Intl.NumberFormat(say.locale)
   const isLong = rows.length > 10
@@ -136,12 +148,12 @@ function Charts({ rows }: { rows: readonly Figures[] }) {
   const opened = rows.map(row => row.opened)
   const half = rows.map(row => row.first_response.p50)
   const most = rows.map(row => row.first_response.p90)
-  const time = (ms: number | null) => duration(ms, say)
+  const time = (ms: number | null) => formatDuration(ms, say)
   return (
     <>
       <section class="chart-part">
         <h2 class="label">{say('rep.a_day')}</h2>
-        <Bars
+        <BarChart
           title={`${say('rep.a_day')}: ${opened.map(count => figure.format(count)).join(', ')}`}
           columns={columns}
           values={opened}
@@ -151,7 +163,7 @@ function Charts({ rows }: { rows: readonly Figures[] }) {
       {half.some(ms => ms !== null) && (
         <section class="chart-part">
           <h2 class="label">{say('rep.first_by_day')}</h2>
-          <Lines
+          <LineChart
             title={`${say('rep.first_by_day')}: ${half.map(time).join(', ')}`}
             columns={columns}
             lines={[
@@ -191,12 +203,12 @@ function Charts({ rows }: { rows: readonly Figures[] }) {
   )
 }
 
-function ByPerson({ path }: { path: string }) {
+function AgentTable({ path }: { path: string }) {
   const say = useWords()
   const people = useNames()
-  const known = useKnown<Report>(path)
+  const known = useResource<Report>(path)
   const figure = new Intl.NumberFormat(say.locale, { maximumFractionDigits: 1 })
-  const atOnce = ({ presence }: Figures) => presence && shareOf(presence.load, presence.online + presence.busy)
+  const atOnce = ({ presence }: ReportMetrics) => presence && ratio(presence.load, presence.online + presence.busy)
   const rows = (known.value?.rows ?? []).filter(({ agent }) => agent).toSorted((a, b) => b.closed - a.closed)
   if (rows.length === 0) return null
   return (
@@ -226,10 +238,10 @@ function ByPerson({ path }: { path: string }) {
                   </span>
                 </td>
                 <td class="r num">{figure.format(row.closed)}</td>
-                <td class="r num">{duration(row.first_response.p50, say)}</td>
+                <td class="r num">{formatDuration(row.first_response.p50, say)}</td>
                 <td class="r num not-on-phone">{busy === null ? '–' : figure.format(busy)}</td>
                 <td class="r num not-on-phone">
-                  {percent(row.csat.satisfied === null ? null : row.csat.satisfied / 100, say)}
+                  {formatPercent(row.csat.satisfied === null ? null : row.csat.satisfied / 100, say)}
                 </td>
               </tr>
             )

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { SelectField, TextField } from '../parts/form.tsx'
-import { ProblemLine } from '../parts/notice.tsx'
-import { Title } from '../parts/section.tsx'
-import { Sentence, Val } from '../parts/sentence.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
+import { SectionTitle } from '../components/section.tsx'
+import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { type TeamSettings, useNames } from '../people/people-data.ts'
-import { useAct, useSite } from '../site/use-site.ts'
+import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { useFactName } from './fact-names.ts'
 import type { Route } from './rules.ts'
@@ -21,13 +21,13 @@ interface Props {
 }
 
 /** Who would get a conversation now. Only what the rules look at is asked for. */
-export function DryRunPart({ routes, teams }: Props) {
+export function DryRunSection({ routes, teams }: Props) {
   const say = useWords()
   const site = useSite()
   const factName = useFactName()
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
   const [told, setTold] = useState<{ answer: DryRun; routes: readonly Route[] } | null>(null)
-  const { act, problem, state } = useAct()
+  const { act, problem, state } = useAction()
   const facts = [...new Set(routes.flatMap(({ when = [] }) => when.map(({ fact }) => fact)))]
   const set = (fact: string, value: string) => {
     setValues({ ...values, [fact]: value })
@@ -44,7 +44,7 @@ export function DryRunPart({ routes, teams }: Props) {
   }
   return (
     <section class="dry-run">
-      <Title of={say('try.title')} level={2} />
+      <SectionTitle of={say('try.title')} level={2} />
       <p class="about">{say(facts.length > 0 ? 'try.about' : 'try.about_all')}</p>
       <form
         onSubmit={event => {
@@ -74,7 +74,7 @@ export function DryRunPart({ routes, teams }: Props) {
           {say('try.go')}
         </button>
       </form>
-      <ProblemLine problem={problem} />
+      <ErrorMessage problem={problem} />
       <div role="status">{told?.routes === routes && <Outcome answer={told.answer} known={teams} />}</div>
     </section>
   )
@@ -92,8 +92,8 @@ function Outcome({ answer, known }: { answer: DryRun; known: readonly TeamSettin
         {teams.map(({ team, agent, is_possible }) => {
           const name = team === null ? say('try.everybody') : (known.find(each => each.team === team)?.name ?? team)
           const places = {
-            team: <Val>{name}</Val>,
-            who: <Val>{names.find(each => each.agent === agent)?.name ?? agent}</Val>,
+            team: <SentenceValue>{name}</SentenceValue>,
+            who: <SentenceValue>{names.find(each => each.agent === agent)?.name ?? agent}</SentenceValue>,
           }
           const outcome = agent
             ? 'try.gets'

@@ -1,5 +1,5 @@
 import type { AttributeView } from '../../api/types.ts'
-import { useKnown } from '../site/use-site.ts'
+import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
 const NAMED_FACTS = ['page', 'language', 'country', 'channel', 'email', 'name'] as const
@@ -7,7 +7,7 @@ const NAMED_FACTS = ['page', 'language', 'country', 'channel', 'email', 'name'] 
 /** Returns a function that gives the display name of a rule's field. A site's own facts keep their raw names. */
 export function useFactName(): (fact: string) => string {
   const say = useWords()
-  const attributes = useKnown<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
+  const attributes = useResource<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
   return fact => {
     const named = NAMED_FACTS.find(each => each === fact)
     if (named) return say(`fact.${named}`)

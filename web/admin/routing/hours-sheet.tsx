@@ -2,10 +2,10 @@ import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { TextField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
+import { TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
 import { useWords } from '../words.ts'
-import { DAYS, type Day, dayName, endOf, type Hours, type Stretch, shownEnd } from './rules.ts'
+import { DAYS, type Day, dayName, formatEndTime, type Hours, parseEndTime, type TimeRange } from './rules.ts'
 
 interface Props {
   hours: Hours | null
@@ -13,10 +13,10 @@ interface Props {
   onClose: () => void
 }
 
-const USUAL: Stretch = { from: '09:00', to: '18:00' }
+const USUAL: TimeRange = { from: '09:00', to: '18:00' }
 const WORKDAYS = DAYS.slice(0, 5)
 
-function usualHours(): Hours {
+function defaultHours(): Hours {
   const { timeZone: zone } = Intl.DateTimeFormat().resolvedOptions()
   return { zone, week: WORKDAYS.map(day => ({ day, ...USUAL })), days: [] }
 }
@@ -24,14 +24,14 @@ function usualHours(): Hours {
 /** The usual week, and holidays. */
 export function HoursSheet({ hours, save, onClose }: Props) {
   const say = useWords()
-  const [draft, setDraft] = useState(() => hours ?? usualHours())
+  const [draft, setDraft] = useState(() => hours ?? defaultHours())
   const [isChanged, setChanged] = useState(false)
   const change = (part: Partial<Hours>) => {
     setDraft({ ...draft, ...part })
     setChanged(true)
   }
   const onDay = (day: Day) => draft.week.filter(each => each.day === day)
-  const setDay = (day: Day, open: readonly Stretch[]) =>
+  const setDay = (day: Day, open: readonly TimeRange[]) =>
     change({ week: DAYS.flatMap(each => (each === day ? open.map(stretch => ({ day, ...stretch })) : onDay(each))) })
   const days = draft.days.map(day => ({ ...day, open: day.open ?? [] }))
   const zones = 'supportedValuesOf' in Intl ? Intl.supportedValuesOf('timeZone') : []
@@ -62,7 +62,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
       />
       <div class="days">
         {DAYS.map(day => (
-          <Stretches
+          <TimeRanges
             key={day}
             name={dayName(day, say.locale, 'long')}
             open={onDay(day).map(({ from, to }) => ({ from, to }))}
@@ -82,7 +82,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
               value={date}
               onInput={event => change({ days: days.with(at, { date: event.currentTarget.value, open }) })}
             />
-            <Stretches
+            <TimeRanges
               name={date}
               isNamed
               open={open}
@@ -109,16 +109,16 @@ export function HoursSheet({ hours, save, onClose }: Props) {
   )
 }
 
-interface StretchesProps {
+interface TimeRangesProps {
   name: string
   /** A field before it says which day it is. */
   isNamed?: boolean
-  open: readonly Stretch[]
-  onChange: (open: readonly Stretch[]) => void
+  open: readonly TimeRange[]
+  onChange: (open: readonly TimeRange[]) => void
   onRemove?: () => void
 }
 
-function Stretches({ name, isNamed, open, onChange, onRemove }: StretchesProps) {
+function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps) {
   const say = useWords()
   return (
     <div class="stretches">
@@ -141,8 +141,8 @@ function Stretches({ name, isNamed, open, onChange, onRemove }: StretchesProps) 
               class="in"
               required
               aria-label={say('hours.to', { day: name })}
-              value={shownEnd(stretch.to)}
-              onInput={event => onChange(open.with(at, { ...stretch, to: endOf(event.currentTarget.value) }))}
+              value={formatEndTime(stretch.to)}
+              onInput={event => onChange(open.with(at, { ...stretch, to: parseEndTime(event.currentTarget.value) }))}
             />
             <button
               type="button"

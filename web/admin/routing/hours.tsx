@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import { pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { Empty, Title } from '../parts/section.tsx'
+import { EmptyState, SectionTitle } from '../components/section.tsx'
 import { useWords } from '../words.ts'
 import { HoursSheet } from './hours-sheet.tsx'
-import { dayName, type Hours, type Stretch, shareOfDay, weekOf } from './rules.ts'
+import { dayName, fractionOfDay, type Hours, type TimeRange, weekOf } from './rules.ts'
 
 interface Props {
   hours: Hours | null
@@ -12,7 +12,7 @@ interface Props {
 }
 
 /** The week as bars, and days with hours of their own below. */
-export function HoursPart({ hours, save }: Props) {
+export function BusinessHoursSection({ hours, save }: Props) {
   const say = useWords()
   const [isOpen, setOpen] = useState(false)
   const date = (text: string) =>
@@ -21,7 +21,7 @@ export function HoursPart({ hours, save }: Props) {
     )
   return (
     <>
-      <Title of={say('hours.title')} level={2}>
+      <SectionTitle of={say('hours.title')} level={2}>
         {hours && <span class="quiet">{hours.zone}</span>}
         {hours && (
           <button type="button" class="btn small" onClick={() => setOpen(true)}>
@@ -29,7 +29,7 @@ export function HoursPart({ hours, save }: Props) {
             {say('do.edit')}
           </button>
         )}
-      </Title>
+      </SectionTitle>
       {hours ? (
         <ol class="week">
           {weekOf(hours).map(({ first, last, open }) => (
@@ -48,18 +48,18 @@ export function HoursPart({ hours, save }: Props) {
           ))}
         </ol>
       ) : (
-        <Empty title={say('hours.always')} text={say('hours.always_why')}>
+        <EmptyState title={say('hours.always')} text={say('hours.always_why')}>
           <button type="button" class="btn" onClick={() => setOpen(true)}>
             {say('hours.set')}
           </button>
-        </Empty>
+        </EmptyState>
       )}
       {isOpen && <HoursSheet hours={hours} save={save} onClose={() => setOpen(false)} />}
     </>
   )
 }
 
-function DayRow({ name, open }: { name: string; open: readonly Stretch[] }) {
+function DayRow({ name, open }: { name: string; open: readonly TimeRange[] }) {
   const say = useWords()
   return (
     <li>
@@ -69,8 +69,8 @@ function DayRow({ name, open }: { name: string; open: readonly Stretch[] }) {
           <i
             key={from}
             style={{
-              insetInlineStart: `${shareOfDay(from) * 100}%`,
-              width: `${(shareOfDay(to) - shareOfDay(from)) * 100}%`,
+              insetInlineStart: `${fractionOfDay(from) * 100}%`,
+              width: `${(fractionOfDay(to) - fractionOfDay(from)) * 100}%`,
             }}
           />
         ))}

@@ -3,13 +3,13 @@ import type { AttributeView } from '../../api/types.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { SelectField, TextField } from '../parts/form.tsx'
-import { Sheet } from '../parts/sheet.tsx'
-import { listOf, type TeamSettings } from '../people/people-data.ts'
-import { useKnown } from '../site/use-site.ts'
+import { SelectField, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { parseList, type TeamSettings } from '../people/people-data.ts'
+import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { useFactName } from './fact-names.ts'
-import { type Condition, type Route, type Test, testOf } from './rules.ts'
+import { type Condition, type ConditionOperator, operatorOf, type Route } from './rules.ts'
 
 interface Props {
   route: Route
@@ -21,7 +21,7 @@ interface Props {
 
 interface Row {
   fact: string
-  test: Test
+  test: ConditionOperator
   text: string
 }
 
@@ -29,17 +29,17 @@ const FACTS = ['language', 'country', 'channel', 'email', 'name']
 
 const rowOf = (condition: Condition): Row => ({
   fact: condition.fact,
-  test: testOf(condition),
+  test: operatorOf(condition),
   text: condition.is?.join(', ') ?? condition.starts_with ?? condition.contains ?? '',
 })
 const conditionOf = ({ fact, test, text }: Row): Condition => ({
   fact: fact.trim(),
-  [test]: test === 'is' ? listOf(text) : text,
+  [test]: test === 'is' ? parseList(text) : text,
 })
 
 export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
   const say = useWords()
-  const attributes = useKnown<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
+  const attributes = useResource<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
   const factName = useFactName()
   const [rows, setRows] = useState(() => (route.when ?? []).map(rowOf))
   const [team, setTeam] = useState(route.team ?? '')
@@ -59,7 +59,7 @@ export function RouteSheet({ route, isNew, teams, save, onClose }: Props) {
       onClose={onClose}
       isChanged={isChanged}
       save={() =>
-        save({ when: rows.map(conditionOf), team: team || null, skills: listOf(skills), priority: Number(priority) })
+        save({ when: rows.map(conditionOf), team: team || null, skills: parseList(skills), priority: Number(priority) })
       }
     >
       <fieldset class="conditions" onInput={() => setChanged(true)}>

@@ -4,12 +4,12 @@ import { more, pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { arrowDown, arrowUp, grip } from '../icons.ts'
-import { Sentence, Val } from '../parts/sentence.tsx'
 import type { TeamSettings } from '../people/people-data.ts'
 import { useWords } from '../words.ts'
 import { useFactName } from './fact-names.ts'
-import { type Condition, type Route, testOf } from './rules.ts'
+import { type Condition, operatorOf, type Route } from './rules.ts'
 
 interface Props {
   routes: readonly Route[]
@@ -112,7 +112,7 @@ function Joined({ items }: { items: readonly string[] }) {
   return items.map((item, at) => (
     <Fragment key={item}>
       {at > 0 && ` ${say('say.and')} `}
-      <Val>{item}</Val>
+      <SentenceValue>{item}</SentenceValue>
     </Fragment>
   ))
 }
@@ -123,7 +123,11 @@ function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSet
   const say = useWords()
   const { when = [], skills = [] } = route
   const team = teams.find(each => each.team === route.team)?.name ?? route.team
-  const then = team ? <Sentence of="route.to_team" places={{ team: <Val>{team}</Val> }} /> : say('route.to_rest')
+  const then = team ? (
+    <Sentence of="route.to_team" places={{ team: <SentenceValue>{team}</SentenceValue> }} />
+  ) : (
+    say('route.to_rest')
+  )
   return (
     <>
       {when.length > 0 ? (
@@ -145,8 +149,11 @@ function Conditions({ when }: { when: readonly Condition[] }) {
       <Fragment key={JSON.stringify(condition)}>
         {at > 0 && ` ${say('say.and')} `}
         <Sentence
-          of={SENTENCES[testOf(condition)]}
-          places={{ fact: <Val>{factName(condition.fact)}</Val>, value: <Val>{value}</Val> }}
+          of={SENTENCES[operatorOf(condition)]}
+          places={{
+            fact: <SentenceValue>{factName(condition.fact)}</SentenceValue>,
+            value: <SentenceValue>{value}</SentenceValue>,
+          }}
         />
       </Fragment>
     )

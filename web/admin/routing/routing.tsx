@@ -1,15 +1,15 @@
 import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { SelectField } from '../parts/form.tsx'
-import { ProblemLine, SavedMark } from '../parts/notice.tsx'
-import { Loaded, Title } from '../parts/section.tsx'
-import { Sentence } from '../parts/sentence.tsx'
+import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
+import { SelectField } from '../components/form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { Sentence } from '../components/sentence.tsx'
 import type { Desk } from '../people/people-data.ts'
-import { useAct, useKnown, useSite } from '../site/use-site.ts'
-import { type AdminSay, useWords } from '../words.ts'
-import { DryRunPart } from './dry-run.tsx'
-import { HoursPart } from './hours.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { type AdminTranslator, useWords } from '../words.ts'
+import { DryRunSection } from './dry-run.tsx'
+import { BusinessHoursSection } from './hours.tsx'
 import { RouteSheet } from './route-sheet.tsx'
 import { RouteList } from './routes.tsx'
 import './routing.css'
@@ -21,20 +21,20 @@ const DAY = 86_400
 
 /** Who gets which conversation, and when the site is open. Each change is saved at once. */
 export function Routing() {
-  const known = useKnown<Rules>(PATH)
+  const known = useResource<Rules>(PATH)
   return (
-    <Loaded path={PATH} known={known}>
+    <AsyncContent path={PATH} known={known}>
       {rules => <Editor rules={rules} tag={known.tag} />}
-    </Loaded>
+    </AsyncContent>
   )
 }
 
 function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
   const say = useWords()
   const site = useSite()
-  const desk = useKnown<Desk>('desk').value
+  const desk = useResource<Desk>('desk').value
   const [opened, open] = useState<{ route: Route; at: number } | null>(null)
-  const { act, problem, state, clear } = useAct()
+  const { act, problem, state, clear } = useAction()
   const write = (part: Partial<Rules>) => site.write('PUT', PATH, part, { tag, changes: ['rules', 'desk'] })
   const change = (part: Partial<Rules>) => void act(() => write(part))
   const teams = desk?.teams ?? []
@@ -44,8 +44,8 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
   }
   return (
     <>
-      <Title of={say('route.title')}>
-        <SavedMark state={state} />
+      <SectionTitle of={say('route.title')}>
+        <SaveIndicator state={state} />
         <button
           type="button"
           class="btn main small"
@@ -54,8 +54,8 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
           <Icon path={plus} size={14} />
           {say('route.one')}
         </button>
-      </Title>
-      <ProblemLine problem={problem} onNewer={loadNewer} />
+      </SectionTitle>
+      <ErrorMessage problem={problem} onNewer={loadNewer} />
       <RouteList
         routes={rules.routes}
         teams={teams}
@@ -65,7 +65,7 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
         }}
         onChange={routes => change({ routes })}
       />
-      <DryRunPart routes={rules.routes} teams={teams} />
+      <DryRunSection routes={rules.routes} teams={teams} />
       <div class="opt">
         <span>
           <Sentence
@@ -76,7 +76,12 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
                   isBare
                   label={say('route.sticky_time')}
                   value={String(rules.sticky_s)}
-                  options={times([0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY], rules.sticky_s, say, 'route.never')}
+                  options={durationOptions(
+                    [0, 60 * MINUTE, DAY, 7 * DAY, 30 * DAY],
+                    rules.sticky_s,
+                    say,
+                    'route.never',
+                  )}
                   onPick={seconds => change({ sticky_s: Number(seconds) })}
                 />
               ),
@@ -94,7 +99,7 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
                   isBare
                   label={say('route.requeue_time')}
                   value={String(rules.requeue_s)}
-                  options={times(
+                  options={durationOptions(
                     [0, MINUTE, 3 * MINUTE, 10 * MINUTE, 60 * MINUTE],
                     rules.requeue_s,
                     say,
@@ -107,7 +112,7 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
           />
         </span>
       </div>
-      <HoursPart hours={rules.hours ?? null} save={hours => write({ hours })} />
+      <BusinessHoursSection hours={rules.hours ?? null} save={hours => write({ hours })} />
       {opened && (
         <RouteSheet
           route={opened.route}
@@ -122,13 +127,13 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
 }
 
 /** Spans to choose from, with the one that is set. */
-function times(offered: readonly number[], set: number, say: AdminSay, none: 'route.never') {
+function durationOptions(offered: readonly number[], set: number, say: AdminTranslator, none: 'route.never') {
   const all = [...new Set([...offered, set])].sort((a, b) => a - b)
-  return all.map(seconds => [String(seconds), seconds ? span(seconds, say) : say(none)] as const)
+  return all.map(seconds => [String(seconds), seconds ? formatSpan(seconds, say) : say(none)] as const)
 }
 
 /** `1 day`, `3 minutes` */
-export function span(seconds: number, say: AdminSay): string {
+export function formatSpan(seconds: number, say: AdminTranslator): string {
   const [unit, size] =
     seconds % DAY === 0
       ? (['day', DAY] as const)

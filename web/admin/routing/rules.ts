@@ -5,7 +5,7 @@ export type Condition = SiteSchema<'ConditionView'>
 
 export type Route = SiteSchema<'RouteView'>
 
-export type Stretch = SiteSchema<'StretchView'>
+export type TimeRange = SiteSchema<'StretchView'>
 
 /** The schema has a plain string for `day`. */
 export type Hours = Override<
@@ -18,8 +18,8 @@ export type Rules = Override<SiteResponse<'Rules'>, { routes: readonly Route[]; 
 export const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
 export type Day = (typeof DAYS)[number]
 
-export type Test = 'is' | 'starts_with' | 'contains'
-export const testOf = (condition: Condition): Test =>
+export type ConditionOperator = 'is' | 'starts_with' | 'contains'
+export const operatorOf = (condition: Condition): ConditionOperator =>
   condition.contains != null ? 'contains' : condition.starts_with != null ? 'starts_with' : 'is'
 
 /** The name of a weekday: 4 January 2021 was a Monday. */
@@ -30,8 +30,8 @@ const hoursOn = ({ week }: Hours, day: Day) =>
   week.filter(each => each.day === day).map(({ from, to }) => ({ from, to }))
 
 /** The week, with days that follow each other and have the same hours as one. */
-export function weekOf(hours: Hours): { first: Day; last: Day; open: readonly Stretch[] }[] {
-  const groups: { first: Day; last: Day; open: readonly Stretch[] }[] = []
+export function weekOf(hours: Hours): { first: Day; last: Day; open: readonly TimeRange[] }[] {
+  const groups: { first: Day; last: Day; open: readonly TimeRange[] }[] = []
   for (const day of DAYS) {
     const open = hoursOn(hours, day)
     const before = groups.at(-1)
@@ -42,11 +42,11 @@ export function weekOf(hours: Hours): { first: Day; last: Day; open: readonly St
 }
 
 /** Share of the day at a time: `06:00` is 0.25. */
-export function shareOfDay(time: string): number {
+export function fractionOfDay(time: string): number {
   const [hours = 0, minutes = 0] = time.split(':').map(Number)
   return (hours * 60 + minutes) / 1440
 }
 
 /** Fields for times know no 24:00: there a day ends at 00:00. */
-export const endOf = (time: string) => (time === '00:00' ? '24:00' : time)
-export const shownEnd = (time: string) => (time === '24:00' ? '00:00' : time)
+export const parseEndTime = (time: string) => (time === '00:00' ? '24:00' : time)
+export const formatEndTime = (time: string) => (time === '24:00' ? '00:00' : time)

@@ -1,5 +1,5 @@
 // What went wrong, in words that say what to do next.
-import { Refused } from '../../protocol/api.ts'
+import { ApiError } from '../../protocol/api.ts'
 import type { AdminKey } from '../words.ts'
 
 export interface Problem {
@@ -25,8 +25,8 @@ const TEXTS: Record<number, AdminKey> = {
 /** Here the node names the field that is wrong, or what is in the way. */
 const HAS_DETAIL = new Set([400, 403, 409, 422])
 
-export async function problemOf(error: unknown): Promise<Problem> {
-  if (!(error instanceof Refused)) throw error
+export async function toProblem(error: unknown): Promise<Problem> {
+  if (!(error instanceof ApiError)) throw error
   const { status } = error
   const told = HAS_DETAIL.has(status) ? ((await error.problem()).detail ?? '') : ''
   return { status, text: TEXTS[status] ?? 'bad.later', detail: told }

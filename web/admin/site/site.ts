@@ -1,20 +1,20 @@
 // What the administration knows of its site. Each answer is kept under its path until something is written that changes it.
 
-import { type Account, forgetAccount } from '../../api/account.ts'
+import { type Account, clearAccount } from '../../api/account.ts'
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { type Method, SiteApi } from '../../api/site-api.ts'
 import type { AgentView } from '../../api/types.ts'
-import { type Problem, problemOf } from './problem.ts'
+import { type Problem, toProblem } from './problem.ts'
 
 /** What a path answered last. Both parts are null until then. */
-export interface Known<Value = unknown> {
+export interface Resource<Value = unknown> {
   value: Value | null
   problem: Problem | null
   /** Goes back as `If-Match`, so that nobody's change is overwritten. */
   tag: string | null
 }
 
-export interface Question {
+export interface Confirmation {
   title: string
   text?: string
   /** What the button says that does it, and the one that leaves all as it is. */
@@ -25,7 +25,7 @@ export interface Question {
 /** `agent` is null only for an API key, and the page signs in as an agent. */
 type Me = Override<SiteResponse<'Me'>, { agent: AgentView }>
 
-const NOTHING: Known = { value: null, problem: null, tag: null }
+const NOTHING: Resource = { value: null, problem: null, tag: null }
 
 export class Site {
   readonly api: SiteApi
@@ -34,22 +34,22 @@ export class Site {
   me: AgentView | null = null
   /** What is open and not saved yet. */
   readonly unsaved = new Set<symbol>()
-  #known = new Map<string, Known>()
+  #resources = new Map<string, Resource>()
   #listeners = new Map<string, Set<() => void>>()
-  #asked: ((question: Question) => Promise<boolean>) | undefined
+  #confirmHandler: ((question: Confirmation) => Promise<boolean>) | undefined
 
   /** `isForced`: the server ended the login, not the user. */
   constructor(account: Account, nodes: readonly string[], onLogout: (isForced: boolean) => void) {
     this.account = account
     this.onLogout = isForced => {
       this.api.stop()
-      forgetAccount(account.token)
+      clearAccount(account.token)
       onLogout(isForced)
     }
     this.api = new SiteApi(nodes, account.token, () => this.onLogout(true))
   }
 
-  /** Rejects with `Refused`. */
+  /** Rejects with `ApiError`. */
   async start(): Promise<void> {
     this.me = (await this.api.get<Me>('me')).agent
   }
@@ -59,8 +59,8 @@ export class Site {
     this.onLogout(false)
   }
 
-  known<Value>(path: string): Known<Value> {
-    return (this.#known.get(path) ?? NOTHING) as Known<Value>
+  getCached<Value>(path: string): Resource<Value> {
+    return (this.#resources.get(path) ?? NOTHING) as Resource<Value>
   }
 
   subscribe(path: string, listener: () => void): () => void {
@@ -71,14 +71,14 @@ export class Site {
 
   async load(path: string): Promise<void> {
     try {
-      const { value, tag } = await this.#ask(path)
-      this.#keep(path, { value, tag, problem: null })
+      const { value, tag } = await this.#fetch(path)
+      this.#cacheResource(path, { value, tag, problem: null })
     } catch (error) {
-      this.#keep(path, { ...this.known(path), problem: await problemOf(error) })
+      this.#cacheResource(path, { ...this.getCached(path), problem: await toProblem(error) })
     }
   }
 
-  /** Writes, and then reads again what the change concerns: paths without their queries. Rejects with `Refused`. */
+  /** Writes, and then reads again what the change concerns: paths without their queries. Rejects with `ApiError`. */
   async write<Answer>(method: Method, path: string, body?: unknown, more: WriteOptions = {}): Promise<Answer> {
     const answer = await this.api.write<Answer>(method, path, body, undefined, more.tag ?? undefined)
     await this.refresh(more.changes ?? [path.split('/')[0] ?? ''])
@@ -86,29 +86,29 @@ export class Site {
   }
 
   async refresh(paths: readonly string[]): Promise<void> {
-    const changed = [...this.#known.keys()].filter(path => paths.includes(path.split('?')[0] ?? ''))
+    const changed = [...this.#resources.keys()].filter(path => paths.includes(path.split('?')[0] ?? ''))
     const isSeen = (path: string) => (this.#listeners.get(path)?.size ?? 0) > 0
-    for (const path of changed) if (!isSeen(path)) this.#known.delete(path)
+    for (const path of changed) if (!isSeen(path)) this.#resources.delete(path)
     await Promise.all(changed.filter(isSeen).map(path => this.load(path)))
   }
 
   /** Whoever draws the questions says so here. */
-  setAsking(ask: (question: Question) => Promise<boolean>): void {
-    this.#asked = ask
+  setConfirmHandler(ask: (question: Confirmation) => Promise<boolean>): void {
+    this.#confirmHandler = ask
   }
 
-  ask(question: Question): Promise<boolean> {
-    return this.#asked?.(question) ?? Promise.resolve(true)
+  confirm(question: Confirmation): Promise<boolean> {
+    return this.#confirmHandler?.(question) ?? Promise.resolve(true)
   }
 
-  #keep(path: string, known: Known) {
-    this.#known.set(path, known)
+  #cacheResource(path: string, known: Resource) {
+    this.#resources.set(path, known)
     for (const listener of this.#listeners.get(path) ?? []) listener()
   }
 
   /** Lists of people come page by page, and are wanted whole. */
-  async #ask(path: string): Promise<{ value: unknown; tag: string | null }> {
-    if (path !== 'agents') return this.api.getTagged(path)
+  async #fetch(path: string): Promise<{ value: unknown; tag: string | null }> {
+    if (path !== 'agents') return this.api.getWithEtag(path)
     const agents: AgentView[] = []
     for (let next: string | null = ''; next !== null; ) {
       const page: { agents: AgentView[]; next: string | null } = await this.api.get(

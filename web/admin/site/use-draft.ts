@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
-import { useAct, useUnsaved } from './use-site.ts'
+import { useAction, useUnsavedWarning } from './use-site.ts'
 
 /** Settings that are edited together and saved by one button. */
 export function useDraft<Value extends object>(saved: Value, save: (value: Value) => Promise<unknown>) {
   const [part, setPart] = useState<Partial<Value> | null>(null)
-  const { act, problem, state } = useAct()
-  useUnsaved(part !== null)
+  const { act, problem, state } = useAction()
+  useUnsavedWarning(part !== null)
   const value = { ...saved, ...part }
   return {
     value,

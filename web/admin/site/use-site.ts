@@ -1,7 +1,7 @@
 import { createContext } from 'preact'
 import { useContext, useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { type Problem, problemOf } from './problem.ts'
-import type { Known, Site } from './site.ts'
+import { type Problem, toProblem } from './problem.ts'
+import type { Resource, Site } from './site.ts'
 
 export const SiteContext = createContext<Site | null>(null)
 
@@ -12,7 +12,7 @@ export function useSite(): Site {
 }
 
 /** What a path of the API answers, asked when it is first needed and drawn anew when it changes. */
-export function useKnown<Value>(path: string): Known<Value> {
+export function useResource<Value>(path: string): Resource<Value> {
   const site = useSite()
   const [, draw] = useState(0)
   useEffect(() => {
@@ -20,11 +20,11 @@ export function useKnown<Value>(path: string): Known<Value> {
     void site.load(path)
     return stop
   }, [site, path])
-  return site.known<Value>(path)
+  return site.getCached<Value>(path)
 }
 
 /** Does something that nodes may refuse, and tells how it went. Work that answers false was not done: somebody thought better of it. */
-export function useAct() {
+export function useAction() {
   const [problem, setProblem] = useState<Problem | null>(null)
   const [state, setState] = useState<'idle' | 'busy' | 'done'>('idle')
   const isBusy = useRef(false)
@@ -38,7 +38,7 @@ export function useAct() {
       setState(isDone ? 'done' : 'idle')
       return isDone
     } catch (error) {
-      setProblem(await problemOf(error))
+      setProblem(await toProblem(error))
       setState('idle')
       return false
     } finally {
@@ -49,7 +49,7 @@ export function useAct() {
 }
 
 /** While `isChanged`, leaving the page or its section asks first. */
-export function useUnsaved(isChanged: boolean): void {
+export function useUnsavedWarning(isChanged: boolean): void {
   const site = useSite()
   const mark = useMemo(() => Symbol('unsaved'), [])
   useEffect(() => {

@@ -1,9 +1,9 @@
 // The whole administration on a site in memory: `states.html?state=people&theme=dark&locale=zh-CN`; without a state, links to all.
 // Tests take their pictures and look for barriers here. Not shipped.
 import { render } from 'preact'
-import { keepAccount } from '../../api/account.ts'
+import { saveAccount } from '../../api/account.ts'
 import { App } from '../app.tsx'
-import { beginSetUp } from '../set-up.tsx'
+import { startOnboarding } from '../onboarding.tsx'
 import { FakeApi } from '../testing/fake-api.ts'
 import { states } from './states.ts'
 
@@ -15,7 +15,7 @@ if (query.has('theme')) root.dataset.theme = query.get('theme') ?? ''
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
 /** Pages come with code of their own, and then ask for what they show. */
-async function isDrawn() {
+async function isRendered() {
   while (!document.querySelector('h1') || document.querySelector('.ghosts')) await pause(20)
   await pause(50)
 }
@@ -26,15 +26,15 @@ async function show(section: string, act?: (api: FakeApi) => void | Promise<void
   // For tests that do what a colleague or the network does.
   Object.assign(window, { api })
   if (name === 'login') localStorage.clear()
-  else keepAccount({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' })
-  if (name === 'set-up') beginSetUp()
+  else saveAccount({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' })
+  if (name === 'set-up') startOnboarding()
   else sessionStorage.clear()
-  if (name === 'not-yours') Object.assign(api.known.me?.agent as object, { role: 'agent' })
+  if (name === 'not-yours') Object.assign(api.resources.me?.agent as object, { role: 'agent' })
   history.replaceState(null, '', `${location.search}#${section}`)
   render(<App nodes={[new URL('..', location.href).href]} locale={query.get('locale') ?? 'en-GB'} />, document.body)
-  await isDrawn()
+  await isRendered()
   await act?.(api)
-  await isDrawn()
+  await isRendered()
   document.body.dataset.ready = ''
 }
 

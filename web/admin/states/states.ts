@@ -1,7 +1,7 @@
 // Every screen of the administration: a section, and what somebody did there.
-import { useSay } from '../../ui/say.ts'
+import { useTranslator } from '../../ui/translator.ts'
 import type { FakeApi } from '../testing/fake-api.ts'
-import type { AdminKey, AdminSay } from '../words.ts'
+import type { AdminKey, AdminTranslator } from '../words.ts'
 
 export interface State {
   section: string
@@ -11,7 +11,8 @@ export interface State {
 export const pause = (ms: number) => new Promise<void>(resolve => setTimeout(resolve, ms))
 
 /** What the page says, in whichever language it is shown. */
-const told = (key: AdminKey, places?: Readonly<Record<string, string | number>>) => (useSay() as AdminSay)(key, places)
+const told = (key: AdminKey, places?: Readonly<Record<string, string | number>>) =>
+  (useTranslator() as AdminTranslator)(key, places)
 
 /** Presses the button or link that is called so. */
 export async function press(key: AdminKey, places?: Readonly<Record<string, string | number>>): Promise<void> {

@@ -1,9 +1,10 @@
 // A site's API in memory, as far as the administration uses it: for the page of states and for tests.
-import { beginning } from './beginning.ts'
+
 import { report } from './fake-report.ts'
+import { initialData } from './initial-data.ts'
 
 type Row = Record<string, unknown>
-interface Answer {
+interface FakeResponse {
   status: number
   body?: unknown
 }
@@ -21,7 +22,7 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
 
 export class FakeApi {
   /** By path, as `GET` answers. */
-  readonly known = beginning() as Record<string, Row>
+  readonly resources = initialData() as Record<string, Row>
   /** What was written, oldest first. */
   readonly written: { method: string; path: string; body: unknown }[] = []
   /** Answers to writes, instead of the usual ones, by the beginning of their path. */
@@ -38,13 +39,13 @@ export class FakeApi {
     return new Response(body === undefined ? null : JSON.stringify(body), { status, headers })
   }
 
-  #read(path: string, query: URLSearchParams): Answer {
+  #read(path: string, query: URLSearchParams): FakeResponse {
     if (path === 'reports/summary') return { status: 200, body: report(query) }
-    const body = this.known[path]
+    const body = this.resources[path]
     return body ? { status: 200, body } : { status: 404, body: { detail: 'no such path' } }
   }
 
-  #write(method: string, path: string, init: RequestInit): Answer {
+  #write(method: string, path: string, init: RequestInit): FakeResponse {
     const body = typeof init.body === 'string' ? (JSON.parse(init.body) as Row) : {}
     const refusal = Object.entries(this.refusals).find(([start]) => path.startsWith(start))?.[1]
     if (refusal) return { status: refusal.status, body: refusal }
@@ -64,33 +65,33 @@ export class FakeApi {
         body: { key: 'key.made-for-you' },
       }
     if (path === 'mail/test') return { status: 200, body: { sent: false, why: 'the server refused the sender' } }
-    if (first === 'identity-keys') return this.#drawKey(method, name)
+    if (first === 'identity-keys') return this.#generateKey(method, name)
     const list = LISTS[first]
     if (list && name) return this.#change(first, list[0], list[1], method, name, body)
-    this.known[path] = { ...this.known[path], ...body }
-    return { status: 200, body: this.known[path] }
+    this.resources[path] = { ...this.resources[path], ...body }
+    return { status: 200, body: this.resources[path] }
   }
 
-  #change(path: string, list: string, key: string, method: string, name: string, body: Row): Answer {
-    const known = this.known[path] ?? {}
+  #change(path: string, list: string, key: string, method: string, name: string, body: Row): FakeResponse {
+    const known = this.resources[path] ?? {}
     const rows = (known[list] ?? []) as Row[]
     const at = rows.findIndex(row => row[key] === name)
     const row = { ...rows[at], ...body, [key]: name }
     const isThere = at >= 0
     const changed = method === 'DELETE' ? rows.toSpliced(at, 1) : isThere ? rows.with(at, row) : [...rows, row]
-    this.known[path] = { ...known, [list]: changed }
+    this.resources[path] = { ...known, [list]: changed }
     return method === 'DELETE' ? { status: isThere ? 204 : 404 } : { status: 200, body: row }
   }
 
-  #drawKey(method: string, name: string): Answer {
-    const { settings = {} } = this.known
+  #generateKey(method: string, name: string): FakeResponse {
+    const { settings = {} } = this.resources
     const others = (settings.identity_keys as string[]).filter(each => each !== name)
-    this.known.settings = { ...settings, identity_keys: method === 'DELETE' ? others : [...others, name] }
+    this.resources.settings = { ...settings, identity_keys: method === 'DELETE' ? others : [...others, name] }
     return method === 'DELETE' ? { status: 204 } : { status: 200, body: { name, secret: 'drawn-for-you' } }
   }
 
-  #writePerson(method: string, agent: string, what: string, body: Row): Answer {
-    const people = (this.known.agents?.agents ?? []) as Row[]
+  #writePerson(method: string, agent: string, what: string, body: Row): FakeResponse {
+    const people = (this.resources.agents?.agents ?? []) as Row[]
     if (method === 'POST' && !agent) {
       if (people.some(({ name }) => String(name).toLowerCase() === String(body.name).toLowerCase()))
         return { status: 409, body: { detail: `the name ${body.name} is taken` } }

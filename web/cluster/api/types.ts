@@ -25,4 +25,4 @@ type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes
 export type LeaderChange = AdminResponse<'LeaderChange'>
 
 /** What a node did in five seconds. */
-export type Figure = AdminResponse<'NodeFigure'>
+export type MetricsSample = AdminResponse<'NodeFigure'>

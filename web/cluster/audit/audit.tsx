@@ -1,19 +1,19 @@
 import { AuditLog, type AuditPage } from '../../ui/audit-log.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Section } from '../parts/section.tsx'
-import { useAct } from '../parts/use-answer.ts'
-import { useOpened } from '../use-cluster.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { Section } from '../components/section.tsx'
+import { useAction } from '../components/use-resource.ts'
+import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 /** What operators did. */
 export function Audit() {
   const say = useWords()
-  const { operators } = useOpened().watch
-  const { act, problem } = useAct()
+  const { operators } = useClusterSession().watch
+  const { act, problem } = useAction()
   return (
     <Section title={say('audit.title')} about={say('audit.operators')}>
-      <ProblemLine problem={problem} />
-      <AuditLog read={query => operators.ask<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
+      <ErrorMessage problem={problem} />
+      <AuditLog read={query => operators.request<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
     </Section>
   )
 }

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { AdminSchema, Override } from '../../api/schemas.ts'
-import { TextField } from '../parts/fields.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAct, useAnswer } from '../parts/use-answer.ts'
-import { bytes, number, span } from '../phrases.ts'
-import { useMay, useOpened } from '../use-cluster.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { TextField } from '../components/fields.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { formatBytes, formatNumber, formatSpan } from '../format.ts'
+import { useClusterSession, useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 /** The schema allows null for `error` and `took_ms`, but a node omits them instead. */
@@ -16,23 +16,23 @@ const RATE_MAX = 100_000
 /** The newest backup of the node that answers, and a new one. */
 export function Backups() {
   const say = useWords()
-  const { operators } = useOpened().watch
-  const answer = useAnswer<Override<AdminSchema<'LastBackup'>, { backup: BackupView | null }>>('backups', 1000)
-  const { act, problem, isBusy } = useAct()
+  const { operators } = useClusterSession().watch
+  const answer = useResource<Override<AdminSchema<'LastBackup'>, { backup: BackupView | null }>>('backups', 1000)
+  const { act, problem, isBusy } = useAction()
   const [to, setTo] = useState('')
   const [rate, setRate] = useState('')
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const isRunning = answer.value?.backup?.state === 'running'
   const start = async () => {
     const body = { to: to.trim(), ...(rate ? { rate_mib_s: Number(rate) } : {}) }
-    await act(() => operators.ask('backups', { method: 'POST', body }))
+    await act(() => operators.request('backups', { method: 'POST', body }))
     await answer.load()
   }
   return (
     <Section title={say('backup.title')} about={say('backup.about')}>
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{say('backup.none')}</p>)}
-      </Loaded>
+      </AsyncContent>
       {isAdmin && (
         <form
           class="form"
@@ -58,7 +58,7 @@ export function Backups() {
             min={1}
             max={RATE_MAX}
           />
-          <ProblemLine problem={problem} />
+          <ErrorMessage problem={problem} />
           <button type="submit" class="btn main start" aria-disabled={isBusy || isRunning}>
             {say('backup.go')}
           </button>
@@ -78,8 +78,8 @@ function Backup({ backup }: { backup: BackupView }) {
         <span class={`tag ${tone}`}>{say(`backup.${state}`)}</span> <code>{to}</code>
       </p>
       <p class="num">
-        {say('backup.size', { rows: number(say, rows), size: bytes(say, backup.bytes) })}
-        {took_ms !== undefined && ` · ${span(say, took_ms)}`}
+        {say('backup.size', { rows: formatNumber(say, rows), size: formatBytes(say, backup.bytes) })}
+        {took_ms !== undefined && ` · ${formatSpan(say, took_ms)}`}
       </p>
       {error && (
         <p class="told" lang="en">

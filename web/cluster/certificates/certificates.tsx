@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
-import type { Planner } from '../acts/plans.ts'
-import { PlanDialog } from '../parts/plan-dialog.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAnswer } from '../parts/use-answer.ts'
-import { useMay } from '../use-cluster.ts'
+import type { Planner } from '../actions/plans.ts'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useResource } from '../components/use-resource.ts'
+import { useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 type Certificates = AdminResponse<'Certificates'>
@@ -23,8 +23,8 @@ const renew: Planner = (_, say) => ({
 /** By which authority each node is known to the others, and a new one. */
 export function Certificates() {
   const say = useWords()
-  const answer = useAnswer<Certificates>('certificates', LOOK_EVERY_MS)
-  const isAdmin = useMay('admin')
+  const answer = useResource<Certificates>('certificates', LOOK_EVERY_MS)
+  const isAdmin = useHasRole('admin')
   const [isAsked, setAsked] = useState(false)
   return (
     <Section
@@ -38,7 +38,7 @@ export function Certificates() {
         )
       }
     >
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ authorities, nodes }) => {
           const newest = Math.max(...authorities.map(({ authority }) => authority))
           const late = nodes.filter(({ authority }) => authority !== newest).map(({ node }) => node)
@@ -70,7 +70,7 @@ export function Certificates() {
             </>
           )
         }}
-      </Loaded>
+      </AsyncContent>
       {isAsked && <PlanDialog planner={renew} onClose={() => setAsked(false)} onDone={() => void answer.load()} />}
     </Section>
   )

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse, AdminSchema } from '../../api/schemas.ts'
-import { SelectField, TextField } from '../parts/fields.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAct, useAnswer } from '../parts/use-answer.ts'
-import { clock, span } from '../phrases.ts'
-import { useCluster, useMay, useOpened } from '../use-cluster.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { SelectField, TextField } from '../components/fields.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { formatSpan, formatTime } from '../format.ts'
+import { useCluster, useClusterSession, useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 type Kind = AdminSchema<'DrillKind'>
@@ -19,12 +19,12 @@ const REPORT_WITHIN_MS = 10_000
 /** Faults on purpose, and what they did to chats. */
 export function Drills() {
   const say = useWords()
-  const answer = useAnswer<AdminResponse<'Reports'>>('drills')
-  const isAdmin = useMay('admin')
+  const answer = useResource<AdminResponse<'Reports'>>('drills')
+  const isAdmin = useHasRole('admin')
   return (
     <Section title={say('drill.title')} about={say('drill.about')}>
       {isAdmin && <NewDrill onDone={answer.load} />}
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ drills }) => (
           <ol class="reports">
             {drills.toReversed().map(report => (
@@ -32,7 +32,7 @@ export function Drills() {
             ))}
           </ol>
         )}
-      </Loaded>
+      </AsyncContent>
     </Section>
   )
 }
@@ -40,8 +40,8 @@ export function Drills() {
 function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
   const say = useWords()
   const { view } = useCluster()
-  const { operators } = useOpened().watch
-  const { act, problem, isBusy } = useAct()
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
   const nodes = view?.nodes.filter(node => node.up).map(node => node.node) ?? []
   const shards = view?.shards.map(shard => shard.shard) ?? []
   const [kind, setKind] = useState<Kind>('leader')
@@ -54,7 +54,7 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
     const for_ms = Math.round(Number(seconds) * 1000)
     const what = { leader: { shard }, link: { node, peer }, disk: { node, delay_ms: Number(delay) } }[kind]
     const asked = { method: 'POST', body: { kind, for_ms, ...what }, within_ms: for_ms + REPORT_WITHIN_MS } as const
-    if (await act(() => operators.ask('drills', asked))) await onDone()
+    if (await act(() => operators.request('drills', asked))) await onDone()
   }
   const named = (names: string[]) => names.map(name => [name, name] as const)
   return (
@@ -104,7 +104,7 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
         />
       </div>
       <p class="about">{say(`drill.${kind}_why`)}</p>
-      <ProblemLine problem={problem} />
+      <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
         {say(isBusy ? 'drill.running' : 'drill.go')}
       </button>
@@ -121,13 +121,13 @@ function DrillReport({ report }: { report: Report }) {
         {say(`drill.${report.kind}`)} <span class="quiet">{report.node}</span>
       </h2>
       <p class="quiet num">
-        {clock(say, report.started_ms)} · {span(say, report.for_ms)}
+        {formatTime(say, report.started_ms)} · {formatSpan(say, report.for_ms)}
       </p>
-      <p>{say('drill.gap', { time: span(say, gap) })}</p>
+      <p>{say('drill.gap', { time: formatSpan(say, gap) })}</p>
       <ul>
         {report.shards.map(({ shard, leader_before, leader_after, gap_ms }) => (
           <li key={shard} class="num">
-            <b>{shard}</b> {leader_before ?? '–'} → {leader_after ?? '–'} · {span(say, gap_ms)}
+            <b>{shard}</b> {leader_before ?? '–'} → {leader_after ?? '–'} · {formatSpan(say, gap_ms)}
           </li>
         ))}
       </ul>

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { all, clock, span } from '../phrases.ts'
+import { formatSpan, formatTime, joinWithAnd } from '../format.ts'
 import { useCluster } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import { type Failover, failovers } from './failovers.ts'
@@ -20,7 +20,7 @@ export function FailoverList() {
       {found.length > 0 && (
         <ol class="card">
           {shown.map(each => (
-            <Line key={`${each.at_ms} ${each.from}`} failover={each} />
+            <FailoverRow key={`${each.at_ms} ${each.from}`} failover={each} />
           ))}
         </ol>
       )}
@@ -33,20 +33,20 @@ export function FailoverList() {
   )
 }
 
-function Line({ failover: { at_ms, from, moves, gap_ms } }: { failover: Failover }) {
+function FailoverRow({ failover: { at_ms, from, moves, gap_ms } }: { failover: Failover }) {
   const say = useWords()
-  const shards = all(
+  const shards = joinWithAnd(
     say,
     moves.map(move => move.shard),
   )
-  const to = all(say, [...new Set(moves.map(move => move.to))].sort())
+  const to = joinWithAnd(say, [...new Set(moves.map(move => move.to))].sort())
   return (
     <li>
       <time class="num" dateTime={new Date(at_ms).toISOString()}>
-        {clock(say, at_ms)}
+        {formatTime(say, at_ms)}
       </time>
       <span>{say(to === from ? 'failover.again' : 'failover.moved', { shards, from, to })}</span>
-      <span class="num quiet">{gap_ms !== null && say('failover.gap', { time: span(say, gap_ms) })}</span>
+      <span class="num quiet">{gap_ms !== null && say('failover.gap', { time: formatSpan(say, gap_ms) })}</span>
     </li>
   )
 }

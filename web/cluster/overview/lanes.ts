@@ -1,7 +1,7 @@
 // Who led a shard in the last ten minutes, as parts of one line.
 import type { LeaderChange, ShardView } from '../api/types.ts'
 
-export interface Stretch {
+export interface LaneSegment {
   node: string
   /** Shares of the line, 0 to 1. */
   from: number
@@ -11,12 +11,12 @@ export interface Stretch {
 }
 
 /** The parts of one shard's line that ends now. `changes`: of all shards, oldest first. */
-export function stretches(
+export function laneSegments(
   shard: ShardView,
   changes: readonly LeaderChange[],
   now: number,
   shown_ms: number,
-): Stretch[] {
+): LaneSegment[] {
   const share = (at: number) => Math.min(1, Math.max(0, (at - now + shown_ms) / shown_ms))
   const own = changes.filter(change => change.shard === shard.shard)
   return own.flatMap((change, at) => {

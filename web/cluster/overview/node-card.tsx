@@ -1,9 +1,9 @@
-import { NodeMenu } from '../acts/node-menu.tsx'
-import type { Figure, NodeView } from '../api/types.ts'
-import { bytes, duration, number, span } from '../phrases.ts'
-import { useCluster, useOpened } from '../use-cluster.ts'
+import { NodeMenu } from '../actions/node-menu.tsx'
+import type { MetricsSample, NodeView } from '../api/types.ts'
+import { formatBytes, formatDuration, formatNumber, formatSpan } from '../format.ts'
+import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
-import { Spark } from './spark.tsx'
+import { Sparkline } from './sparkline.tsx'
 
 /** A node has one colour everywhere, by its place among the nodes. */
 export const colorOf = (at: number) => `n-${(at % 4) + 1}`
@@ -29,37 +29,37 @@ export function NodeCard({ node, at }: { node: NodeView; at: number }) {
       <dl class="main-figures">
         <div>
           <dt>{say('node.sockets')}</dt>
-          <dd>{last ? number(say, last.sockets) : '–'}</dd>
+          <dd>{last ? formatNumber(say, last.sockets) : '–'}</dd>
         </div>
         <div>
           <dt>{say('node.messages')}</dt>
-          <dd>{last ? number(say, last.acks_per_s) : '–'}</dd>
+          <dd>{last ? formatNumber(say, last.acks_per_s) : '–'}</dd>
         </div>
         <div>
           <dt>{say('node.leads')}</dt>
-          <dd>{number(say, leads)}</dd>
+          <dd>{formatNumber(say, leads)}</dd>
         </div>
       </dl>
-      {last && <MoreFigures figures={all} last={last} />}
-      <Spark
+      {last && <MoreMetrics figures={all} last={last} />}
+      <Sparkline
         class="spark"
         figures={all}
         of={figure => figure.sockets}
         isUp={node.up}
-        label={say('node.chart', { node: node.node, least: number(say, least), most: number(say, most) })}
+        label={say('node.chart', { node: node.node, least: formatNumber(say, least), most: formatNumber(say, most) })}
       />
     </li>
   )
 }
 
 /** The others in a row, each over its own line. */
-function MoreFigures({ figures, last }: { figures: readonly Figure[]; last: Figure }) {
+function MoreMetrics({ figures, last }: { figures: readonly MetricsSample[]; last: MetricsSample }) {
   const say = useWords()
-  const shown: [string, (figure: Figure) => number | null, (value: number) => string][] = [
-    [say('node.ack'), figure => figure.ack_p99_ms, value => span(say, value)],
-    [say('node.cpu'), figure => figure.cpu_cores, value => number(say, value)],
-    [say('node.memory'), figure => figure.memory_bytes, value => bytes(say, value)],
-    [say('node.disk'), figure => figure.disk_free_bytes, value => bytes(say, value)],
+  const shown: [string, (figure: MetricsSample) => number | null, (value: number) => string][] = [
+    [say('node.ack'), figure => figure.ack_p99_ms, value => formatSpan(say, value)],
+    [say('node.cpu'), figure => figure.cpu_cores, value => formatNumber(say, value)],
+    [say('node.memory'), figure => figure.memory_bytes, value => formatBytes(say, value)],
+    [say('node.disk'), figure => figure.disk_free_bytes, value => formatBytes(say, value)],
   ]
   return (
     <dl class="more-figures">
@@ -70,7 +70,7 @@ function MoreFigures({ figures, last }: { figures: readonly Figure[]; last: Figu
             <dt>{name}</dt>
             <dd>
               {value === null ? '–' : write(value)}
-              <Spark class="small-spark" figures={figures} of={of} isUp />
+              <Sparkline class="small-spark" figures={figures} of={of} isUp />
             </dd>
           </div>
         )
@@ -82,11 +82,11 @@ function MoreFigures({ figures, last }: { figures: readonly Figure[]; last: Figu
 function StateTag({ node }: { node: NodeView }) {
   const say = useWords()
   const { downSince, isLost } = useCluster()
-  const { watch } = useOpened()
+  const { watch } = useClusterSession()
   if (!node.up && isLost) return <span class="tag warn">{say('node.silent')}</span>
   if (!node.up) {
     const since = downSince[node.node]
-    const time = since && duration(watch.operators.now() - since)
+    const time = since && formatDuration(watch.operators.now() - since)
     return <span class="tag warn num">{time ? say('node.down_for', { time }) : say('node.down')}</span>
   }
   if (node.state === 'draining') return <span class="tag info">{say('node.draining')}</span>

@@ -1,11 +1,11 @@
-import { AddNode } from '../acts/add-node.tsx'
+import { AddNode } from '../actions/add-node.tsx'
 import { useCluster } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import { FailoverList } from './failover-list.tsx'
 import { NodeCard } from './node-card.tsx'
 import './overview.css'
+import { HealthBanner } from './health-banner.tsx'
 import { ShardTable } from './shard-table.tsx'
-import { VerdictLine } from './verdict-line.tsx'
 
 /** Whether every chat goes on, each node, and who leads which shard. */
 export function Overview() {
@@ -18,7 +18,7 @@ export function Overview() {
         <span class="gap" />
         <AddNode />
       </header>
-      <VerdictLine />
+      <HealthBanner />
       {view && (
         <>
           <ul class="nodes">

@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks'
-import { ShardMenu } from '../acts/shard-menu.tsx'
+import { ShardMenu } from '../actions/shard-menu.tsx'
 import type { ClusterView, NodeView, ShardView } from '../api/types.ts'
-import { minute, number, span } from '../phrases.ts'
-import { useCluster, useOpened } from '../use-cluster.ts'
+import { formatNumber, formatShortTime, formatSpan } from '../format.ts'
+import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
-import { stretches } from './lanes.ts'
-import { hasMajority } from './majority.ts'
+import { laneSegments } from './lanes.ts'
 import { colorOf } from './node-card.tsx'
-import { SHOWN_MS } from './spark.tsx'
+import { hasQuorum } from './quorum.ts'
+import { WINDOW_MS } from './sparkline.tsx'
 
 /** With more nodes, the columns show only who leads and who is behind. */
 const COLUMNS_MAX = 5
@@ -29,15 +29,17 @@ const FELL_WIDTH = 0.08
 export function ShardTable({ view }: { view: ClusterView }) {
   const say = useWords()
   const { changes, isLost } = useCluster()
-  const now = useOpened().watch.operators.now()
+  const now = useClusterSession().watch.operators.now()
   const [showsAll, showAll] = useState(false)
   const hasColumns = view.nodes.length <= COLUMNS_MAX
   const isOfNote = (shard: ShardView) =>
     !shard.leader ||
-    changes.some(change => change.shard === shard.shard && change.gap_ms !== null && change.from_ms > now - SHOWN_MS) ||
+    changes.some(
+      change => change.shard === shard.shard && change.gap_ms !== null && change.from_ms > now - WINDOW_MS,
+    ) ||
     shard.replicas.some(replica => (replica.lag ?? 0) >= LAG_MIN)
   // What stands still comes first. An election is over before anybody could look for it.
-  const isStuck = (shard: ShardView) => !shard.leader && !hasMajority(shard, view.nodes)
+  const isStuck = (shard: ShardView) => !shard.leader && !hasQuorum(shard, view.nodes)
   const sorted = [...view.shards].sort((a, b) => Number(isStuck(b)) - Number(isStuck(a)))
   const shown = showsAll || view.shards.length <= ROWS_MAX ? sorted : sorted.filter(isOfNote)
   const folded = sorted.length - shown.length
@@ -91,12 +93,12 @@ export function ShardTable({ view }: { view: ClusterView }) {
 /** The minutes above the lines, and where a node went down. */
 function Axis({ now }: { now: number }) {
   const say = useWords()
-  const falls = useFalls(now)
+  const falls = useOutages(now)
   const isFree = (share: number) => falls.every(fall => Math.abs(fall.share - share) > FELL_WIDTH)
   return (
     <span class="axis" aria-hidden="true">
       {AXIS.map(minutes => (
-        <span key={minutes}>{isFree(1 - minutes / 10) && minute(say, now - minutes * 60_000)}</span>
+        <span key={minutes}>{isFree(1 - minutes / 10) && formatShortTime(say, now - minutes * 60_000)}</span>
       ))}
       <span>{say('shard.now')}</span>
       {falls.map(({ node, share }) => (
@@ -109,9 +111,9 @@ function Axis({ now }: { now: number }) {
 }
 
 /** Nodes that are down, and where on the line they went down. */
-function useFalls(now: number) {
+function useOutages(now: number) {
   const { downSince } = useCluster()
-  const falls = Object.entries(downSince).map(([node, at]) => ({ node, share: (at - now + SHOWN_MS) / SHOWN_MS }))
+  const falls = Object.entries(downSince).map(([node, at]) => ({ node, share: (at - now + WINDOW_MS) / WINDOW_MS }))
   return falls.filter(({ share }) => share > 0)
 }
 
@@ -134,15 +136,15 @@ function Replica({ shard, node, at, now }: ReplicaProps) {
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
     return <span class={`lead ${colorOf(at)} ${isFresh ? 'fresh' : ''}`}>{say('shard.leads')}</span>
   }
-  if (!replica) return <Nothing told={say('shard.none')} />
-  if (!node.up) return <Nothing told={say('shard.down')} />
+  if (!replica) return <EmptyCell told={say('shard.none')} />
+  if (!node.up) return <EmptyCell told={say('shard.down')} />
   if (replica.voter === false) return <span class="follows">{say('shard.joins')}</span>
   if ((replica.lag ?? 0) >= LAG_MIN)
     return <span class="behind num">{say('shard.behind', { n: replica.lag ?? 0 })}</span>
   return <span class="follows">{say('shard.follows')}</span>
 }
 
-const Nothing = ({ told }: { told: string }) => (
+const EmptyCell = ({ told }: { told: string }) => (
   <span class="follows">
     <span aria-hidden="true">–</span>
     <span class="sr">{told}</span>
@@ -164,7 +166,7 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
         )}
       </td>
       <td class="behind num">
-        {behind.map(replica => `${replica.node}: ${number(say, replica.lag ?? 0)}`).join(', ')}
+        {behind.map(replica => `${replica.node}: ${formatNumber(say, replica.lag ?? 0)}`).join(', ')}
       </td>
     </>
   )
@@ -173,10 +175,10 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
 function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: readonly NodeView[] }) {
   const say = useWords()
   const { changes, isLost } = useCluster()
-  const falls = useFalls(now)
+  const falls = useOutages(now)
   return (
     <div class="lane">
-      {stretches(shard, changes, now, SHOWN_MS).map(({ node, from, until, gap_ms }) => (
+      {laneSegments(shard, changes, now, WINDOW_MS).map(({ node, from, until, gap_ms }) => (
         <span
           key={`${node} ${until}`}
           class={`stretch ${colorOf(nodes.findIndex(each => each.node === node))}`}
@@ -184,7 +186,7 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
         >
           {until - from > NAMED_SHARE_MIN &&
             (gap_ms && from > 0 && until - from > TOLD_SHARE_MIN
-              ? say('shard.after', { node, time: span(say, gap_ms) })
+              ? say('shard.after', { node, time: formatSpan(say, gap_ms) })
               : node)}
         </span>
       ))}

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { WarningCause } from '../api/types.ts'
-import { speakCluster } from '../words.ts'
+import { loadClusterTranslator } from '../words.ts'
 import { warningsOf } from './warnings.ts'
 
 const clock = 'n2: the clock is 1m 28s behind those of the other nodes'
@@ -14,11 +14,13 @@ const health = {
 }
 
 it('warnings are in the language of the reader, and unknown ones as the node says them', async () => {
-  expect(warningsOf(health, await speakCluster('zh-CN'))).toEqual([
+  expect(warningsOf(health, await loadClusterTranslator('zh-CN'))).toEqual([
     { text: 'n2 的时钟比其他节点慢 1 min 28 s，会影响消息时间戳，请用 NTP 校准', language: 'zh-CN' },
     { text: unknown, language: 'en' },
   ])
-  expect(warningsOf({ warnings: [clock] }, await speakCluster('en'))).toEqual([{ text: clock, language: 'en' }])
+  expect(warningsOf({ warnings: [clock] }, await loadClusterTranslator('en'))).toEqual([
+    { text: clock, language: 'en' },
+  ])
 })
 
 it('disks, links and clients are told with their figures', async () => {
@@ -30,7 +32,7 @@ it('disks, links and clients are told with their figures', async () => {
     { node: 'n1', text: 'e', about: 'lossy_link', to: ['n2'], percent: 12 },
     { node: 'n3', text: 'f', about: 'silent_clients', clients: 40 },
   ] as WarningCause[]
-  const told = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await speakCluster('en'))
+  const told = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await loadClusterTranslator('en'))
   expect(told.map(warning => warning.text)).toEqual([
     'The disk on n2 is slow: an fsync took 480 ms. Messages may be delayed.',
     'n3 has only 734 MB of disk space left and will stop if it runs out. Free up space or expand the disk.',

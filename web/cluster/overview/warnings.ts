@@ -1,7 +1,7 @@
 // What nodes warn of, in the reader's language.
 import type { ClusterView, WarningCause } from '../api/types.ts'
-import { all, bytes, span } from '../phrases.ts'
-import type { ClusterSay } from '../words.ts'
+import { formatBytes, formatSpan, joinWithAnd } from '../format.ts'
+import type { ClusterTranslator } from '../words.ts'
 
 export interface Warning {
   text: string
@@ -9,32 +9,32 @@ export interface Warning {
   language: string
 }
 
-export function warningsOf({ warnings, causes }: ClusterView['health'], say: ClusterSay): Warning[] {
+export function warningsOf({ warnings, causes }: ClusterView['health'], say: ClusterTranslator): Warning[] {
   return warnings.map(text => {
     const cause = causes?.find(each => each.text === text)
-    const own = cause && sentence(cause, say)
+    const own = cause && describeCause(cause, say)
     return own ? { text: own, language: say.language } : { text, language: 'en' }
   })
 }
 
-function sentence(cause: WarningCause, say: ClusterSay): string | undefined {
+function describeCause(cause: WarningCause, say: ClusterTranslator): string | undefined {
   const node = cause.node ?? ''
   switch (cause.about) {
     case 'clock': {
-      const time = span(say, Math.abs(cause.ahead_ms))
+      const time = formatSpan(say, Math.abs(cause.ahead_ms))
       const key = cause.ahead_ms > 0 ? 'warn.clock_ahead' : 'warn.clock_behind'
       return say(cause.of_two ? 'warn.clock_of_two' : key, { node, time })
     }
     case 'slow_disk':
-      return say('warn.slow_disk', { node, time: span(say, cause.sync_ms) })
+      return say('warn.slow_disk', { node, time: formatSpan(say, cause.sync_ms) })
     case 'disk_space':
-      return say('warn.disk_space', { node, size: bytes(say, cause.free_bytes) })
+      return say('warn.disk_space', { node, size: formatBytes(say, cause.free_bytes) })
     case 'slow_link':
-      return say('warn.slow_link', { node, nodes: all(say, cause.to), time: span(say, cause.answer_ms) })
+      return say('warn.slow_link', { node, nodes: joinWithAnd(say, cause.to), time: formatSpan(say, cause.answer_ms) })
     case 'cut_link':
       return say('warn.cut_link', { node, nodes: cause.to })
     case 'lossy_link':
-      return say('warn.lossy_link', { node, nodes: all(say, cause.to), percent: cause.percent })
+      return say('warn.lossy_link', { node, nodes: joinWithAnd(say, cause.to), percent: cause.percent })
     case 'silent_clients':
       return say('warn.silent_clients', { node, n: cause.clients })
     case 'email_account':

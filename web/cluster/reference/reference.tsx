@@ -1,8 +1,8 @@
 import type { Document } from '../../ui/api-reference/document.ts'
 import { ApiReference } from '../../ui/api-reference/reference.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAnswer } from '../parts/use-answer.ts'
-import { useOpened } from '../use-cluster.ts'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useResource } from '../components/use-resource.ts'
+import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 /** From the beginning of the routes, `/admin/v1/`. */
@@ -11,11 +11,11 @@ const PATH = '../../openapi.json'
 /** The operators' API, to read and to try. */
 export function Reference() {
   const say = useWords()
-  const { operators } = useOpened().watch
+  const { operators } = useClusterSession().watch
   const base = operators.base.replace(/\/$/, '')
   return (
     <Section title={say('api.title')} about={say('api.operators')}>
-      <Loaded from={useAnswer<Document>(PATH)}>
+      <AsyncContent from={useResource<Document>(PATH)}>
         {document => (
           <ApiReference
             document={document}
@@ -24,7 +24,7 @@ export function Reference() {
             send={(...asked) => operators.send(...asked)}
           />
         )}
-      </Loaded>
+      </AsyncContent>
     </Section>
   )
 }

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
-import { TextField } from '../parts/fields.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAct, useAnswer } from '../parts/use-answer.ts'
-import { useMay, useOpened } from '../use-cluster.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { TextField } from '../components/fields.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { useClusterSession, useHasRole } from '../use-cluster.ts'
 import { type ClusterKey, useWords } from '../words.ts'
 
 type SettingView = AdminResponse<'SettingView'>
@@ -23,10 +23,10 @@ const ABOUT: Record<string, ClusterKey> = {
 /** What holds on all nodes, from the moment when it is saved. */
 export function Settings() {
   const say = useWords()
-  const answer = useAnswer<AdminResponse<'Settings'>>('settings')
+  const answer = useResource<AdminResponse<'Settings'>>('settings')
   return (
     <Section title={say('set.title')} about={say('set.about')}>
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ settings }) => (
           <ul class="settings">
             {settings.map(setting => (
@@ -34,16 +34,16 @@ export function Settings() {
             ))}
           </ul>
         )}
-      </Loaded>
+      </AsyncContent>
     </Section>
   )
 }
 
 function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () => Promise<void> }) {
   const say = useWords()
-  const { operators } = useOpened().watch
-  const { act, problem, isBusy } = useAct()
-  const mayWrite = useMay('operator')
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
+  const mayWrite = useHasRole('operator')
   const { name, value, type, least, most } = setting
   const [text, setText] = useState(value ?? '')
   const path = `settings/${name}`
@@ -51,7 +51,7 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
   const bounds = least !== null && most !== null ? { type: 'number' as const, min: least, max: most } : {}
   const save = async () => {
     const asked = text === '' ? { method: 'DELETE' as const } : { method: 'PUT' as const, body: { value: text } }
-    if (await act(() => operators.ask(path, asked))) await onSaved()
+    if (await act(() => operators.request(path, asked))) await onSaved()
   }
   return (
     <li>
@@ -74,7 +74,7 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
             {say('set.save')}
           </button>
         )}
-        <ProblemLine problem={problem} />
+        <ErrorMessage problem={problem} />
       </form>
     </li>
   )

@@ -1,18 +1,18 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
-import type { Planner } from '../acts/plans.ts'
-import { TextField } from '../parts/fields.tsx'
-import { PlanDialog } from '../parts/plan-dialog.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAct, useAnswer } from '../parts/use-answer.ts'
-import { useMay, useOpened } from '../use-cluster.ts'
+import type { Planner } from '../actions/plans.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { TextField } from '../components/fields.tsx'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { useClusterSession, useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 type Site = AdminResponse<'SiteView'>
 
 /** What one request erased, and where the next one goes on. */
-type Erased = AdminResponse<'SiteErased'>
+type EraseResult = AdminResponse<'SiteErased'>
 
 /** A request erases some hundred conversations. */
 const ERASE_WITHIN_MS = 60_000
@@ -42,7 +42,7 @@ const erase =
   })
 
 /** What an admin is about to do to a site. */
-interface Asked {
+interface PendingAction {
   site: Site
   isErased: boolean
 }
@@ -50,36 +50,36 @@ interface Asked {
 /** The sites of the cluster: closed, opened again, or erased with all that they hold. */
 export function Sites() {
   const say = useWords()
-  const { operators } = useOpened().watch
-  const answer = useAnswer<AdminResponse<'Sites'>>('sites?limit=1000')
-  const isAdmin = useMay('admin')
-  const { act, problem, isBusy } = useAct()
-  const [asked, setAsked] = useState<Asked | null>(null)
+  const { operators } = useClusterSession().watch
+  const answer = useResource<AdminResponse<'Sites'>>('sites?limit=1000')
+  const isAdmin = useHasRole('admin')
+  const { act, problem, isBusy } = useAction()
+  const [asked, setAsked] = useState<PendingAction | null>(null)
   const [erased, setErased] = useState<{ of: { name: string; n: number }; isWhole: boolean } | null>(null)
   const [typed, setTyped] = useState('')
   const ask = (site: Site, isErased: boolean) => {
     setTyped('')
     setAsked({ site, isErased })
   }
-  const eraseRest = async (name: string, { erased: count, next }: Erased) => {
+  const eraseRest = async (name: string, { erased: count, next }: EraseResult) => {
     setErased({ of: { name, n: count }, isWhole: next === null })
     if (next === null) return
     const path = `${pathOf(name)}?after=${next}`
-    const more = await operators.ask<Erased>(path, { method: 'DELETE', within_ms: ERASE_WITHIN_MS })
+    const more = await operators.request<EraseResult>(path, { method: 'DELETE', within_ms: ERASE_WITHIN_MS })
     await eraseRest(name, { erased: count + more.erased, next: more.next })
   }
-  const finish = async ({ site, isErased }: Asked, told: unknown) => {
-    if (isErased) await eraseRest(site.name, told as Erased)
+  const finish = async ({ site, isErased }: PendingAction, told: unknown) => {
+    if (isErased) await eraseRest(site.name, told as EraseResult)
     await answer.load()
   }
   return (
     <Section title={say('site.title')} about={say('site.about')}>
-      <ProblemLine problem={problem} />
+      <ErrorMessage problem={problem} />
       <p class="lead-line" role="status">
         {erased?.isWhole && say('site.erased', erased.of)}
         {erased && !erased.isWhole && isBusy && say('site.erasing', erased.of)}
       </p>
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ sites }) => (
           <ul class="reports">
             {sites.map(site => (
@@ -112,7 +112,7 @@ export function Sites() {
             ))}
           </ul>
         )}
-      </Loaded>
+      </AsyncContent>
       {asked && (
         <PlanDialog
           planner={asked.isErased ? erase(asked.site.name) : openOrClose(asked.site)}

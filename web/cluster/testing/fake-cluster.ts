@@ -1,7 +1,7 @@
 // A cluster in memory that answers as nodes do below `/admin/v1/`: for the page of states and for tests.
 import { sample } from '../../ui/api-reference/sample.ts'
-import type { ClusterView, Figure, LeaderChange, NodeView, ShardView, WarningCause } from '../api/types.ts'
-import { answersAt } from './answers.ts'
+import type { ClusterView, LeaderChange, MetricsSample, NodeView, ShardView, WarningCause } from '../api/types.ts'
+import { responsesAt } from './responses.ts'
 
 const EVERY_MS = 5000
 const KEPT = 120
@@ -26,7 +26,7 @@ export class FakeCluster {
   /** Why whatever is written is refused. */
   refusal: string | null = null
   /** What else is asked for, by its path. */
-  readonly answers = answersAt(this.now)
+  readonly answers = responsesAt(this.now)
   readonly calls: Call[] = []
 
   constructor(nodeCount = 3, shardCount = 6) {
@@ -96,7 +96,7 @@ export class FakeCluster {
     this.changes.push({ shard: name, node: leader, epoch, from_ms: ended + gap_ms, until_ms: null, gap_ms })
   }
 
-  figures(name: string): Figure[] {
+  figures(name: string): MetricsSample[] {
     const at = this.view.nodes.findIndex(node => node.node === name)
     return Array.from({ length: KEPT }, (_, index) => {
       const wave = Math.sin(index / 7 + at) + Math.sin(index / 2.3) / 2
@@ -138,24 +138,24 @@ export class FakeCluster {
   readonly fetch = async (input: RequestInfo | URL, init: RequestInit = {}): Promise<Response> => {
     const url = new URL(String(input))
     const [, path = ''] = /\/admin\/v1\/(.*)$/.exec(url.pathname) ?? []
-    if (url.pathname === '/openapi.json') return answer(sample)
+    if (url.pathname === '/openapi.json') return jsonResponse(sample)
     const method = init.method ?? 'GET'
     const asked = this.view.nodes.find(node => node.admin === url.host)?.node ?? 'n1'
     if (this.unreachable.has(asked)) throw new TypeError('Failed to fetch')
     if (method !== 'GET') this.calls.push({ method, path, body: JSON.parse(String(init.body ?? 'null')) })
-    if (this.unknown.has(path.replace(/n\d+/, 'N'))) return answer({ title: 'Not Found' }, 404)
-    if (path === 'cluster') return answer({ ...this.view, node: asked, health: this.health })
-    if (path === 'me') return answer({ role: this.role, node: asked })
-    if (path === 'history/leaders') return answer({ changes: this.changes, nodes: [] })
+    if (this.unknown.has(path.replace(/n\d+/, 'N'))) return jsonResponse({ title: 'Not Found' }, 404)
+    if (path === 'cluster') return jsonResponse({ ...this.view, node: asked, health: this.health })
+    if (path === 'me') return jsonResponse({ role: this.role, node: asked })
+    if (path === 'history/leaders') return jsonResponse({ changes: this.changes, nodes: [] })
     const [, node] = /^nodes\/(n\d+)\/figures$/.exec(path) ?? []
-    if (node) return answer({ node, figures: this.figures(node) })
-    if (method !== 'GET' && this.refusal) return answer({ title: 'Forbidden', detail: this.refusal }, 403)
+    if (node) return jsonResponse({ node, figures: this.figures(node) })
+    if (method !== 'GET' && this.refusal) return jsonResponse({ title: 'Forbidden', detail: this.refusal }, 403)
     const done = method !== 'GET' && this.#write(path, JSON.parse(String(init.body ?? 'null')))
-    if (done) return answer(done)
+    if (done) return jsonResponse(done)
     const known = this.answers[`${method} ${path}`]
-    return known === undefined ? answer({ title: 'Not Found' }, 404) : answer(known)
+    return known === undefined ? jsonResponse({ title: 'Not Found' }, 404) : jsonResponse(known)
   }
 }
 
-const answer = (body: unknown, status = 200) =>
+const jsonResponse = (body: unknown, status = 200) =>
   new Response(JSON.stringify(body), { status, headers: { 'Content-Type': 'application/json' } })

@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
-import type { Planner } from '../acts/plans.ts'
+import type { Planner } from '../actions/plans.ts'
 import type { Role } from '../api/types.ts'
-import { SelectField, TextField } from '../parts/fields.tsx'
-import { PlanDialog } from '../parts/plan-dialog.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAct, useAnswer } from '../parts/use-answer.ts'
-import { day } from '../phrases.ts'
-import { useOpened } from '../use-cluster.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { SelectField, TextField } from '../components/fields.tsx'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { formatDate } from '../format.ts'
+import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 const ROLES: readonly Role[] = ['monitor', 'viewer', 'operator', 'admin']
@@ -29,12 +29,12 @@ const revoke =
 /** Who and what may use the operators' API besides the admin password. */
 export function Tokens() {
   const say = useWords()
-  const answer = useAnswer<AdminResponse<'Tokens'>>('api-tokens')
+  const answer = useResource<AdminResponse<'Tokens'>>('api-tokens')
   const [leaving, setLeaving] = useState<string | null>(null)
   return (
     <Section title={say('token.title')} about={say('token.about')}>
       <NewToken names={answer.value?.tokens.map(token => token.name) ?? []} onDone={answer.load} />
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ tokens }) => (
           <ul class="reports">
             {tokens.map(({ name, role, expires_ms, expired }) => (
@@ -44,7 +44,7 @@ export function Tokens() {
                   <small class="hint">
                     {expires_ms === null
                       ? say('token.for_ever')
-                      : say(expired ? 'token.expired' : 'token.until', { day: day(say, expires_ms) })}
+                      : say(expired ? 'token.expired' : 'token.until', { day: formatDate(say, expires_ms) })}
                   </small>
                 </span>
                 <button
@@ -59,7 +59,7 @@ export function Tokens() {
             ))}
           </ul>
         )}
-      </Loaded>
+      </AsyncContent>
       {leaving && (
         <PlanDialog planner={revoke(leaving)} onClose={() => setLeaving(null)} onDone={() => void answer.load()} />
       )}
@@ -69,15 +69,15 @@ export function Tokens() {
 
 function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => Promise<void> }) {
   const say = useWords()
-  const { operators } = useOpened().watch
-  const { act, problem, isBusy } = useAct()
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
   const [name, setName] = useState('')
   const [role, setRole] = useState<Role>('monitor')
   const [days, setDays] = useState('')
   const [made, setMade] = useState<{ name: string; token: string } | null>(null)
   const create = async () => {
     const body = { name, role, ...(days ? { expires_in_s: Number(days) * DAY_S } : {}) }
-    const isDone = await act(async () => setMade(await operators.ask('api-tokens', { method: 'POST', body })))
+    const isDone = await act(async () => setMade(await operators.request('api-tokens', { method: 'POST', body })))
     if (!isDone) return
     setName('')
     await onDone()
@@ -117,7 +117,7 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
         />
       </div>
       <p class="about">{say(`token.${role}_why`)}</p>
-      <ProblemLine problem={problem} />
+      <ErrorMessage problem={problem} />
       <button type="submit" class="btn main start" aria-disabled={isBusy}>
         {say('token.go')}
       </button>

@@ -1,12 +1,12 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { TextField } from '../components/fields.tsx'
+import { Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { formatNumber, formatSpan, formatTime } from '../format.ts'
 import { colorOf } from '../overview/node-card.tsx'
-import { TextField } from '../parts/fields.tsx'
-import { ProblemLine } from '../parts/problem-line.tsx'
-import { Section } from '../parts/section.tsx'
-import { useAct, useAnswer } from '../parts/use-answer.ts'
-import { clock, number, span } from '../phrases.ts'
-import { useCluster, useOpened } from '../use-cluster.ts'
+import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import './trace.css'
 
@@ -17,11 +17,11 @@ const OFFERED_MAX = 20
 /** The way of a message: each step, at which node, and when. */
 export function Trace() {
   const say = useWords()
-  const { operators } = useOpened().watch
-  const { act, problem, isBusy } = useAct()
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
   const [session, setSession] = useState('')
   const [seq, setSeq] = useState('')
-  const { value: newest } = useAnswer<AdminResponse<'Sessions'>>(`sessions?limit=${OFFERED_MAX}`)
+  const { value: newest } = useResource<AdminResponse<'Sessions'>>(`sessions?limit=${OFFERED_MAX}`)
   const choose = (text: string) => {
     setSession(text)
     const known = newest?.sessions.find(each => each.session === text)
@@ -32,7 +32,7 @@ export function Trace() {
     act(async () => {
       setFound(null)
       const path = `sessions/${encodeURIComponent(session.trim())}/messages/${Number(seq)}/trace`
-      setFound(await operators.ask<MessageTrace>(path))
+      setFound(await operators.request<MessageTrace>(path))
     })
   return (
     <Section title={say('trace.title')} about={say('trace.about')}>
@@ -57,17 +57,17 @@ export function Trace() {
           ))}
         </datalist>
         <TextField label={say('trace.seq')} value={seq} onText={setSeq} type="number" min={1} required />
-        <ProblemLine problem={problem} />
+        <ErrorMessage problem={problem} />
         <button type="submit" class="btn main start" aria-disabled={isBusy}>
           {say('trace.go')}
         </button>
       </form>
-      {found && <Way trace={found} />}
+      {found && <TraceSteps trace={found} />}
     </Section>
   )
 }
 
-function Way({ trace: { shard, seq, ts_ms, from, steps } }: { trace: MessageTrace }) {
+function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: MessageTrace }) {
   const say = useWords()
   const { view } = useCluster()
   const first = steps[0]?.at_ms ?? ts_ms
@@ -79,7 +79,7 @@ function Way({ trace: { shard, seq, ts_ms, from, steps } }: { trace: MessageTrac
     <section class="card report" aria-labelledby="way">
       <h2 id="way">
         {say('trace.one', { seq: `${seq}` })}{' '}
-        <span class="quiet">{[shard, from, clock(say, ts_ms)].filter(Boolean).join(' · ')}</span>
+        <span class="quiet">{[shard, from, formatTime(say, ts_ms)].filter(Boolean).join(' · ')}</span>
       </h2>
       {steps.length === 0 && <p class="about">{say('trace.forgotten')}</p>}
       <ol class="way">
@@ -96,13 +96,13 @@ function Way({ trace: { shard, seq, ts_ms, from, steps } }: { trace: MessageTrac
                 }}
               />
             </span>
-            <span class="num">{span(say, Math.max(0, at_ms - first))}</span>
+            <span class="num">{formatSpan(say, Math.max(0, at_ms - first))}</span>
           </li>
         ))}
       </ol>
       {entry && (
         <p class="hint num">
-          {say('trace.entry', { term: `${entry.term ?? '–'}`, index: number(say, entry.index ?? 0) })}
+          {say('trace.entry', { term: `${entry.term ?? '–'}`, index: formatNumber(say, entry.index ?? 0) })}
         </p>
       )}
     </section>

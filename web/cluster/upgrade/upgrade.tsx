@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import type { AdminResponse } from '../../api/schemas.ts'
-import type { Planner } from '../acts/plans.ts'
-import { PlanDialog } from '../parts/plan-dialog.tsx'
-import { Loaded, Section } from '../parts/section.tsx'
-import { useAnswer } from '../parts/use-answer.ts'
-import { useCluster, useMay } from '../use-cluster.ts'
+import type { Planner } from '../actions/plans.ts'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useResource } from '../components/use-resource.ts'
+import { useCluster, useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
 type UpgradeView = AdminResponse<'UpgradeView'>
@@ -25,13 +25,13 @@ const finalize =
 export function Upgrade() {
   const say = useWords()
   const { view } = useCluster()
-  const answer = useAnswer<UpgradeView>('upgrade', 2000)
+  const answer = useResource<UpgradeView>('upgrade', 2000)
   const [isAsking, ask] = useState(false)
-  const isAdmin = useMay('admin')
+  const isAdmin = useHasRole('admin')
   const down = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
   return (
     <Section title={say('up.title')} about={say('up.about')}>
-      <Loaded from={answer}>
+      <AsyncContent from={answer}>
         {({ version, next, nodes }) => (
           <>
             <p class="lead-line">
@@ -66,7 +66,7 @@ export function Upgrade() {
             </table>
           </>
         )}
-      </Loaded>
+      </AsyncContent>
     </Section>
   )
 }

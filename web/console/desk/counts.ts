@@ -3,11 +3,11 @@
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { CountsView, InboxPage } from '../../api/types.ts'
-import { reuse } from '../../protocol/reuse.ts'
-import { paced } from './pace.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { pollInterval } from './poll-interval.ts'
 import { isCounted, isSearch, queryOf, type SavedView } from './views.ts'
 
-export interface Figures {
+export interface CountsState {
   /** Null: not known yet. */
   site: CountsView | null
   /** By the names of saved views, as far as they can be counted. */
@@ -25,8 +25,8 @@ const SAVED_EVERY_MS = 30_000
 
 export class Counts {
   #api: SiteApi
-  #onChange: (figures: Figures) => void
-  #figures: Figures = { site: null, saved: {}, onSite: null }
+  #onChange: (figures: CountsState) => void
+  #figures: CountsState = { site: null, saved: {}, onSite: null }
   #views: readonly SavedView[] = []
   #lookedAt = 0
   #savedAt = 0
@@ -35,10 +35,10 @@ export class Counts {
   /** Nobody tells of changes. */
   isBlind = true
 
-  constructor(api: SiteApi, onChange: (figures: Figures) => void) {
+  constructor(api: SiteApi, onChange: (figures: CountsState) => void) {
     this.#api = api
     this.#onChange = onChange
-    void this.#look()
+    void this.#refresh()
   }
 
   stop(): void {
@@ -49,20 +49,20 @@ export class Counts {
   setViews(views: readonly SavedView[]): void {
     this.#views = views
     this.#savedAt = 0
-    void this.#countSaved().then(saved => this.#tell({ saved }))
+    void this.#countSaved().then(saved => this.#update({ saved }))
   }
 
   /** Something changed: it is counted again soon, however often that is said. */
-  lookSoon(): void {
-    this.#plan(Math.max(300, this.#lookedAt + LOOK_EVERY_MS_MIN - Date.now()))
+  refreshSoon(): void {
+    this.#schedule(Math.max(300, this.#lookedAt + LOOK_EVERY_MS_MIN - Date.now()))
   }
 
-  #plan(wait_ms: number) {
+  #schedule(wait_ms: number) {
     clearTimeout(this.#timer)
-    if (!this.#isStopped) this.#timer = setTimeout(() => void this.#look(), wait_ms)
+    if (!this.#isStopped) this.#timer = setTimeout(() => void this.#refresh(), wait_ms)
   }
 
-  async #look() {
+  async #refresh() {
     this.#lookedAt = Date.now()
     const [site, saved, online] = await Promise.all([
       this.#api.get<CountsView>('inbox/counts').catch(() => null),
@@ -71,11 +71,11 @@ export class Counts {
     ])
     // Figures without a part of the site would fall, and rise again a moment later.
     const isWhole = site && !(site.partial && this.#figures.site)
-    this.#tell({ ...(isWhole && { site }), saved, ...(online && { onSite: online.count }) })
-    this.#plan(paced(this.isBlind || site?.partial ? LOOK_EVERY_MS_MIN : LOOK_EVERY_MS))
+    this.#update({ ...(isWhole && { site }), saved, ...(online && { onSite: online.count }) })
+    this.#schedule(pollInterval(this.isBlind || site?.partial ? LOOK_EVERY_MS_MIN : LOOK_EVERY_MS))
   }
 
-  async #countSaved(): Promise<Figures['saved']> {
+  async #countSaved(): Promise<CountsState['saved']> {
     if (Date.now() - this.#savedAt < SAVED_EVERY_MS) return this.#figures.saved
     this.#savedAt = Date.now()
     const counted = this.#views.slice(0, SAVED_MAX).map(async ({ name, filters }) => {
@@ -87,8 +87,8 @@ export class Counts {
     return Object.fromEntries((await Promise.all(counted)).flat())
   }
 
-  #tell(part: Partial<Figures>) {
-    const figures = reuse(this.#figures, { ...this.#figures, ...part })
+  #update(part: Partial<CountsState>) {
+    const figures = reuseUnchanged(this.#figures, { ...this.#figures, ...part })
     if (figures === this.#figures || this.#isStopped) return
     this.#figures = figures
     this.#onChange(figures)

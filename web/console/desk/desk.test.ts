@@ -1,10 +1,10 @@
 // An agent's desk on a network that loses requests, answers and connections by a seed.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore, type Store } from '../../protocol/store.ts'
-import { seeded } from '../../protocol/testing/random.ts'
+import { seededRandom } from '../../protocol/testing/random.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Desk } from './desk.ts'
-import type { Said, StoryItem } from './story.ts'
+import type { MessageItem, TimelineItem } from './timeline.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 25)
 const MINUTE = 60_000
@@ -22,7 +22,7 @@ afterEach(() => {
 })
 
 function begin(seed = 1) {
-  const random = seeded(seed)
+  const random = seededRandom(seed)
   vi.spyOn(Math, 'random').mockImplementation(random)
   site = new FakeSite(random)
   vi.stubGlobal('fetch', site.fetch)
@@ -37,11 +37,11 @@ async function open(store: Store = memoryStore(), onLogout = () => {}): Promise<
   return desk
 }
 
-const isSaid = (item: StoryItem): item is Said => item.kind !== 'happened'
+const isSaid = (item: TimelineItem): item is MessageItem => item.kind !== 'happened'
 /** What is still on its way ends in a dot. */
 const shown = (desk: Desk, session: string) =>
   desk
-    .talk(session)
+    .conversation(session)
     .state.items.filter(isSaid)
     .map(({ text, delivery }) => text + (delivery === 'sending' ? '.' : ''))
     .join(' ')
@@ -97,8 +97,8 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       const dice = random()
       if (dice < 0.6) {
         sent.push(`${step}`)
-        if (dice < 0.1) desk.talk('s1').note(`${step}`)
-        else desk.talk('s1').say(`${step}`)
+        if (dice < 0.1) desk.conversation('s1').sendNote(`${step}`)
+        else desk.conversation('s1').sendMessage(`${step}`)
       } else if (dice < 0.75) site.visitor('s1', `v${step}`)
       else if (dice < 0.85) site.cut(random() < 0.5)
       else if (dice < 0.95) site.isAway = false
@@ -127,7 +127,7 @@ test("a resolve that is taken back is the same agent's again, without an offer t
   site.visitor('s1', 'Hello')
   site.assign('s1')
   await vi.advanceTimersByTimeAsync(300)
-  const conversation = desk.talk('s1').state.view?.conversation ?? 0
+  const conversation = desk.conversation('s1').state.view?.conversation ?? 0
   await run(desk.resolve('s1'))
   expect(desk.state.mine).toEqual([])
   await run(desk.reopen('s1', conversation))
@@ -147,7 +147,7 @@ test('pictures can be seen all day, though their addresses last an hour', async 
   await vi.advanceTimersByTimeAsync(500)
   sent.attachments = [{ ...picture, url: '/v1/images/f1?until=2' }]
   await vi.advanceTimersByTimeAsync(55 * MINUTE)
-  const [item] = desk.talk('s1').state.items.filter(isSaid)
+  const [item] = desk.conversation('s1').state.items.filter(isSaid)
   expect(item?.files[0]?.url).toBe('http://node/v1/images/f1?until=2')
   desk.stop()
 })

@@ -1,8 +1,8 @@
 // An agent's desk: their seat and offers, the conversations that they have, and everybody they work with. What is written goes
 // over HTTP (see sender.ts); the socket tells what happens.
 
-import { type Account, forgetAccount, keepAccount } from '../../api/account.ts'
-import { askPeople } from '../../api/people.ts'
+import { type Account, clearAccount, saveAccount } from '../../api/account.ts'
+import { fetchPeople } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, SiteApi } from '../../api/site-api.ts'
 import type {
@@ -18,18 +18,18 @@ import type { InboxChanges, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
 import { Fallback } from '../../protocol/fallback.ts'
 import type { ServerFrame } from '../../protocol/frames.ts'
-import { onDisturbance } from '../../protocol/network.ts'
+import { onNetworkChange } from '../../protocol/network.ts'
 import { Observable } from '../../protocol/observable.ts'
-import { random } from '../../protocol/outbox.ts'
-import { reuse } from '../../protocol/reuse.ts'
-import { lateStore, openStore, type Store } from '../../protocol/store.ts'
+import { randomId } from '../../protocol/outbox.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { deferredStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
 import { onWake } from '../../protocol/wake.ts'
+import { Conversation } from './conversation.ts'
 import { Drafts } from './drafts.ts'
-import type { Line } from './line.ts'
-import { paced } from './pace.ts'
+import type { InboxRow } from './inbox-row.ts'
+import { pollInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
-import { Talk } from './talk.ts'
 
 const LOOK_EVERY_MS = 5000
 const AGAIN_MS = 1000
@@ -49,7 +49,7 @@ export interface DeskState {
   offers: readonly Offer[]
   mentions: readonly { session: string; seq: number }[]
   /** The agent's conversations, in no order. Undefined where nothing is known yet but the session. */
-  mine: readonly { session: string; line: Line | undefined }[]
+  mine: readonly { session: string; line: InboxRow | undefined }[]
   /** Null until it was asked for once. */
   site: DeskView | null
   people: readonly Person[]
@@ -65,13 +65,13 @@ export interface DeskState {
 }
 
 /** Hears which conversations of the site have changed, whoever has them. */
-export interface InboxFollower {
+export interface InboxSubscriber {
   hear(changes: InboxChanges): void
   /** Whether changes are told from now on; each `true` may follow some that were missed. */
   setLive(isLive: boolean): void
 }
 
-export interface DeskParts {
+export interface DeskOptions {
   nodes: readonly string[]
   store?: Store
   connect?: Connect
@@ -84,28 +84,28 @@ export class Desk extends Observable<DeskState> {
   readonly drafts: Drafts
   readonly replies: Replies
   readonly account: Account
-  #parts: DeskParts
+  #options: DeskOptions
   #store: Store
   #connection: Connection
-  #device = `d-${random(8)}`
+  #device = `d-${randomId(8)}`
   /** With which the socket speaks. */
   #token = ''
-  #talks = new Map<string, Talk>()
+  #conversations = new Map<string, Conversation>()
   #watched = new Set<string>()
-  #follower: InboxFollower | null = null
+  #subscriber: InboxSubscriber | null = null
   /** Sessions whose offer is accepted at once, until when. */
   #expected = new Map<string, number>()
   #state: DeskState
-  #look: ReturnType<typeof setTimeout> | undefined
+  #refreshTimer: ReturnType<typeof setTimeout> | undefined
   #peopleAt = 0
   #isLoggingOut = false
   #stopNetwork = () => {}
 
-  constructor(account: Account, parts: DeskParts) {
+  constructor(account: Account, parts: DeskOptions) {
     super()
     this.account = account
-    this.#parts = parts
-    this.#store = parts.store ?? lateStore(openStore())
+    this.#options = parts
+    this.#store = parts.store ?? deferredStore(openStore())
     this.api = new SiteApi(parts.nodes, account.token, () => this.#end())
     this.replies = new Replies(this.api)
     this.drafts = new Drafts(this.#store, this.#accountKey)
@@ -116,11 +116,11 @@ export class Desk extends Observable<DeskState> {
         return { token: this.#token, device: this.#device, resume: this.#heads() }
       },
       heads: () => this.#heads().map(({ session, seq }) => ({ session, seq })),
-      onWelcome: ({ sessions }) => this.#welcome(sessions.map(({ session }) => session)),
-      onPush: frame => this.#hear(frame),
+      onWelcome: ({ sessions }) => this.#handleWelcome(sessions.map(({ session }) => session)),
+      onPush: frame => this.#handleFrame(frame),
       onUnauthorized: () => void this.#endUnlessRenewed(),
       onStatus: connection => {
-        if (connection !== 'online') this.#follower?.setLive(false)
+        if (connection !== 'online') this.#subscriber?.setLive(false)
         this.#set({ connection })
       },
     })
@@ -146,20 +146,20 @@ export class Desk extends Observable<DeskState> {
   }
 
   async start(): Promise<void> {
-    const stops = [onWake(() => this.#wake()), onDisturbance(slept_ms => this.#connection.wake(slept_ms))]
+    const stops = [onWake(() => this.#wake()), onNetworkChange(slept_ms => this.#connection.wake(slept_ms))]
     this.#stopNetwork = () => {
       for (const stop of stops) stop()
     }
     await this.drafts.load()
-    const { agent } = await this.#whoAmI()
+    const { agent } = await this.#loadMe()
     this.#set({ me: { agent: agent.agent, name: agent.name, role: agent.role } })
     // Viewers have no seat: they read over HTTP alone.
     if (agent.role === 'viewer') this.#set({ connection: 'online', isSeated: true })
     else this.#connection.open()
-    void this.lookAround()
+    void this.refresh()
   }
 
-  async #whoAmI(): Promise<{ agent: Person }> {
+  async #loadMe(): Promise<{ agent: Person }> {
     for (;;) {
       try {
         return await this.api.get('me')
@@ -175,15 +175,15 @@ export class Desk extends Observable<DeskState> {
     this.#stopNetwork()
     this.#connection.close()
     this.api.stop()
-    clearTimeout(this.#look)
+    clearTimeout(this.#refreshTimer)
     this.drafts.stop()
-    for (const talk of this.#talks.values()) talk.stop()
+    for (const talk of this.#conversations.values()) talk.stop()
   }
 
   #end() {
     this.stop()
-    forgetAccount(this.api.token)
-    this.#parts.onLogout(!this.#isLoggingOut)
+    clearAccount(this.api.token)
+    this.#options.onLogout(!this.#isLoggingOut)
   }
 
   async #endUnlessRenewed() {
@@ -191,18 +191,18 @@ export class Desk extends Observable<DeskState> {
     else this.#end()
   }
 
-  /** Ends every other login. Rejects with `Refused`. */
+  /** Ends every other login. Rejects with `ApiError`. */
   async setPassword(old: string, next: string): Promise<void> {
     await this.api.setPassword(old, next)
-    keepAccount({ ...this.account, token: this.api.token })
+    saveAccount({ ...this.account, token: this.api.token })
     this.#set({ passwordLinkExpiresMs: null })
   }
 
-  /** The name or picture that visitors see. Rejects with `Refused`. */
+  /** The name or picture that visitors see. Rejects with `ApiError`. */
   async changeProfile(path: string, body: object): Promise<ProfileView> {
     const profile = await this.api.write<ProfileView>('PUT', path, body)
     this.#peopleAt = 0
-    await this.lookAround()
+    await this.refresh()
     return profile
   }
 
@@ -212,7 +212,7 @@ export class Desk extends Observable<DeskState> {
     this.#end()
   }
 
-  /** Also revokes an open password link. Rejects with `Refused`. */
+  /** Also revokes an open password link. Rejects with `ApiError`. */
   async logoutEverywhere(): Promise<void> {
     this.#isLoggingOut = true
     try {
@@ -231,51 +231,51 @@ export class Desk extends Observable<DeskState> {
   }
 
   #set(part: Partial<DeskState>) {
-    this.#state = reuse(this.#state, { ...this.#state, ...part })
+    this.#state = reuseUnchanged(this.#state, { ...this.#state, ...part })
     this.schedule(() => this.notify(() => this.#state))
   }
 
-  #drawMine() {
-    const mine = [...this.#talks.values()].filter(talk => talk.isMine)
-    this.#set({ mine: mine.map(({ session, line }) => ({ session, line })) })
+  #updateMine() {
+    const mine = [...this.#conversations.values()].filter(talk => talk.isMine)
+    this.#set({ mine: mine.map(({ session, row: line }) => ({ session, line })) })
   }
 
   /** A session, also one that is somebody else's. It is loaded when it was not there yet. */
-  talk(session: string): Talk {
-    const known = this.#talks.get(session)
+  conversation(session: string): Conversation {
+    const known = this.#conversations.get(session)
     if (known) {
       // The one that was used last stands last.
-      this.#talks.delete(session)
-      this.#talks.set(session, known)
+      this.#conversations.delete(session)
+      this.#conversations.set(session, known)
       return known
     }
-    this.#forgetOldest()
-    const talk = new Talk(session, {
+    this.#evictOldest()
+    const talk = new Conversation(session, {
       api: this.api,
       store: this.#store,
       me: this.account.agent,
       account: this.#accountKey,
-      ask: (verb, body, onAnswer) => this.#connection.ask(verb, body, onAnswer),
+      ask: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
       base: () => this.#connection.base,
-      onChange: () => this.#drawMine(),
+      onChange: () => this.#updateMine(),
     })
-    this.#talks.set(session, talk)
+    this.#conversations.set(session, talk)
     void talk.refresh()
     return talk
   }
 
   /** What is known of a session without asking. */
-  lineOf(session: string): Line | undefined {
-    return this.#talks.get(session)?.line
+  rowOf(session: string): InboxRow | undefined {
+    return this.#conversations.get(session)?.row
   }
 
   /** A day has thousands of conversations: those that nobody needs here any more are let go. */
-  #forgetOldest() {
-    if (this.#talks.size < TALKS_MAX) return
-    for (const [session, talk] of this.#talks) {
+  #evictOldest() {
+    if (this.#conversations.size < TALKS_MAX) return
+    for (const [session, talk] of this.#conversations) {
       if (talk.isNeeded) continue
       talk.stop()
-      this.#talks.delete(session)
+      this.#conversations.delete(session)
       return
     }
   }
@@ -285,34 +285,34 @@ export class Desk extends Observable<DeskState> {
     const { role } = this.#state.me
     if (role === 'viewer' || role === 'agent') return () => {}
     this.#watched.add(session)
-    const seq = this.talk(session).head
-    this.#connection.ask('watch', { session, on: true, ...(seq !== undefined && { seq }) })
+    const seq = this.conversation(session).head
+    this.#connection.request('watch', { session, on: true, ...(seq !== undefined && { seq }) })
     return () => {
       this.#watched.delete(session)
-      this.#connection.ask('watch', { session, on: false })
+      this.#connection.request('watch', { session, on: false })
     }
   }
 
-  followInbox(follower: InboxFollower): void {
-    this.#follower = follower
-    this.#askForInbox()
+  subscribeToInbox(follower: InboxSubscriber): void {
+    this.#subscriber = follower
+    this.#requestInbox()
   }
 
   /** Nodes of before the inbox refuse it. */
-  #askForInbox() {
-    const answered = ({ ok }: ServerFrame) => this.#follower?.setLive(ok !== undefined)
-    if (this.#follower) this.#connection.ask('inbox', { on: true }, answered)
+  #requestInbox() {
+    const answered = ({ ok }: ServerFrame) => this.#subscriber?.setLive(ok !== undefined)
+    if (this.#subscriber) this.#connection.request('inbox', { on: true }, answered)
   }
 
   // --- the site and its people
 
   /** Teams, seats, how many wait, and everybody's names; then again and again while the page is seen. */
-  async lookAround(): Promise<void> {
-    clearTimeout(this.#look)
+  async refresh(): Promise<void> {
+    clearTimeout(this.#refreshTimer)
     const isToAskPeople = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
     const [site, people, named, defined, account] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
-      isToAskPeople ? askPeople(this.api).catch(() => null) : null,
+      isToAskPeople ? fetchPeople(this.api).catch(() => null) : null,
       isToAskPeople ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
       isToAskPeople ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
       isToAskPeople ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
@@ -320,29 +320,29 @@ export class Desk extends Observable<DeskState> {
     if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
     if (people) this.#peopleAt = Date.now()
     // Nobody tells what another device of this agent has read.
-    for (const talk of this.#talks.values()) {
-      if ((talk.isMine && talk.line?.unread) || (talk.isNeeded && talk.hasOldFiles)) void talk.refresh()
+    for (const talk of this.#conversations.values()) {
+      if ((talk.isMine && talk.row?.unread) || (talk.isNeeded && talk.hasOldFiles)) void talk.refresh()
     }
-    this.#set({ ...(site && { site }), ...named, ...defined, ...(people && { people, me: this.#meIn(people) }) })
-    clearTimeout(this.#look)
-    this.#look = setTimeout(() => void this.lookAround(), paced(LOOK_EVERY_MS))
+    this.#set({ ...(site && { site }), ...named, ...defined, ...(people && { people, me: this.#findMe(people) }) })
+    clearTimeout(this.#refreshTimer)
+    this.#refreshTimer = setTimeout(() => void this.refresh(), pollInterval(LOOK_EVERY_MS))
   }
 
-  #meIn(people: readonly Person[]) {
+  #findMe(people: readonly Person[]) {
     const { me } = this.#state
     return { ...me, name: people.find(({ agent }) => agent === me.agent)?.name ?? me.name }
   }
 
-  #lookSoon() {
-    clearTimeout(this.#look)
-    this.#look = setTimeout(() => void this.lookAround(), LOOK_AFTER_MS)
+  #refreshSoon() {
+    clearTimeout(this.#refreshTimer)
+    this.#refreshTimer = setTimeout(() => void this.refresh(), LOOK_AFTER_MS)
   }
 
   // --- the seat
 
   async setSeat(state: Seat['state']): Promise<void> {
     this.#set({ seat: state, hasMissed: false })
-    await this.api.writeUntilDone('PUT', 'me/seat', { state })
+    await this.api.writeWithRetry('PUT', 'me/seat', { state })
   }
 
   /** False: somebody else has it, or it is over. */
@@ -352,7 +352,7 @@ export class Desk extends Observable<DeskState> {
 
   async decline({ session, offer }: Offer): Promise<void> {
     this.#set({ offers: this.#state.offers.filter(each => each.offer !== offer) })
-    await this.api.writeUntilDone('POST', `conversations/${session}/decline`, { offer }).catch(() => {})
+    await this.api.writeWithRetry('POST', `conversations/${session}/decline`, { offer }).catch(() => {})
   }
 
   /** Takes one out of the queue. */
@@ -361,72 +361,72 @@ export class Desk extends Observable<DeskState> {
   }
 
   async #take(how: 'accept' | 'take', session: string, body: object): Promise<boolean> {
-    const isTaken = await this.api.writeUntilDone('POST', `conversations/${session}/${how}`, body).then(
+    const isTaken = await this.api.writeWithRetry('POST', `conversations/${session}/${how}`, body).then(
       () => true,
       () => false,
     )
-    await this.talk(session).refresh()
-    this.#drawMine()
-    this.#lookSoon()
+    await this.conversation(session).refresh()
+    this.#updateMine()
+    this.#refreshSoon()
     return isTaken
   }
 
   /** Writes first to a visitor who is on the site. False: they are in talk, have declined, or are gone. */
   async invite(session: string, text: string): Promise<boolean> {
-    const isDone = await this.api.writeUntilDone('POST', `conversations/${session}/invite`, { text }).then(
+    const isDone = await this.api.writeWithRetry('POST', `conversations/${session}/invite`, { text }).then(
       () => true,
       () => false,
     )
     if (isDone) this.#expected.set(session, Date.now() + INVITED_MS)
-    await this.talk(session).refresh()
+    await this.conversation(session).refresh()
     return isDone
   }
 
   async dismiss({ session, seq }: { session: string; seq: number }): Promise<void> {
     this.#set({ mentions: this.#state.mentions.filter(each => each.session !== session || each.seq !== seq) })
-    await this.api.writeUntilDone('DELETE', `me/mentions/${session}/${seq}`).catch(() => {})
+    await this.api.writeWithRetry('DELETE', `me/mentions/${session}/${seq}`).catch(() => {})
   }
 
   // --- what ends a conversation here
 
   /** Ends it once everything that was written is there. */
   async resolve(session: string): Promise<void> {
-    const talk = this.talk(session)
+    const talk = this.conversation(session)
     await talk.whenSent()
     await this.#change(session, 'close', { seen: talk.head ?? 0 })
   }
 
   async transfer(session: string, to: { agent?: string; team?: string; note?: string }): Promise<void> {
-    await this.talk(session).whenSent()
+    await this.conversation(session).whenSent()
     await this.#change(session, 'transfer', to)
   }
 
-  /** Rejects with `Refused` when it is not this agent's to do. */
+  /** Rejects with `ApiError` when it is not this agent's to do. */
   async #change(session: string, what: 'close' | 'transfer', body: object): Promise<void> {
     try {
-      await this.api.writeUntilDone<ConversationView>('POST', `conversations/${session}/${what}`, body)
+      await this.api.writeWithRetry<ConversationView>('POST', `conversations/${session}/${what}`, body)
     } finally {
-      await this.talk(session).refresh()
-      this.#drawMine()
-      this.#lookSoon()
+      await this.conversation(session).refresh()
+      this.#updateMine()
+      this.#refreshSoon()
     }
   }
 
   /** Takes back a resolve or a snooze: the conversation waits again, comes to this agent first, and is taken. 0 opens the first one. */
   async reopen(session: string, conversation: number): Promise<void> {
     this.#expected.set(session, Date.now() + UNDONE_MS)
-    const talk = this.talk(session)
-    talk.do({ reopen: { conversation } })
+    const talk = this.conversation(session)
+    talk.sendAction({ reopen: { conversation } })
     await talk.whenSent()
     // Who is online is offered it, or given it; who is not takes it out of the queue.
     if (this.#state.seat !== 'online') await this.take(session, Math.max(1, conversation))
-    this.#lookSoon()
+    this.#refreshSoon()
   }
 
   // --- the socket
 
   #heads() {
-    return [...this.#talks.values()].flatMap(({ session, head, isMine }) => {
+    return [...this.#conversations.values()].flatMap(({ session, head, isMine }) => {
       const isWatched = this.#watched.has(session)
       if (head === undefined || !(isMine || isWatched)) return []
       return [{ session, seq: head, ...(isWatched && !isMine && { watch: true }) }]
@@ -434,44 +434,44 @@ export class Desk extends Observable<DeskState> {
   }
 
   /** Everything that is shown is asked for again: from here on it equals the server's truth. */
-  #welcome(followed: readonly string[]) {
-    for (const session of followed) this.talk(session).follow()
-    this.#askForInbox()
-    this.#drawMine()
-    for (const talk of this.#talks.values()) {
+  #handleWelcome(followed: readonly string[]) {
+    for (const session of followed) this.conversation(session).follow()
+    this.#requestInbox()
+    this.#updateMine()
+    for (const talk of this.#conversations.values()) {
       talk.wake()
       if (talk.isNeeded) void talk.refresh()
     }
-    void this.lookAround()
+    void this.refresh()
   }
 
   #wake() {
     this.#connection.wake()
-    for (const talk of this.#talks.values()) talk.wake()
-    void this.lookAround()
+    for (const talk of this.#conversations.values()) talk.wake()
+    void this.refresh()
   }
 
-  #hear(frame: ServerFrame) {
+  #handleFrame(frame: ServerFrame) {
     const { event, seat, cursor, typing, presence, pong, inbox } = frame
     const session = (event ?? cursor ?? typing ?? presence)?.session
-    if (event) this.talk(event.session).push(event)
-    else if (session) this.#talks.get(session)?.hear(frame)
+    if (event) this.conversation(event.session).push(event)
+    else if (session) this.#conversations.get(session)?.handleFrame(frame)
     for (const { session, head } of pong?.heads ?? []) {
-      const talk = this.#talks.get(session)
+      const talk = this.#conversations.get(session)
       if (talk && head > (talk.head ?? 0)) void talk.refresh()
     }
-    if (seat) this.#sit(seat)
-    if (inbox) this.#follower?.hear(inbox)
+    if (seat) this.#applySeat(seat)
+    if (inbox) this.#subscriber?.hear(inbox)
   }
 
-  #sit({ state, offers, mentions = [] }: Seat) {
+  #applySeat({ state, offers, mentions = [] }: Seat) {
     const expected = offers.filter(({ session }) => (this.#expected.get(session) ?? 0) > Date.now())
     for (const offer of expected) {
       this.#expected.delete(offer.session)
       void this.accept(offer)
     }
     // Its first words stand in the offer, and the rest is there when it is accepted.
-    for (const { session } of offers) this.talk(session)
+    for (const { session } of offers) this.conversation(session)
     const isLate = ({ until }: Offer) => until - this.api.skewMs <= Date.now() + LOOK_AFTER_MS
     const hasMissed = state === 'away' && this.#state.seat !== 'away' && this.#state.offers.some(isLate)
     this.#set({
@@ -481,6 +481,6 @@ export class Desk extends Observable<DeskState> {
       mentions,
       hasMissed: hasMissed || (this.#state.hasMissed && state === 'away'),
     })
-    this.#lookSoon()
+    this.#refreshSoon()
   }
 }

@@ -1,7 +1,7 @@
 // The list of a site that changes all the time, on a network that loses requests, answers and connections by a seed.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { memoryStore } from '../../protocol/store.ts'
-import { seeded } from '../../protocol/testing/random.ts'
+import { seededRandom } from '../../protocol/testing/random.ts'
 import { inboxPage } from '../testing/fake-inbox.ts'
 import { FakeSite } from '../testing/fake-site.ts'
 import { Desk } from './desk.ts'
@@ -29,7 +29,7 @@ afterEach(() => {
 })
 
 function begin(seed = 1) {
-  const random = seeded(seed)
+  const random = seededRandom(seed)
   vi.spyOn(Math, 'random').mockImplementation(random)
   site = new FakeSite(random)
   vi.stubGlobal('fetch', site.fetch)
@@ -40,7 +40,7 @@ async function open(view: ViewId) {
   const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
   desk = new Desk(account, { nodes: ['http://node/'], connect: site.connect, store: memoryStore(), onLogout() {} })
   lists = new Lists(desk)
-  lists.choose(view)
+  lists.selectView(view)
   void desk.start()
   await vi.advanceTimersByTimeAsync(1000)
 }
@@ -76,7 +76,7 @@ test('of a long list only what is looked at is loaded, and its length is known',
   await open('waiting')
   expect(lists.state).toMatchObject({ total: 1000, isLoaded: true })
   expect(lists.state.entries.length).toBeLessThan(200)
-  lists.want(600, 620)
+  lists.setVisibleRange(600, 620)
   await vi.advanceTimersByTimeAsync(100)
   expect(lists.state.entries.length).toBeGreaterThan(620)
   expect(shown()).toEqual(there())
@@ -113,7 +113,7 @@ test("an agent's own conversations stand in the lists of their teams", async () 
   site.assign('s1')
   await open('team:t1')
   expect(shown()).toEqual(['s1: Hello'])
-  desk.talk('s1').say('Good day')
+  desk.conversation('s1').sendMessage('Good day')
   await vi.advanceTimersByTimeAsync(100)
   expect(shown()).toEqual(['s1: Good day'])
 })
@@ -145,7 +145,7 @@ test('pushes alone keep a list true, also one of which only the beginning is her
       if (random() < 0.5) site.visitor(session, `v${step}`)
       else site.assign(session, 'a2')
       if (random() < 0.2) site.append(`s${Math.floor(random() * 400)}`, { kind: 'queued', by: { kind: 'system' } })
-      if (random() < 0.1) lists.want(0, Math.floor(random() * 400))
+      if (random() < 0.1) lists.setVisibleRange(0, Math.floor(random() * 400))
       await vi.advanceTimersByTimeAsync(600)
       expect(shown()).toEqual(there())
     }
@@ -171,7 +171,7 @@ test.each(['all', 'waiting', 'mine'] as const)(
         else if (dice < 0.75) site.agent(session, `a${step}`, 0, agent)
         else if (dice < 0.85) site.append(session, { kind: 'closed', by: { kind: 'agent', id: agent } })
         else if (dice < 0.9) site.cut(random() < 0.3)
-        else if (dice < 0.95) lists.want(0, Math.floor(random() * 300))
+        else if (dice < 0.95) lists.setVisibleRange(0, Math.floor(random() * 300))
         else site.isAway = false
         await vi.advanceTimersByTimeAsync(random() * 1000)
       }

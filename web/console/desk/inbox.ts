@@ -3,23 +3,23 @@
 
 import type { SiteApi } from '../../api/site-api.ts'
 import type { InboxPage } from '../../api/types.ts'
-import { reuse } from '../../protocol/reuse.ts'
-import { type Line, lineFrom, mergeLines } from './line.ts'
-import { compareBy, type Filters, fits, type Order, queryOf } from './views.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
+import { compareBy, type Filters, matchesFilters, type Order, queryOf } from './views.ts'
 
 const PAGE_MIN = 50
 const PAGE_MAX = 200
 /** Rows below those in sight that are loaded before somebody scrolls there. */
 const AHEAD = 100
 
-interface Told {
-  line: Line
+interface RowUpdate {
+  line: InboxRow
   isOwn: boolean
 }
 
 export class Inbox {
   readonly filters: Filters
-  lines: readonly Line[] = []
+  lines: readonly InboxRow[] = []
   /** How many lines the view has; null: nobody counts them. */
   total: number | null = null
   isLoaded = false
@@ -29,15 +29,15 @@ export class Inbox {
   #api: SiteApi
   #order: Order
   #onChange: () => void
-  #known = new Map<string, Line>()
+  #known = new Map<string, InboxRow>()
   #next: string | null = null
   /** The last line of the last page, as it was then: the next page begins behind it. */
-  #edge: Line | undefined
+  #edge: InboxRow | undefined
   #wanted = 0
   #isOutdated = false
   #working: Promise<void> | null = null
   /** What was told since the request that is under way: its answer may be older. */
-  #heard: Told[] = []
+  #heard: RowUpdate[] = []
 
   constructor(api: SiteApi, filters: Filters, order: Order, onChange: () => void) {
     this.#api = api
@@ -50,32 +50,32 @@ export class Inbox {
     return this.#next !== null
   }
 
-  get(session: string): Line | undefined {
+  get(session: string): InboxRow | undefined {
     return this.#known.get(session)
   }
 
   /** So many rows, from the first on, are looked at. */
-  want(count: number): void {
+  setVisibleCount(count: number): void {
     this.#wanted = count + AHEAD
-    if (this.isLoaded) void this.#work()
+    if (this.isLoaded) void this.#startLoading()
   }
 
   /** Asks for everything that is looked at again. */
   load(): Promise<void> {
     this.#isOutdated = true
-    return this.#work()
+    return this.#startLoading()
   }
 
   /** A conversation has changed, in this view or elsewhere. `isOwn`: the page knows it before the node tells. */
-  hear(line: Line, isOwn = false): void {
+  applyChange(line: InboxRow, isOwn = false): void {
     if (this.#working) this.#heard.push({ line, isOwn })
     if (!this.#put({ line, isOwn })) return
     this.#onChange()
-    void this.#work()
+    void this.#startLoading()
   }
 
   /** It is in no list any more. */
-  forget(session: string): void {
+  remove(session: string): void {
     const known = this.#known.get(session)
     if (!known) return
     this.#known.delete(session)
@@ -84,7 +84,7 @@ export class Inbox {
     this.#onChange()
   }
 
-  #work(): Promise<void> {
+  #startLoading(): Promise<void> {
     this.#working ??= this.#loadAll().finally(() => {
       this.#working = null
     })
@@ -97,8 +97,8 @@ export class Inbox {
       this.#isOutdated = false
       this.#heard = []
       try {
-        if (isAgain) await this.#loadAgain()
-        else this.#append(await this.#page(this.#next, this.#wanted - this.lines.length))
+        if (isAgain) await this.#reload()
+        else this.#append(await this.#fetchPage(this.#next, this.#wanted - this.lines.length))
         this.hasFailed = false
       } catch {
         this.hasFailed = true
@@ -109,14 +109,14 @@ export class Inbox {
     }
   }
 
-  async #loadAgain() {
-    const found: Line[] = []
+  async #reload() {
+    const found: InboxRow[] = []
     let next: string | null = null
     let isPartial = false
     let total: number | null
     do {
-      const page = await this.#page(next, this.#wanted - found.length)
-      found.push(...page.lines.map(lineFrom))
+      const page = await this.#fetchPage(next, this.#wanted - found.length)
+      found.push(...page.lines.map(rowFromView))
       isPartial ||= page.partial
       ;({ next, total } = page)
     } while (next !== null && found.length < this.#wanted)
@@ -133,7 +133,7 @@ export class Inbox {
   }
 
   #append({ lines, next, total, partial }: InboxPage) {
-    const found = lines.map(lineFrom)
+    const found = lines.map(rowFromView)
     this.#next = next
     this.#edge = found.at(-1) ?? this.#edge
     this.total = total
@@ -147,12 +147,12 @@ export class Inbox {
   }
 
   /** Lines that did not change stay the same objects, so that their rows are not drawn again. */
-  #add(lines: readonly Line[], before: ReadonlyMap<string, Line>) {
-    for (const line of lines) this.#known.set(line.session, reuse(before.get(line.session), line))
+  #add(lines: readonly InboxRow[], before: ReadonlyMap<string, InboxRow>) {
+    for (const line of lines) this.#known.set(line.session, reuseUnchanged(before.get(line.session), line))
     this.lines = [...this.#known.values()].sort(compareBy(this.#order))
   }
 
-  #page(after: string | null, wanted: number): Promise<InboxPage> {
+  #fetchPage(after: string | null, wanted: number): Promise<InboxPage> {
     const query = queryOf(this.filters)
     query.set('sort', this.#order)
     query.set('limit', String(Math.min(PAGE_MAX, Math.max(PAGE_MIN, wanted))))
@@ -161,32 +161,37 @@ export class Inbox {
   }
 
   /** True: the list is another one now. */
-  #put(told: Told): boolean {
+  #put(told: RowUpdate): boolean {
     if (!this.isLoaded) return false
     const known = this.#known.get(told.line.session)
-    const line = reuse(known, known && told.isOwn ? mergeLines(known, told.line) : told.line)
+    const line = reuseUnchanged(known, known && told.isOwn ? mergeRows(known, told.line) : told.line)
     if (line === known) return false
     const others = known ? this.lines.filter(each => each !== known) : [...this.lines]
     const compare = compareBy(this.#order)
     // What stands behind the pages that are here comes with its own.
-    const isHere = fits(this.filters, line) && (!this.hasMore || !this.#edge || compare(line, this.#edge) <= 0)
+    const isHere =
+      matchesFilters(this.filters, line) && (!this.hasMore || !this.#edge || compare(line, this.#edge) <= 0)
     if (!isHere && !known) return false
-    if (isHere) others.splice(placeIn(others, line, compare), 0, line)
+    if (isHere) others.splice(insertionIndex(others, line, compare), 0, line)
     if (isHere) this.#known.set(line.session, line)
     else this.#known.delete(line.session)
     if (this.total !== null && !this.hasMore) this.total = others.length
-    else if (this.total !== null && known && !fits(this.filters, line)) this.total--
+    else if (this.total !== null && known && !matchesFilters(this.filters, line)) this.total--
     this.lines = others
     return true
   }
 }
 
 /** Where a line stands in lines that are in order. */
-function placeIn(lines: readonly Line[], line: Line, compare: (a: Line, b: Line) => number): number {
+function insertionIndex(
+  lines: readonly InboxRow[],
+  line: InboxRow,
+  compare: (a: InboxRow, b: InboxRow) => number,
+): number {
   let [low, high] = [0, lines.length]
   while (low < high) {
     const middle = (low + high) >> 1
-    if (compare(lines[middle] as Line, line) < 0) low = middle + 1
+    if (compare(lines[middle] as InboxRow, line) < 0) low = middle + 1
     else high = middle
   }
   return low

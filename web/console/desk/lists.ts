@@ -1,18 +1,18 @@
 // The list that is shown, whichever view it is. The inbox of the site is held and kept true (see inbox.ts); the agent's own
-// conversations are known from the socket alone; what else a line says is asked for session by session (asked-lines.ts).
+// conversations are known from the socket alone; what else a line says is asked for session by session (row-loader.ts).
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { OnlineView } from '../../api/types.ts'
 import type { InboxChanges } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
-import { reuse } from '../../protocol/reuse.ts'
-import { AskedLines } from './asked-lines.ts'
-import { Counts, type Figures } from './counts.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { Counts, type CountsState } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
-import { type Line, lineFrom } from './line.ts'
-import { paced } from './pace.ts'
+import { type InboxRow, rowFromView } from './inbox-row.ts'
+import { pollInterval } from './poll-interval.ts'
+import { RowLoader } from './row-loader.ts'
 import {
   compareBy,
   type Filters,
@@ -25,9 +25,9 @@ import {
   type ViewId,
 } from './views.ts'
 
-export interface Entry {
+export interface ListEntry {
   session: string
-  line: Line | undefined
+  line: InboxRow | undefined
   /** The note that mentions the agent; without its text until that was asked for. */
   mention?: { seq: number; note?: SessionEvent }
   /** Of a visitor who is on the site. */
@@ -37,18 +37,18 @@ export interface Entry {
 export interface ListState {
   view: ViewId
   order: Order
-  entries: readonly Entry[]
+  entries: readonly ListEntry[]
   /** With those that are not loaded yet. */
   total: number
   /** What the agent has resolved today; only in `mine`. */
-  done: readonly Entry[]
+  done: readonly ListEntry[]
   isLoaded: boolean
   hasFailed: boolean
   saved: readonly SavedView[]
-  figures: Figures
+  figures: CountsState
 }
 
-type Found = Omit<Entry, 'line'>
+type SearchResult = Omit<ListEntry, 'line'>
 
 /** While changes are told, a look now and then mends what was missed. */
 const MEND_EVERY_MS = 60_000
@@ -85,16 +85,16 @@ export class Lists extends Observable<ListState> {
   /** By session, of all that was told to have changed. */
   #teams = new Map<string, string | null>()
   #counts: Counts
-  #asked: AskedLines
+  #asked: RowLoader
   /** What a view has that is none of the inbox. */
-  #found: readonly Found[] = []
+  #found: readonly SearchResult[] = []
   #isFound = false
   #hasFailed = false
   #isLive = false
   /** The agent's conversations of a moment ago. */
-  #own = new Map<string, Line | undefined>()
-  #entries = new WeakMap<Line | Found, Entry>()
-  #mentions = new Map<string, Found>()
+  #own = new Map<string, InboxRow | undefined>()
+  #entries = new WeakMap<InboxRow | SearchResult, ListEntry>()
+  #mentions = new Map<string, SearchResult>()
   #timer: ReturnType<typeof setTimeout> | undefined
   #stop: () => void
   #turn = 0
@@ -102,7 +102,7 @@ export class Lists extends Observable<ListState> {
   constructor(desk: Desk) {
     super()
     this.#desk = desk
-    this.#asked = new AskedLines(desk.api, () => this.#changed())
+    this.#asked = new RowLoader(desk.api, () => this.#changed())
     this.#counts = new Counts(desk.api, figures => {
       this.#state = { ...this.#state, figures }
       this.#changed()
@@ -110,9 +110,9 @@ export class Lists extends Observable<ListState> {
     const { agent } = desk.account
     this.#closed = new Inbox(desk.api, { state: 'closed', agent }, 'last', () => this.#changed())
     this.#open = new Inbox(desk.api, { state: 'open', agent }, 'last', () => this.#changed())
-    this.#stop = desk.subscribe(({ mine }) => this.#hearOwn(mine))
-    desk.followInbox({ hear: changes => this.#hear(changes), setLive: isLive => this.#setLive(isLive) })
-    void this.#look()
+    this.#stop = desk.subscribe(({ mine }) => this.#syncOwnRows(mine))
+    desk.subscribeToInbox({ hear: changes => this.#handleChanges(changes), setLive: isLive => this.#setLive(isLive) })
+    void this.#refresh()
     void this.loadSaved()
   }
 
@@ -128,40 +128,40 @@ export class Lists extends Observable<ListState> {
     return this.#state
   }
 
-  choose(view: ViewId): void {
+  selectView(view: ViewId): void {
     if (view === this.#state.view) return
     this.#found = []
     this.#isFound = this.#hasFailed = false
     this.#state = { ...this.#state, view }
-    this.#state = this.#draw()
+    this.#state = this.#computeState()
     this.#changed()
-    void this.#look()
+    void this.#refresh()
   }
 
   setOrder(order: Order): void {
     this.#state = { ...this.#state, order }
     this.#changed()
-    void this.#look()
+    void this.#refresh()
   }
 
   /** The rows from `first` to `end` are in sight. */
-  want(first: number, end: number): void {
-    this.#inbox()?.want(end)
-    if (this.#state.view === 'mine') this.#closed.want(end - this.#state.entries.length)
+  setVisibleRange(first: number, end: number): void {
+    this.#inbox()?.setVisibleCount(end)
+    if (this.#state.view === 'mine') this.#closed.setVisibleCount(end - this.#state.entries.length)
     const seen = this.#state.entries.slice(first, end).filter(({ line, online }) => !line || online)
-    if (seen.length) this.#asked.want(seen.map(({ session }) => session))
+    if (seen.length) this.#asked.setVisible(seen.map(({ session }) => session))
   }
 
   /** What is said of these is needed, whatever list is shown. */
-  ask(sessions: readonly string[]): void {
-    this.#asked.want(sessions)
+  requestRows(sessions: readonly string[]): void {
+    this.#asked.setVisible(sessions)
   }
 
   /** What is known of a session, wherever it stands. */
-  line(session: string): Line | undefined {
+  row(session: string): InboxRow | undefined {
     const held = this.#desk.state.mine.find(each => each.session === session)?.line
     const listed = this.#inbox()?.get(session) ?? this.#closed.get(session)
-    return held ?? listed ?? this.#asked.get(session) ?? this.#desk.lineOf(session)
+    return held ?? listed ?? this.#asked.get(session) ?? this.#desk.rowOf(session)
   }
 
   /** The team that a conversation waits for, or was given to, by its name. */
@@ -179,9 +179,9 @@ export class Lists extends Observable<ListState> {
   }
 
   /** It is open again: it leaves the resolved ones at once. */
-  reopened(session: string): void {
-    const line = this.line(session)
-    if (line) this.#putOwn({ ...line, state: 'waiting' })
+  markReopened(session: string): void {
+    const line = this.row(session)
+    if (line) this.#applyOwnRow({ ...line, state: 'waiting' })
   }
 
   async loadSaved(): Promise<void> {
@@ -190,7 +190,7 @@ export class Lists extends Observable<ListState> {
     this.#state = { ...this.#state, saved: told.views }
     this.#counts.setViews(told.views)
     this.#changed()
-    if (this.#state.view.startsWith('saved:')) void this.#look()
+    if (this.#state.view.startsWith('saved:')) void this.#refresh()
   }
 
   /** False: a node refuses it. */
@@ -203,7 +203,7 @@ export class Lists extends Observable<ListState> {
   }
 
   async #changeView(method: 'PUT' | 'DELETE', path: string, body?: object): Promise<boolean> {
-    const isDone = await this.#desk.api.writeUntilDone(method, `views/${path}`, body).then(
+    const isDone = await this.#desk.api.writeWithRetry(method, `views/${path}`, body).then(
       () => true,
       () => false,
     )
@@ -234,28 +234,28 @@ export class Lists extends Observable<ListState> {
     return [...this.#inboxes.values(), this.#open, this.#closed]
   }
 
-  #hear({ lines, gone = [] }: InboxChanges) {
+  #handleChanges({ lines, gone = [] }: InboxChanges) {
     if (this.#teams.size > TEAMS_MAX) this.#teams.clear()
     for (const { session, team } of lines) this.#teams.set(session, team)
     for (const inbox of this.#allInboxes) {
-      for (const line of lines) inbox.hear(lineFrom(line))
-      for (const session of gone) inbox.forget(session)
+      for (const line of lines) inbox.applyChange(rowFromView(line))
+      for (const session of gone) inbox.remove(session)
     }
-    this.#counts.lookSoon()
+    this.#counts.refreshSoon()
   }
 
-  #putOwn(line: Line) {
-    for (const inbox of this.#allInboxes) inbox.hear(line, true)
+  #applyOwnRow(line: InboxRow) {
+    for (const inbox of this.#allInboxes) inbox.applyChange(line, true)
   }
 
   /** What the agent does is seen in every list at once, not when the node tells it. */
-  #hearOwn(mine: Desk['state']['mine']) {
+  #syncOwnRows(mine: Desk['state']['mine']) {
     const before = this.#own
     this.#own = new Map(mine.map(({ session, line }) => [session, line]))
-    for (const [session, line] of this.#own) if (line && line !== before.get(session)) this.#putOwn(line)
+    for (const [session, line] of this.#own) if (line && line !== before.get(session)) this.#applyOwnRow(line)
     for (const session of before.keys()) {
-      const { line } = this.#desk.talk(session)
-      if (line && !this.#own.has(session)) this.#putOwn(line)
+      const { row: line } = this.#desk.conversation(session)
+      if (line && !this.#own.has(session)) this.#applyOwnRow(line)
     }
     this.#changed()
   }
@@ -264,14 +264,14 @@ export class Lists extends Observable<ListState> {
     if (!isLive && !this.#isLive) return
     this.#isLive = isLive
     this.#counts.isBlind = !isLive
-    this.#counts.lookSoon()
+    this.#counts.refreshSoon()
     // What happened before the first push is in no push.
-    void this.#look()
+    void this.#refresh()
   }
 
   // --- looking again and again
 
-  async #look() {
+  async #refresh() {
     clearTimeout(this.#timer)
     const turn = ++this.#turn
     const begun = Date.now()
@@ -279,25 +279,25 @@ export class Lists extends Observable<ListState> {
     const inbox = this.#inbox()
     if (inbox) await inbox.load()
     else if (view === 'mine') await Promise.all([this.#open.load(), this.#closed.load()])
-    else if (view !== 'mentions') await this.#find(view, turn)
+    else if (view !== 'mentions') await this.#loadResults(view, turn)
     if (turn !== this.#turn) return
     this.#changed()
     const isMended = this.#isLive && (inbox || view === 'mine')
     const every = inbox?.isPartial ? PARTIAL_AGAIN_MS : isMended ? MEND_EVERY_MS : LOOK_EVERY_MS
     // Long lists are asked for less often.
-    this.#timer = setTimeout(() => void this.#look(), paced(Math.max(every, 10 * (Date.now() - begun))))
+    this.#timer = setTimeout(() => void this.#refresh(), pollInterval(Math.max(every, 10 * (Date.now() - begun))))
   }
 
-  async #find(view: ViewId, turn: number) {
-    const found = await (view === 'visitors' ? this.#visitors() : this.#hits(view)).catch(() => null)
+  async #loadResults(view: ViewId, turn: number) {
+    const found = await (view === 'visitors' ? this.#fetchVisitors() : this.#fetchHits(view)).catch(() => null)
     if (turn !== this.#turn) return
-    if (found) this.#found = reuse(this.#found, found)
+    if (found) this.#found = reuseUnchanged(this.#found, found)
     this.#isFound ||= found !== null
     this.#hasFailed = found === null
   }
 
-  async #visitors(): Promise<Found[]> {
-    const found: Found[] = []
+  async #fetchVisitors(): Promise<SearchResult[]> {
+    const found: SearchResult[] = []
     for (let next: string | null = ''; next !== null && found.length < VISITORS_MAX; ) {
       const path = `visitors/online?limit=${VISITORS_PAGE}${next && `&after=${encodeURIComponent(next)}`}`
       const page: { visitors: OnlineView[]; next: string | null } = await this.#desk.api.get(path)
@@ -308,7 +308,7 @@ export class Lists extends Observable<ListState> {
   }
 
   /** Sessions in which something was found, the newest first. */
-  async #hits(view: ViewId): Promise<Found[]> {
+  async #fetchHits(view: ViewId): Promise<SearchResult[]> {
     const filters = filtersOf(view, this.#state.saved)
     if (!filters) return []
     const { hits } = await this.#desk.api.get<SiteResponse<'SearchView'>>(
@@ -317,11 +317,11 @@ export class Lists extends Observable<ListState> {
     return [...new Set(hits.map(({ session }) => session))].map(session => ({ session }))
   }
 
-  #mentioned({ session, seq }: { session: string; seq: number }): Found {
+  #mentionResult({ session, seq }: { session: string; seq: number }): SearchResult {
     const key = `${session} ${seq}`
     const known = this.#mentions.get(key)
     if (known) return known
-    const found: Found = { session, mention: { seq } }
+    const found: SearchResult = { session, mention: { seq } }
     this.#mentions.set(key, found)
     const path = `conversations/${session}/events?after=${seq - 1}&limit=1`
     this.#desk.api.get<{ events: SessionEvent[] }>(path).then(
@@ -338,12 +338,12 @@ export class Lists extends Observable<ListState> {
 
   #changed() {
     this.schedule(() => {
-      this.#state = this.#draw()
+      this.#state = this.#computeState()
       this.notify(() => this.#state)
     })
   }
 
-  #draw(): ListState {
+  #computeState(): ListState {
     const { view } = this.#state
     const { isSeated, mentions } = this.#desk.state
     const inbox = this.#inbox()
@@ -351,38 +351,39 @@ export class Lists extends Observable<ListState> {
       const { isLoaded, hasFailed, hasMore } = inbox
       const entries = inbox.lines.map(line => this.#entryOf({ session: line.session }, line))
       const total = Math.max(inbox.total ?? 0, entries.length + (hasMore ? AHEAD_OF_TOTAL : 0))
-      return this.#drawn(entries, { total, isLoaded, hasFailed })
+      return this.#stateWith(entries, { total, isLoaded, hasFailed })
     }
-    if (view === 'mine') return this.#drawn(this.#mine(), { done: this.#done(), isLoaded: isSeated })
-    const found = view === 'mentions' ? mentions.map(mention => this.#mentioned(mention)).reverse() : this.#found
-    const entries = found.map(each => this.#entryOf(each, this.line(each.session)))
-    return this.#drawn(entries, view === 'mentions' ? { isLoaded: isSeated } : this.#isFoundState)
+    if (view === 'mine')
+      return this.#stateWith(this.#ownEntries(), { done: this.#resolvedEntries(), isLoaded: isSeated })
+    const found = view === 'mentions' ? mentions.map(mention => this.#mentionResult(mention)).reverse() : this.#found
+    const entries = found.map(each => this.#entryOf(each, this.row(each.session)))
+    return this.#stateWith(entries, view === 'mentions' ? { isLoaded: isSeated } : this.#isFoundState)
   }
 
   get #isFoundState() {
     return { isLoaded: this.#isFound, hasFailed: this.#hasFailed }
   }
 
-  #drawn(entries: readonly Entry[], more: Partial<ListState>): ListState {
+  #stateWith(entries: readonly ListEntry[], more: Partial<ListState>): ListState {
     const { entries: before, done } = this.#state
     const blank = { total: entries.length, done: [], isLoaded: false, hasFailed: false }
     return {
       ...this.#state,
       ...blank,
       ...more,
-      entries: sameOr(before, entries),
-      done: sameOr(done, more.done ?? []),
+      entries: reuseIfEqual(before, entries),
+      done: reuseIfEqual(done, more.done ?? []),
     }
   }
 
-  #mine(): Entry[] {
+  #ownEntries(): ListEntry[] {
     const compare = compareBy(this.#state.order)
     return this.#desk.state.mine
       .map(({ session, line }) => (line ? this.#entryOf({ session }, line) : { session, line }))
       .sort((a, b) => (a.line && b.line ? compare(a.line, b.line) : a.line ? -1 : 1))
   }
 
-  #done(): Entry[] {
+  #resolvedEntries(): ListEntry[] {
     const midnight = new Date().setHours(0, 0, 0, 0)
     return this.#closed.lines
       .filter(({ session, at }) => at >= midnight && !this.#own.has(session))
@@ -390,7 +391,7 @@ export class Lists extends Observable<ListState> {
   }
 
   /** The same object while nothing changed, so that its row is not drawn again. */
-  #entryOf(found: Found, line: Line | undefined): Entry {
+  #entryOf(found: SearchResult, line: InboxRow | undefined): ListEntry {
     const isOfList = !found.online && !found.mention && line
     const key = isOfList ? line : found
     const known = this.#entries.get(key)
@@ -402,5 +403,5 @@ export class Lists extends Observable<ListState> {
 }
 
 /** Lists may have 10,000 entries: what stayed is told by the objects themselves. */
-const sameOr = <T>(before: readonly T[], next: readonly T[]): readonly T[] =>
+const reuseIfEqual = <T>(before: readonly T[], next: readonly T[]): readonly T[] =>
   before.length === next.length && before.every((each, at) => each === next[at]) ? before : next

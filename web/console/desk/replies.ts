@@ -6,30 +6,30 @@ import type { CannedView, MacroView } from '../../api/types.ts'
 
 const FRESH_MS = 60_000
 
-export interface Known {
+export interface ReplyLibrary {
   canned: readonly CannedView[]
   macros: readonly MacroView[]
 }
 
 export class Replies {
-  known: Known = { canned: [], macros: [] }
+  known: ReplyLibrary = { canned: [], macros: [] }
   #api: SiteApi
   #at = 0
-  #asking: Promise<Known> | null = null
+  #asking: Promise<ReplyLibrary> | null = null
 
   constructor(api: SiteApi) {
     this.#api = api
   }
 
-  load(): Promise<Known> {
+  load(): Promise<ReplyLibrary> {
     if (Date.now() - this.#at < FRESH_MS) return Promise.resolve(this.known)
-    this.#asking ??= this.#ask().finally(() => {
+    this.#asking ??= this.#fetch().finally(() => {
       this.#asking = null
     })
     return this.#asking
   }
 
-  async #ask(): Promise<Known> {
+  async #fetch(): Promise<ReplyLibrary> {
     const [canned, macros] = await Promise.all([
       this.#api.get<SiteResponse<'CannedReplies'>>('canned').catch(() => null),
       this.#api.get<SiteSchema<'Macros'>>('macros').catch(() => null),
@@ -40,15 +40,15 @@ export class Replies {
   }
 
   /** With its variables filled for this visitor; as it is written when no node answers. */
-  async fill(session: string, { shortcut, team, text }: CannedView): Promise<string> {
+  async expand(session: string, { shortcut, team, text }: CannedView): Promise<string> {
     const path = `conversations/${session}/canned/${encodeURIComponent(shortcut)}${team ? `?team=${team}` : ''}`
     const filled = await this.#api.get<SiteResponse<'Filled'>>(path).catch(() => null)
     return filled?.text ?? text
   }
 
   /** False: it stopped on the way. */
-  run(session: string, { name }: MacroView): Promise<boolean> {
-    return this.#api.writeUntilDone('POST', `conversations/${session}/macros/${encodeURIComponent(name)}`).then(
+  runMacro(session: string, { name }: MacroView): Promise<boolean> {
+    return this.#api.writeWithRetry('POST', `conversations/${session}/macros/${encodeURIComponent(name)}`).then(
       () => true,
       () => false,
     )

@@ -17,7 +17,8 @@ async function send(texts: readonly string[], statuses: number[]) {
   const sender = new Sender(new SiteApi(['http://node.test/'], 'token', () => {}), 's')
   const frames = await Promise.all(
     texts.map(
-      (text, n) => new Promise<ServerFrame>(resolve => sender.ask({ session: 's', cid: `c${n}`, n, text }, resolve)),
+      (text, n) =>
+        new Promise<ServerFrame>(resolve => sender.request({ session: 's', cid: `c${n}`, n, text }, resolve)),
     ),
   )
   return { requests, results: frames.map(({ ack, error }) => ack?.cid ?? error?.code) }

@@ -3,14 +3,14 @@
 
 import type { SiteResponse } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
-import { Refused, retryAfterMs } from '../../protocol/api.ts'
-import type { ServerFrame, Verbs } from '../../protocol/frames.ts'
+import { ApiError, retryAfterMs } from '../../protocol/api.ts'
+import type { Requests, ServerFrame } from '../../protocol/frames.ts'
 
 const PAUSE_MS_MIN = 200
 const PAUSE_MS_MAX = 5000
 
-interface Waiting {
-  body: Verbs['send']
+interface PendingSend {
+  body: Requests['send']
   onAnswer: (frame: ServerFrame) => void
 }
 
@@ -18,9 +18,9 @@ export class Sender {
   #api: SiteApi
   #session: string
   /** By `cid`, in the order in which they were written. */
-  #waiting = new Map<string, Waiting>()
+  #waiting = new Map<string, PendingSend>()
   #isSending = false
-  #goOn = () => {}
+  #resume = () => {}
 
   constructor(api: SiteApi, session: string) {
     this.#api = api
@@ -28,10 +28,10 @@ export class Sender {
   }
 
   /** As the outbox asks. It may ask again for what is on its way: that keeps its place, and is tried at once. */
-  ask = (body: Verbs['send'], onAnswer: (frame: ServerFrame) => void): boolean => {
+  request = (body: Requests['send'], onAnswer: (frame: ServerFrame) => void): boolean => {
     if (this.#api.isStopped) return false
     this.#waiting.set(body.cid, { body, onAnswer })
-    this.#goOn()
+    this.#resume()
     if (!this.#isSending) void this.#sendAll()
     return true
   }
@@ -60,7 +60,7 @@ export class Sender {
   #pause(ms: number): Promise<void> {
     return new Promise(resolve => {
       const timer = setTimeout(resolve, ms)
-      this.#goOn = () => {
+      this.#resume = () => {
         clearTimeout(timer)
         resolve()
       }
@@ -68,14 +68,14 @@ export class Sender {
   }
 
   /** Null: nobody knows yet what has become of it. `retry`: it was rate limited, and the wait is over. */
-  async #send({ cid, n: _, session: __, ...body }: Verbs['send']): Promise<ServerFrame | 'retry' | null> {
+  async #send({ cid, n: _, session: __, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
     try {
       const path = `conversations/${this.#session}/events`
       const { seq, ts } = await this.#api.write<SiteResponse<'SentView'>>('POST', path, body, cid)
       return { ack: { session: this.#session, cid, seq, ts } }
     } catch (error) {
-      const status = error instanceof Refused ? error.status : 0
-      if (error instanceof Refused && status === 429) {
+      const status = error instanceof ApiError ? error.status : 0
+      if (error instanceof ApiError && status === 429) {
         // Unlike the usual pause, a new message does not cut this one short.
         const wait_ms = retryAfterMs(await error.problem()) ?? 0
         await new Promise(resolve => setTimeout(resolve, wait_ms))

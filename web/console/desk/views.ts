@@ -1,6 +1,6 @@
 // What a list of conversations holds, and in which order. Pure.
 import type { SiteSchema } from '../../api/schemas.ts'
-import type { Line } from './line.ts'
+import type { InboxRow } from './inbox-row.ts'
 
 /** `mine`, `waiting`, ..., `team:t1`, `saved:refunds`, and `filter:` with what narrows it: `filter:state=open&label=vip`. */
 export type ViewId =
@@ -61,7 +61,7 @@ export const hasOrder = ({ state, rating_min, rating_max }: Filters) =>
 export const isCounted = ({ state }: Filters) => state !== undefined && !state.split(',').includes('closed')
 
 /** Whether a node would list this line. */
-export function fits(filters: Filters, line: Line): boolean {
+export function matchesFilters(filters: Filters, line: InboxRow): boolean {
   const { state, agent, team, label, channel, rating_min: low, rating_max: high, from, to } = filters
   const isRated = low === undefined && high === undefined
   return (
@@ -76,14 +76,14 @@ export function fits(filters: Filters, line: Line): boolean {
   )
 }
 
-export const compareBy = (order: Order) => (a: Line, b: Line) =>
-  (order === 'wait' ? byWait(a, b) : byLast(a, b)) || (a.session < b.session ? -1 : 1)
+export const compareBy = (order: Order) => (a: InboxRow, b: InboxRow) =>
+  (order === 'wait' ? byWait(a, b) : byLastActivity(a, b)) || (a.session < b.session ? -1 : 1)
 
-function byWait(a: Line, b: Line): number {
+function byWait(a: InboxRow, b: InboxRow): number {
   const [first, second] = [a.waitsSince, b.waitsSince]
   if (first !== null && second !== null && first !== second) return first - second
   if ((first === null) !== (second === null)) return first === null ? 1 : -1
-  return byLast(a, b)
+  return byLastActivity(a, b)
 }
 
-const byLast = (a: Line, b: Line) => b.at - a.at
+const byLastActivity = (a: InboxRow, b: InboxRow) => b.at - a.at

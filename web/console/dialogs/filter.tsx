@@ -2,14 +2,14 @@ import { useState } from 'preact/hooks'
 import { check } from '../../ui/action-icons.ts'
 import { filter as filterIcon } from '../../ui/console-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
-import { fits } from '../../ui/find-text.ts'
-import { KeysLine } from '../../ui/keys-line.tsx'
+import { matchesQuery } from '../../ui/find-text.ts'
+import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import type { Group, Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
-import { plainName } from '../../ui/text.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
 import { type Filters, filtersOf } from '../desk/views.ts'
-import { Face } from '../face.tsx'
-import { channelName, ratingRange, stateName, without } from '../list/chips.ts'
+import { channelName, ratingRange, stateName, withoutFilters } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
@@ -54,14 +54,19 @@ export function Filter() {
       hint: isOn ? say('filter.is_on') : undefined,
       staysOpen: true,
       pick: () => {
-        screen.narrow(isOn ? without(filters, names) : { ...without(filters, names), ...part }, true)
+        screen.applyFilters(
+          isOn ? withoutFilters(filters, names) : { ...withoutFilters(filters, names), ...part },
+          true,
+        )
         setQuery('')
       },
     }
   }
   const group = (title: ConsoleKey, options: readonly Option[]): Group => ({
     title: say(title),
-    options: options.filter(({ text }) => fits(text, query) || fits(say(title), query)).slice(0, OPTIONS_MAX),
+    options: options
+      .filter(({ text }) => matchesQuery(text, query) || matchesQuery(say(title), query))
+      .slice(0, OPTIONS_MAX),
   })
   const groups = [
     group(
@@ -84,18 +89,18 @@ export function Filter() {
     group(
       'give.people',
       people.map(({ agent, name }) =>
-        option(plainName(name), { agent }, ['agent'], {
-          face: <Face agent={agent} size={20} />,
+        option(sanitizeName(name), { agent }, ['agent'], {
+          face: <AgentAvatar agent={agent} size={20} />,
         }),
       ),
     ),
     group(
       'give.teams',
-      (site?.teams ?? []).map(({ team, name }) => option(plainName(name), { team }, ['team'])),
+      (site?.teams ?? []).map(({ team, name }) => option(sanitizeName(name), { team }, ['team'])),
     ),
     group(
       'filter.labels',
-      screen.lists.labels.map(label => option(plainName(label), { label }, ['label'])),
+      screen.lists.labels.map(label => option(sanitizeName(label), { label }, ['label'])),
     ),
     group(
       'who.channel',
@@ -104,7 +109,7 @@ export function Filter() {
   ]
   return (
     <Picker isNarrow label={say('filter.title')} icon={filterIcon} groups={groups} query={query} onQuery={setQuery}>
-      <KeysLine />
+      <KeyboardHints />
     </Picker>
   )
 }

@@ -2,10 +2,10 @@ import { useState } from 'preact/hooks'
 import { check } from '../../ui/action-icons.ts'
 import { plus, tag } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
-import { fits } from '../../ui/find-text.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
-import { plainName } from '../../ui/text.ts'
+import { sanitizeName } from '../../ui/text.ts'
 import { LabelDot } from '../label-dot.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
@@ -20,21 +20,21 @@ export function Labels() {
 function LabelsOf({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
-  const talk = screen.desk.talk(session)
+  const talk = screen.desk.conversation(session)
   const { view } = useStore(talk)
   const { labels } = useDesk()
   const [query, setQuery] = useState('')
   const on = view?.labels ?? []
   const set = (label: string, isOn: boolean) => {
-    talk.do({ label: { label, on: isOn } })
+    talk.sendAction({ label: { label, on: isOn } })
     setQuery('')
   }
   const known = [...new Set([...on, ...screen.lists.labels])]
   const options: Option[] = known
-    .filter(label => fits(label, query))
+    .filter(label => matchesQuery(label, query))
     .map(label => ({
       key: `label ${label}`,
-      text: plainName(label),
+      text: sanitizeName(label),
       icon: on.includes(label) ? check : tag,
       hint: (
         <>

@@ -5,17 +5,17 @@ import { bubble } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { search, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
-import { fits } from '../../ui/find-text.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
+import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
 import { keysOf } from '../../ui/keys.ts'
-import { KeysLine } from '../../ui/keys-line.tsx'
 import { personName, visitorName } from '../../ui/names.ts'
 import type { Group, Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
-import { times } from '../../ui/times.ts'
-import { type Act, acts } from '../acts.ts'
-import { type Line, lineFrom } from '../desk/line.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import { COMMANDS, type Command } from '../commands.ts'
+import { type InboxRow, rowFromView } from '../desk/inbox-row.ts'
 import { filterView } from '../desk/views.ts'
-import { Face } from '../face.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
@@ -24,7 +24,7 @@ const HITS_MAX = 6
 const OTHERS_MAX = 6
 
 /** Every verb, everybody, and everything that was said. */
-export function Palette() {
+export function CommandPalette() {
   const say = useWords()
   const screen = useScreen()
   const { people, site, me } = useDesk()
@@ -33,27 +33,29 @@ export function Palette() {
   const { hits, visitors } = useHits(query)
   const sought = query.trim()
 
-  const optionOf = (act: Act): Option => ({
+  const optionOf = (act: Command): Option => ({
     key: act.name,
     text: say(act.name),
     icon: act.icon,
     hint: act.key && keysOf(act.key).map(key => <kbd key={key}>{key}</kbd>),
     pick: () => act.run(screen),
   })
-  const can = (group: Act['group']) =>
-    acts.filter(act => act.group === group && act.name !== 'con.find' && (!act.can || act.can(screen))).map(optionOf)
+  const can = (group: Command['group']) =>
+    COMMANDS.filter(act => act.group === group && act.name !== 'con.find' && (!act.can || act.can(screen))).map(
+      optionOf,
+    )
   const places: Option[] = [
     ...(site?.teams ?? []).map(({ team, name }) => ({
       key: `team ${team}`,
       text: name,
       icon: users,
-      pick: () => screen.go(`team:${team}`),
+      pick: () => screen.openView(`team:${team}`),
     })),
     ...saved.map(({ name }) => ({
       key: `saved ${name}`,
       text: name,
       icon: search,
-      pick: () => screen.go(`saved:${name}`),
+      pick: () => screen.openView(`saved:${name}`),
     })),
   ]
   // A name alone is a search. Colleagues are offered only after the verb, as in "transfer Sam".
@@ -64,12 +66,12 @@ export function Palette() {
       ? []
       : people
           .filter(({ agent, suspended }) => agent !== me.agent && !suspended)
-          .filter(({ name }) => fits(name, recipient) || fits(say('give.named', { name }), sought))
+          .filter(({ name }) => matchesQuery(name, recipient) || matchesQuery(say('give.named', { name }), sought))
           .slice(0, OTHERS_MAX)
           .map(({ agent, name }) => ({
             key: `person ${agent}`,
             text: say('give.named', { name }),
-            face: <Face agent={agent} size={20} />,
+            face: <AgentAvatar agent={agent} size={20} />,
             pick: () => screen.transfer({ agent }),
           }))
   // These change the conversation, so they match only from their first letter: "Sol" must not find "Resolve".
@@ -80,26 +82,26 @@ export function Palette() {
     key: `hit ${hit.session} ${hit.seq}`,
     text: hit.snippet.map(({ text }) => text).join(''),
     icon: bubble,
-    hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.line(hit.session), hit.session, say)} · ${times(say.locale).ago(hit.ts, say('now'))}`,
-    pick: () => screen.choose(hit.session),
+    hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, say)} · ${timeFormats(say.locale).ago(hit.ts, say('now'))}`,
+    pick: () => screen.select(hit.session),
   }))
   if (sought) {
     found.push({
       key: 'all',
       text: say('find.all', { text: sought }),
       icon: search,
-      pick: () => screen.go(filterView({ q: sought })),
+      pick: () => screen.openView(filterView({ q: sought })),
     })
   }
   const customers: Option[] = visitors.map(line => ({
     key: `visitor ${line.session}`,
     text: visitorName(line, line.session, say),
     face: <Avatar name={line.name} id={line.visitor} size={20} />,
-    hint: [line.email, times(say.locale).ago(line.at, say('now'))].filter(Boolean).join(' · '),
-    pick: () => screen.choose(line.session),
+    hint: [line.email, timeFormats(say.locale).ago(line.at, say('now'))].filter(Boolean).join(' · '),
+    pick: () => screen.select(line.session),
   }))
   const narrow = (options: readonly Option[], max = OTHERS_MAX) =>
-    options.filter(({ text }) => fits(text, query)).slice(0, max)
+    options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
     { title: say('find.this'), options: [...commands, ...transfers] },
     { title: say('find.go'), options: narrow([...can('go'), ...places], 12) },
@@ -109,12 +111,12 @@ export function Palette() {
   ]
   return (
     <Picker label={say('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>
-      <KeysLine>
+      <KeyboardHints>
         <span>
           <kbd>?</kbd>
           {say('find.keys')}
         </span>
-      </KeysLine>
+      </KeyboardHints>
     </Picker>
   )
 }
@@ -122,7 +124,7 @@ export function Palette() {
 interface Hits {
   hits: readonly HitView[]
   /** Who is called so, or has such an address. */
-  visitors: readonly Line[]
+  visitors: readonly InboxRow[]
 }
 
 const NONE: Hits = { hits: [], visitors: [] }
@@ -142,8 +144,8 @@ function useHits(query: string): Hits {
         desk.api.get<InboxPage>(`inbox?limit=${HITS_MAX}&who=${words}`).catch(() => ({ lines: [] })),
       ])
       if (!isWanted) return
-      lists.ask(hits.map(({ session }) => session))
-      setFound({ hits, visitors: lines.map(lineFrom) })
+      lists.requestRows(hits.map(({ session }) => session))
+      setFound({ hits, visitors: lines.map(rowFromView) })
     }, ASK_AFTER_MS)
     return () => {
       isWanted = false

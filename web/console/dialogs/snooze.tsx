@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import { clock, moon } from '../../ui/action-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
-import { fits } from '../../ui/find-text.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
 import type { Option } from '../../ui/picker.tsx'
+import { formatFutureTime } from '../format-time.ts'
 import { useScreen } from '../use-screen.ts'
-import { until } from '../when.ts'
 import { Picker } from './picker.tsx'
 
 const HOUR_MS = 3_600_000
@@ -20,7 +20,7 @@ export function Snooze() {
     key,
     text,
     icon: clock,
-    hint: until(at, say, now),
+    hint: formatFutureTime(at, say, now),
     pick: () => screen.snooze(at),
   })
   const options = [
@@ -36,7 +36,7 @@ export function Snooze() {
       icon={moon}
       query={query}
       onQuery={setQuery}
-      groups={[{ options: options.filter(({ text }) => fits(text, query)) }]}
+      groups={[{ options: options.filter(({ text }) => matchesQuery(text, query)) }]}
     >
       <form
         class="below-options own-time"

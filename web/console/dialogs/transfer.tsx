@@ -2,11 +2,11 @@ import { useEffect, useState } from 'preact/hooks'
 import type { SeatView } from '../../api/types.ts'
 import { clock } from '../../ui/action-icons.ts'
 import { pass, users } from '../../ui/console-icons.ts'
-import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
-import { fits } from '../../ui/find-text.ts'
+import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
 import { personName } from '../../ui/names.ts'
 import type { Option } from '../../ui/picker.tsx'
-import { Face } from '../face.tsx'
+import { AgentAvatar } from '../agent-avatar.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
@@ -18,7 +18,7 @@ export function Transfer() {
   const [query, setQuery] = useState('')
   const [note, setNote] = useState('')
   // Who has just come, or has no room any more.
-  useEffect(() => void screen.desk.lookAround(), [])
+  useEffect(() => void screen.desk.refresh(), [])
   const give = (to: { agent?: string; team?: string }) =>
     screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })
 
@@ -35,13 +35,13 @@ export function Transfer() {
     .map(({ seat, isFree }) => ({
       key: `agent ${seat.agent}`,
       text: personName(people, seat.agent),
-      face: <Face agent={seat.agent} size={20} />,
-      hint: roomOf(seat, say),
+      face: <AgentAvatar agent={seat.agent} size={20} />,
+      hint: describeCapacity(seat, say),
       isDisabled: !isFree,
       pick: () => give({ agent: seat.agent }),
     }))
   const queue: Option = { key: 'queue', text: say('give.queue'), icon: clock, pick: () => give({}) }
-  const narrow = (options: readonly Option[]) => options.filter(({ text }) => fits(text, query))
+  const narrow = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   return (
     <Picker
       isNarrow
@@ -72,7 +72,7 @@ export function Transfer() {
 
 const isFree = ({ state, open, capacity }: SeatView) => state !== 'offline' && state !== 'away' && open < capacity
 
-function roomOf({ state, open, capacity }: SeatView, say: ConsoleSay): string {
+function describeCapacity({ state, open, capacity }: SeatView, say: ConsoleTranslator): string {
   if (state === 'offline' || state === 'away') return say('give.away')
   return open >= capacity ? say('give.full') : say('give.room', { n: open, all: capacity })
 }

@@ -1,10 +1,10 @@
 // What narrows a list, in words: one chip each, which can be taken away.
 
 import type { Person, TeamView } from '../../api/types.ts'
-import type { ConsoleKey, ConsoleSay } from '../../ui/console-words.ts'
+import type { ConsoleKey, ConsoleTranslator } from '../../ui/console-words.ts'
 import { personName } from '../../ui/names.ts'
-import { plainName, shorten } from '../../ui/text.ts'
-import { times } from '../../ui/times.ts'
+import { sanitizeName, truncate } from '../../ui/text.ts'
+import { timeFormats } from '../../ui/times.ts'
 import type { Filters } from '../desk/views.ts'
 
 export interface Chip {
@@ -21,16 +21,16 @@ const STATES: Record<string, ConsoleKey> = {
   closed: 'state.closed',
 }
 
-export const stateName = (state: string, say: ConsoleSay) => {
+export const stateName = (state: string, say: ConsoleTranslator) => {
   const word = STATES[state]
   return word ? say(word) : state
 }
 
-export const channelName = (channel: string, say: ConsoleSay) =>
+export const channelName = (channel: string, say: ConsoleTranslator) =>
   channel === 'web' || channel === 'app' ? say(`channel.${channel}`) : channel
 
 /** `1 or 2`, `3`, `4 or 5`. */
-export function ratingRange(low: number, high: number, say: ConsoleSay): string {
+export function ratingRange(low: number, high: number, say: ConsoleTranslator): string {
   if (low === 1 && high === 5) return say('filter.rated')
   const list = new Intl.ListFormat(say.locale, { type: 'disjunction' })
   return say('filter.rated_so', { list: list.format(Array.from({ length: high - low + 1 }, (_, at) => `${low + at}`)) })
@@ -38,14 +38,14 @@ export function ratingRange(low: number, high: number, say: ConsoleSay): string 
 
 export function chipsOf(
   filters: Filters,
-  { people, teams, say }: { people: readonly Person[]; teams: readonly TeamView[]; say: ConsoleSay },
+  { people, teams, say }: { people: readonly Person[]; teams: readonly TeamView[]; say: ConsoleTranslator },
 ): Chip[] {
   const { q, state, agent, team, label, channel, rating_min: low, rating_max: high, from, to } = filters
   const chips: Chip[] = []
   const add = (text: string | undefined, ...names: Chip['names']) => {
-    if (text) chips.push({ names, text: shorten(plainName(text), TEXT_CHARS_MAX) })
+    if (text) chips.push({ names, text: truncate(sanitizeName(text), TEXT_CHARS_MAX) })
   }
-  const day = (at: number) => times(say.locale).ago(at, say('now'))
+  const day = (at: number) => timeFormats(say.locale).ago(at, say('now'))
   add(q && `“${q}”`, 'q')
   add(
     state
@@ -64,5 +64,5 @@ export function chipsOf(
   return chips
 }
 
-export const without = (filters: Filters, names: readonly (keyof Filters)[]): Filters =>
+export const withoutFilters = (filters: Filters, names: readonly (keyof Filters)[]): Filters =>
   Object.fromEntries(Object.entries(filters).filter(([name]) => !names.includes(name as keyof Filters)))

@@ -6,7 +6,7 @@ import { useStore } from '../../ui/store.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 /** An empty list says so in a sentence, with the next useful act. */
-export function Empty() {
+export function EmptyState() {
   const say = useWords()
   const screen = useScreen()
   const { view } = useStore(screen.lists)

@@ -4,7 +4,7 @@ import { close } from '../../ui/icons.ts'
 import { useStore } from '../../ui/store.ts'
 import { filtersOf } from '../desk/views.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
-import { chipsOf, without } from './chips.ts'
+import { chipsOf, withoutFilters } from './chips.ts'
 
 /** What narrows the list that is shown, and whether that is kept as a view. */
 export function FilterBar() {
@@ -24,7 +24,7 @@ export function FilterBar() {
           key={names.join()}
           class="tag"
           aria-label={say('filter.drop', { name: text })}
-          onClick={() => screen.narrow(without(filters, names))}
+          onClick={() => screen.applyFilters(withoutFilters(filters, names))}
         >
           <span class="cut" dir="auto">
             {text}

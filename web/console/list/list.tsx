@@ -1,11 +1,11 @@
 import { check, down } from '../../ui/action-icons.ts'
 import { filter, menu, search } from '../../ui/console-icons.ts'
-import { type ConsoleKey, type ConsoleSay, useWords } from '../../ui/console-words.ts'
+import { type ConsoleKey, type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import { useStore } from '../../ui/store.ts'
+import { ConnectionBanner } from '../connection-banner.tsx'
 import { filtersOf, hasOrder, isSearch, type Order, type ViewId } from '../desk/views.ts'
-import { NetworkLine } from '../network-line.tsx'
 import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { FilterBar } from './filter-bar.tsx'
@@ -16,7 +16,7 @@ import { Rows } from './rows.tsx'
 const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.last_first' }
 
 /** The conversations of a view: what to do next stands on top. */
-export function List() {
+export function ConversationList() {
   const say = useWords()
   const screen = useScreen()
   const { view, order, saved } = useStore(screen.lists)
@@ -30,7 +30,7 @@ export function List() {
   return (
     <section class="list" role={isPhone() && !chosen ? 'main' : undefined} aria-label={title}>
       <header class="bar">
-        <button type="button" class="ib to-side" aria-label={say('con.side')} onClick={() => screen.show('side')}>
+        <button type="button" class="ib to-side" aria-label={say('con.side')} onClick={() => screen.showCover('side')}>
           <Icon path={menu} />
         </button>
         <h1 class="cut" dir="auto">
@@ -71,7 +71,7 @@ export function List() {
         </button>
       </header>
       <FilterBar />
-      <NetworkLine />
+      <ConnectionBanner />
       <PasswordLinkNotice />
       {hasMissed && (
         <p class="strip warn" role="status">
@@ -88,7 +88,11 @@ export function List() {
   )
 }
 
-export function titleOf(view: ViewId, say: ConsoleSay, teams: readonly { team: string; name: string }[]): string {
+export function titleOf(
+  view: ViewId,
+  say: ConsoleTranslator,
+  teams: readonly { team: string; name: string }[],
+): string {
   const [, kind, name = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
   if (kind === 'team') return teams.find(({ team }) => team === name)?.name ?? name
   if (kind === 'filter') return say('con.filtered')

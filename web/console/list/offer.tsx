@@ -3,9 +3,9 @@ import type { Offer as Offered } from '../../protocol/agent-frames.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
+import { formatWait } from '../format-time.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useNow, useScreen } from '../use-screen.ts'
-import { waited } from '../when.ts'
 
 const LAST_SECONDS = 10
 const WORDS_CHARS_MAX = 300
@@ -14,14 +14,14 @@ const WORDS_CHARS_MAX = 300
 export function Offer({ offer, behind }: { offer: Offered; behind: number }) {
   const say = useWords()
   const screen = useScreen()
-  const talk = screen.desk.talk(offer.session)
+  const talk = screen.desk.conversation(offer.session)
   // Drawn when more is known of it.
   useStore(talk)
   const now = useNow(1000)
   const left_ms = Math.max(0, offer.until - screen.desk.api.skewMs - now)
   const whole_ms = useRef(Math.max(left_ms, 1))
   const left = Math.ceil(left_ms / 1000)
-  const { line } = talk
+  const { row: line } = talk
   const name = visitorName(line, offer.session, say)
   return (
     <section class="offer" aria-label={say('offer.for', { name })}>
@@ -52,7 +52,7 @@ export function Offer({ offer, behind }: { offer: Offered; behind: number }) {
           <p class="cut">
             {[
               screen.lists.teamOf(offer.session),
-              line?.waitsSince && say('con.waits', { time: waited(line.waitsSince, now, say) }),
+              line?.waitsSince && say('con.waits', { time: formatWait(line.waitsSince, now, say) }),
               behind > 0 && say('offer.more', { n: behind }),
             ]
               .filter(Boolean)

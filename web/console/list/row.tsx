@@ -1,22 +1,22 @@
 import type { Person } from '../../api/types.ts'
 import { undo as undoIcon } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
-import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
+import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { memo } from '../../ui/memo.ts'
 import { personName, visitorName } from '../../ui/names.ts'
-import type { Entry } from '../desk/lists.ts'
+import type { ListEntry } from '../desk/lists.ts'
+import { formatFutureTime, formatTimestamp, formatWait } from '../format-time.ts'
 import type { Undo } from '../screen.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
-import { until, waited, when } from '../when.ts'
-import type { Shown } from './steady.ts'
+import type { DisplayedEntry } from './keep-order.ts'
 
 /** From here on somebody waits too long. Sites cannot set it yet. */
 const LATE_MS = 120_000
 const WORDS_CHARS_MAX = 160
 
 interface RowProps {
-  entry: Shown
+  entry: DisplayedEntry
   isChosen: boolean
   isDone: boolean
   /** What the visitor thought of it counts, not what was said last. */
@@ -46,7 +46,7 @@ export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: 
       aria-setsize={count}
       aria-posinset={at}
       // On a phone the keyboard would cover the conversation.
-      onClick={() => (isPhone() ? screen.choose(session) : screen.chooseToWrite(session))}
+      onClick={() => (isPhone() ? screen.select(session) : screen.selectAndFocus(session))}
     >
       <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={Boolean(online)} />
       <b class="cut" dir="auto">
@@ -54,7 +54,7 @@ export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: 
       </b>
       <span class={`at ${isLate ? 'late' : ''}`}>{line || online ? timeOf(entry, since, isDone, now, say) : ''}</span>
       <span class="words cut" dir="auto">
-        {online ? pageOf(entry) : isRating ? commentOf(entry, people, say) : wordsOf(entry, people, me.agent, say)}
+        {online ? pageOf(entry) : isRating ? commentOf(entry, people, say) : previewText(entry, people, me.agent, say)}
       </span>
       <span class="end">
         {isNew && line && (
@@ -69,14 +69,25 @@ export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: 
   )
 })
 
-function timeOf({ line, online }: Entry, since: number | null, isDone: boolean, now: number, say: ConsoleSay): string {
-  if (line?.state === 'snoozed' && line.snoozedUntil) return until(line.snoozedUntil, say, now)
-  if (online) return when(online.since_ms, now, say)
-  if (since !== null && !isDone) return now - since < 60_000 ? say('now') : waited(since, now, say)
-  return line?.at ? when(line.at, now, say) : ''
+function timeOf(
+  { line, online }: ListEntry,
+  since: number | null,
+  isDone: boolean,
+  now: number,
+  say: ConsoleTranslator,
+): string {
+  if (line?.state === 'snoozed' && line.snoozedUntil) return formatFutureTime(line.snoozedUntil, say, now)
+  if (online) return formatTimestamp(online.since_ms, now, say)
+  if (since !== null && !isDone) return now - since < 60_000 ? say('now') : formatWait(since, now, say)
+  return line?.at ? formatTimestamp(line.at, now, say) : ''
 }
 
-function wordsOf({ line, mention }: Entry, people: readonly Person[], me: string, say: ConsoleSay): string {
+function previewText(
+  { line, mention }: ListEntry,
+  people: readonly Person[],
+  me: string,
+  say: ConsoleTranslator,
+): string {
   const note = mention?.note
   if (note?.from?.kind === 'agent') {
     return say('con.they_said', {
@@ -92,12 +103,12 @@ function wordsOf({ line, mention }: Entry, people: readonly Person[], me: string
 }
 
 /** Who was rated, and what the visitor said of it. */
-function commentOf({ line }: Entry, people: readonly Person[], say: ConsoleSay): string {
+function commentOf({ line }: ListEntry, people: readonly Person[], say: ConsoleTranslator): string {
   const comment = line?.comment ? `“${line.comment.slice(0, WORDS_CHARS_MAX)}”` : say('con.no_comment')
   return [personName(people, line?.agent ?? null), comment].filter(Boolean).join(' · ')
 }
 
-function pageOf({ online }: Entry): string {
+function pageOf({ online }: ListEntry): string {
   const page = online?.visit?.trail.at(-1)
   return (page?.title || page?.url || '').slice(0, WORDS_CHARS_MAX)
 }
@@ -122,7 +133,7 @@ export function UndoRow({ undo }: { undo: Undo }) {
 }
 
 /** A row without anything in it. */
-export function RowShape() {
+export function RowSkeleton() {
   return (
     <div class="row shape">
       <span class="av" />

@@ -3,33 +3,33 @@ import { useWords } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import { filtersOf } from '../desk/views.ts'
 import { useNow, useScreen } from '../use-screen.ts'
-import { Empty } from './empty.tsx'
-import { Row, RowShape, UndoRow } from './row.tsx'
-import { type Shown, steady } from './steady.ts'
-import { usePointed } from './use-pointed.ts'
-import { useWindow } from './use-window.ts'
+import { EmptyState } from './empty.tsx'
+import { type DisplayedEntry, keepOrder } from './keep-order.ts'
+import { Row, RowSkeleton, UndoRow } from './row.tsx'
+import { useHover } from './use-hover.ts'
+import { useVirtualList } from './use-virtual-list.ts'
 
 const TIMES_EVERY_MS = 20_000
 
-type Drawn = { kind: 'entry'; entry: Shown; isDone: boolean } | { kind: 'title' | 'undo' | 'shape' }
+type RowItem = { kind: 'entry'; entry: DisplayedEntry; isDone: boolean } | { kind: 'title' | 'undo' | 'shape' }
 
-interface Parts {
-  entries: readonly Shown[]
+interface RowSource {
+  entries: readonly DisplayedEntry[]
   /** With those that are not loaded yet. */
   total: number
-  done: readonly Shown[]
+  done: readonly DisplayedEntry[]
   /** Where something can be taken back; below 0: nowhere. */
   undoAt: number
 }
 
 /** The rows of a list, worked out where they are looked at: there may be 10,000. */
-function rowsOf({ entries, total, done, undoAt }: Parts) {
+function rowsOf({ entries, total, done, undoAt }: RowSource) {
   const open = total + (undoAt >= 0 ? 1 : 0)
   const isAfter = (at: number) => undoAt >= 0 && at >= undoAt
   return {
     undoAt,
     count: open + (done.length > 0 ? done.length + 1 : 0),
-    at(at: number): Drawn {
+    at(at: number): RowItem {
       if (at === undoAt) return { kind: 'undo' }
       if (at === open) return { kind: 'title' }
       const isDone = at > open
@@ -54,10 +54,10 @@ export function Rows({ title }: { title: string }) {
   const undo = undoable?.view === lists.view ? undoable : null
   const isRating = filtersOf(lists.view, lists.saved)?.rating_min !== undefined
   const now = useNow(TIMES_EVERY_MS)
-  const { isPointed, ...pointer } = usePointed()
-  const before = useRef<readonly Shown[]>([])
+  const { isPointed, ...pointer } = useHover()
+  const before = useRef<readonly DisplayedEntry[]>([])
   const entries = useMemo(
-    () => (isPointed ? steady(before.current, lists.entries) : lists.entries),
+    () => (isPointed ? keepOrder(before.current, lists.entries) : lists.entries),
     [isPointed, lists.entries],
   )
   const undoAt = useRef(0)
@@ -75,12 +75,12 @@ export function Rows({ title }: { title: string }) {
   const rows = rowsOf({ entries: open, total, done, undoAt: undo ? Math.min(undoAt.current, open.length) : -1 })
 
   const shown = rows.find(chosen)
-  const { list, probe, rowHeight, first, end, onScroll } = useWindow(rows.count, shown)
+  const { list, probe, rowHeight, first, end, onScroll } = useVirtualList(rows.count, shown)
   const drawn = Array.from({ length: Math.max(0, end - first) }, (_, at) => ({
     row: rows.at(first + at),
     at: first + at,
   }))
-  useEffect(() => screen.lists.want(first, end), [first, end, lists.entries])
+  useEffect(() => screen.lists.setVisibleRange(first, end), [first, end, lists.entries])
   // The one that is open is always there, so that screen readers find what is chosen.
   if (shown >= 0 && shown < first) drawn.unshift({ row: rows.at(shown), at: shown })
   if (shown >= end) drawn.push({ row: rows.at(shown), at: shown })
@@ -88,7 +88,7 @@ export function Rows({ title }: { title: string }) {
   const hasNone = lists.entries.length === 0 && !undo
   return (
     <>
-      {hasNone && lists.isLoaded && <Empty />}
+      {hasNone && lists.isLoaded && <EmptyState />}
       {hasNone && !lists.isLoaded && !lists.hasFailed && <Loading label={title} />}
       {lists.hasFailed && lists.entries.length === 0 && (
         <p class="strip" role="status">
@@ -97,7 +97,7 @@ export function Rows({ title }: { title: string }) {
       )}
       <div ref={list} class="rows" onScroll={onScroll}>
         <div class="probe" aria-hidden="true" ref={probe}>
-          <RowShape />
+          <RowSkeleton />
         </div>
         {rows.count > 0 && (
           <div class="all-rows" style={{ height: `${rows.count * rowHeight}px` }} {...pointer}>
@@ -127,7 +127,7 @@ export function Rows({ title }: { title: string }) {
                       now={now}
                     />
                   )}
-                  {row.kind === 'shape' && <RowShape />}
+                  {row.kind === 'shape' && <RowSkeleton />}
                   {row.kind === 'title' && (
                     <p class="day" role="presentation">
                       {say('con.done')}
@@ -159,7 +159,7 @@ function Loading({ label }: { label: string }) {
   return (
     <div class="loading" role="status" aria-label={label}>
       {Array.from({ length: 6 }, (_, at) => (
-        <RowShape key={at} />
+        <RowSkeleton key={at} />
       ))}
     </div>
   )

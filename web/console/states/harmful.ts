@@ -39,7 +39,7 @@ export const harmful: Record<string, State> = Object.fromEntries(
     {
       site: site => fill(site, text),
       act(screen, site) {
-        screen.choose('s1')
+        screen.select('s1')
         const from = { kind: 'visitor', id: 'v' } as const
         site.push({ typing: { session: 's1', from, on: true, draft: text } as never })
       },

@@ -3,16 +3,16 @@
 import { render } from 'preact'
 import { memoryStore } from '../../protocol/store.ts'
 import '../../ui/console.css'
-import { setSay } from '../../ui/say.ts'
+import { setTranslator } from '../../ui/translator.ts'
 import '../../ui/tokens.css'
 import '../../ui/ui.css'
-import { speakConsole } from '../../ui/console-words.ts'
+import { loadConsoleTranslator } from '../../ui/console-words.ts'
 import { App } from '../app.tsx'
 import { Desk } from '../desk/desk.ts'
 import { Lists } from '../desk/lists.ts'
 import { Screen } from '../screen.ts'
 import { FakeSite } from '../testing/fake-site.ts'
-import { Workplace } from '../workplace.tsx'
+import { Workspace } from '../workspace.tsx'
 import { harmful } from './harmful.ts'
 import { type State, states } from './states.ts'
 
@@ -38,14 +38,14 @@ async function show(state: State) {
     onLogout: () => {},
   })
   const screen = new Screen(desk, new Lists(desk))
-  const say = await speakConsole(locale)
-  setSay(say)
+  const say = await loadConsoleTranslator(locale)
+  setTranslator(say)
   root.lang = say.language
   root.dir = say.direction
   // For tests that do what a visitor or the network does.
   Object.assign(window, { site, screen })
   void desk.start()
-  render(<Workplace screen={screen} />, document.body)
+  render(<Workspace screen={screen} />, document.body)
   await pause(200)
   await state.act?.(screen, site)
   await pause(150)

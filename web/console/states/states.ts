@@ -188,21 +188,24 @@ async function type(text: string, into = '.compose textarea') {
 const onWren = (more?: State['act']): State => ({
   site: morning,
   async act(screen, site) {
-    screen.choose('wren')
+    screen.select('wren')
     await pause(100)
     await more?.(screen, site)
   },
 })
 
 const asks = (dialog: Parameters<Screen['open']>[0]) => onWren(screen => screen.open(dialog))
-const list = (view: Parameters<Screen['go']>[0]): State => ({ site: morning, act: screen => screen.go(view) })
+const list = (view: Parameters<Screen['openView']>[0]): State => ({
+  site: morning,
+  act: screen => screen.openView(view),
+})
 
 export const states: Record<string, State> = {
   mine: { site: offered },
   talk: {
     site: offered,
     async act(screen, site) {
-      screen.choose('wren')
+      screen.select('wren')
       await pause(100)
       const from = { kind: 'visitor', id: 'v-wren' } as const
       const typing = { session: 'wren', from, on: true, draft: 'and do I have to send the old one b' }
@@ -218,10 +221,10 @@ export const states: Record<string, State> = {
   macro: onWren(() => type('\\')),
   failed: onWren(async (screen, site) => {
     const held = site.sessions.get('wren')
-    screen.desk.talk('wren').note('On its way')
+    screen.desk.conversation('wren').sendNote('On its way')
     await pause(50)
     site.isAway = true
-    screen.desk.talk('wren').say('This one waits for the network')
+    screen.desk.conversation('wren').sendMessage('This one waits for the network')
     if (held) held.view = { ...held.view }
   }),
   palette: asks('palette'),
@@ -279,34 +282,34 @@ export const states: Record<string, State> = {
   'filter-dialog': {
     site: morning,
     async act(screen) {
-      screen.go('filter:state=open')
+      screen.openView('filter:state=open')
       screen.open('filter')
     },
   },
   'save-view': {
     site: supervised(morning),
     act(screen) {
-      screen.go('filter:state=waiting&label=vip')
+      screen.openView('filter:state=waiting&label=vip')
       screen.open('view')
     },
   },
   found: list('filter:q=tracking'),
-  queued: { site: morning, act: screen => screen.choose('wait0') },
-  closed: { site: morning, act: screen => screen.choose('juni') },
+  queued: { site: morning, act: screen => screen.select('wait0') },
+  closed: { site: morning, act: screen => screen.select('juni') },
   theirs: {
     site(site) {
       supervised(morning)(site)
       site.visitor('4f2d', 'Great. And who pays the customs?', minutes(4))
       site.assign('4f2d', 'a5', minutes(3))
     },
-    act: screen => screen.choose('4f2d'),
+    act: screen => screen.select('4f2d'),
   },
   viewer: {
     site(site) {
       morning(site)
       site.people = site.people.map(each => ({ ...each, role: 'viewer' }))
     },
-    act: screen => screen.choose('bota'),
+    act: screen => screen.select('bota'),
   },
   empty: { site: people },
   'empty-waiting': {
@@ -330,9 +333,9 @@ export const states: Record<string, State> = {
       site.sit({ state: 'away', offers: [] })
     },
   },
-  gone: { site: morning, act: screen => screen.choose('nobody') },
-  side: onWren(screen => screen.show('side')),
-  visitor: onWren(screen => screen.show('visitor')),
+  gone: { site: morning, act: screen => screen.select('nobody') },
+  side: onWren(screen => screen.showCover('side')),
+  visitor: onWren(screen => screen.showCover('visitor')),
   many: {
     site(site) {
       people(site)
@@ -345,7 +348,7 @@ export const states: Record<string, State> = {
       }
     },
     act: async screen => {
-      screen.go('all')
+      screen.openView('all')
       await pause(500)
     },
   },

@@ -2,20 +2,20 @@
 
 import type { CountsView, InboxPage } from '../../api/types.ts'
 import type { LineView } from '../../protocol/agent-frames.ts'
-import { type Line, lineOf } from '../desk/line.ts'
-import { compareBy, filtersOf, fits, isCounted, type Order } from '../desk/views.ts'
+import { type InboxRow, rowFromConversation } from '../desk/inbox-row.ts'
+import { compareBy, filtersOf, isCounted, matchesFilters, type Order } from '../desk/views.ts'
 import type { FakeSession } from './fake-site.ts'
 
-type Held = { line: Line; view: LineView }
+type StoredRow = { line: InboxRow; view: LineView }
 
 /** Worked out once for each state of a session: there may be 10,000. */
-const lines = new WeakMap<object, Held>()
+const lines = new WeakMap<object, StoredRow>()
 
-function heldOf({ view, events, team: ofTeam }: FakeSession): Held {
+function toStoredRow({ view, events, team: ofTeam }: FakeSession): StoredRow {
   const team = ofTeam ?? null
   const known = lines.get(view)
   if (known) return known
-  const line = { ...lineOf(view, events.slice(-20)), team }
+  const line = { ...rowFromConversation(view, events.slice(-20)), team }
   const wire: LineView = {
     session: view.session,
     visitor: view.visitor,
@@ -43,12 +43,12 @@ function heldOf({ view, events, team: ofTeam }: FakeSession): Held {
   return held
 }
 
-export const lineView = (session: FakeSession): LineView => heldOf(session).view
+export const lineView = (session: FakeSession): LineView => toStoredRow(session).view
 
 /** The last list that was asked for: its next page need not be put in order again. */
-let last: { key: string; views: readonly object[]; found: Held[] } | undefined
+let last: { key: string; views: readonly object[]; found: StoredRow[] } | undefined
 
-function listOf(sessions: readonly FakeSession[], query: URLSearchParams): Held[] {
+function listOf(sessions: readonly FakeSession[], query: URLSearchParams): StoredRow[] {
   const narrowed = new URLSearchParams(query)
   for (const name of ['after', 'limit']) narrowed.delete(name)
   const key = narrowed.toString()
@@ -60,8 +60,8 @@ function listOf(sessions: readonly FakeSession[], query: URLSearchParams): Held[
   const compare = compareBy((query.get('sort') ?? 'last') as Order)
   const found = sessions
     .filter(({ events }) => events.length > 0)
-    .map(heldOf)
-    .filter(({ line }) => fits(filters, line) && `${line.name} ${line.email}`.toLowerCase().includes(who))
+    .map(toStoredRow)
+    .filter(({ line }) => matchesFilters(filters, line) && `${line.name} ${line.email}`.toLowerCase().includes(who))
     .sort((a, b) => compare(a.line, b.line))
   last = { key, views: sessions.map(({ view }) => view), found }
   return found

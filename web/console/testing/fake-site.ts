@@ -25,7 +25,7 @@ export interface FakeSession {
   team?: string
 }
 
-type Answer = { status: number; body?: unknown }
+type FakeResponse = { status: number; body?: unknown }
 type Event = Partial<SessionEvent> & { kind: string }
 
 const MINUTE = 60_000
@@ -63,7 +63,7 @@ export class FakeSite {
   /** Sockets that are told of the inbox, and what they will be told next. */
   #followers = new Set<TransportEvents>()
   #changed = new Set<string>()
-  #answers = new Map<string, Answer>()
+  #answers = new Map<string, FakeResponse>()
 
   constructor(random: () => number = Math.random) {
     this.#random = random
@@ -145,11 +145,11 @@ export class FakeSite {
   /** Its line in the inbox is another one now. */
   changed(session: string): void {
     if (this.#followers.size === 0) return
-    if (this.#changed.size === 0) setTimeout(() => this.#tellInbox(), INBOX_EVERY_MS)
+    if (this.#changed.size === 0) setTimeout(() => this.#pushInbox(), INBOX_EVERY_MS)
     this.#changed.add(session)
   }
 
-  #tellInbox() {
+  #pushInbox() {
     const lines = [...this.#changed].flatMap(session => {
       const held = this.sessions.get(session)
       return held ? [lineView(held)] : []
@@ -234,18 +234,18 @@ export class FakeSite {
     const key = new Headers(init.headers).get('Idempotency-Key')
     const body = typeof init.body === 'string' ? JSON.parse(init.body) : {}
     const known = key ? this.#answers.get(key) : undefined
-    const answer = known ?? this.#answer(init.method ?? 'GET', path, url.searchParams, body)
+    const answer = known ?? this.#respond(init.method ?? 'GET', path, url.searchParams, body)
     if (key) this.#answers.set(key, answer)
     if (this.#random() < this.faults.lostAnswers) throw new TypeError('the answer was lost')
     const text = answer.body === undefined ? null : JSON.stringify(answer.body)
     return new Response(text, { status: answer.status, headers: { 'Content-Type': 'application/json' } })
   }
 
-  #answer(method: string, path: string, query: URLSearchParams, body: Record<string, unknown>): Answer {
-    const ok = (told: unknown): Answer => ({ status: 200, body: told })
+  #respond(method: string, path: string, query: URLSearchParams, body: Record<string, unknown>): FakeResponse {
+    const ok = (told: unknown): FakeResponse => ({ status: 200, body: told })
     const [first = '', session = '', what = ''] = path.split('/')
     if (first === 'conversations' && session)
-      return this.#ofSession(method, session, what, query, body as unknown as SendBody & Offer)
+      return this.#respondForSession(method, session, what, query, body as unknown as SendBody & Offer)
     if (path === 'me/seat' && method === 'PUT') this.sit({ state: body.state as Seat['state'] })
     if (first === 'me' && session === 'mentions') this.sit({ mentions: [] })
     if (first === 'views' && session) return this.#changeView(method, decodeURIComponent(session), body)
@@ -304,7 +304,7 @@ export class FakeSite {
     return profile
   }
 
-  #changeView(method: string, name: string, body: Record<string, unknown>): Answer {
+  #changeView(method: string, name: string, body: Record<string, unknown>): FakeResponse {
     if (method === 'PUT' && !/^[^/]{1,100}$/.test(name)) return { status: 422 }
     this.views = this.views.filter(view => view.name !== name)
     if (method === 'DELETE') return { status: 204 }
@@ -334,7 +334,13 @@ export class FakeSite {
       .sort((a, b) => b.ts - a.ts)
   }
 
-  #ofSession(method: string, session: string, what: string, query: URLSearchParams, body: SendBody & Offer): Answer {
+  #respondForSession(
+    method: string,
+    session: string,
+    what: string,
+    query: URLSearchParams,
+    body: SendBody & Offer,
+  ): FakeResponse {
     const held = this.sessions.get(session)
     if (!held) return { status: 404 }
     const from = { kind: 'agent', id: 'a1' } as const

@@ -1,8 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { AttributeView, ConversationView, OnlineView } from '../../api/types.ts'
-import { type ConsoleSay, useWords } from '../../ui/console-words.ts'
-import { plainName } from '../../ui/text.ts'
-import type { Talk } from '../desk/talk.ts'
+import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { Conversation } from '../desk/conversation.ts'
 import { channelName } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
@@ -10,7 +10,7 @@ import { useDesk, useScreen } from '../use-screen.ts'
 const KNOWN = new Set(['name', 'email', 'user', 'language', 'country', 'channel'])
 
 /** What is known of the visitor and the conversation. Attributes can be changed in place. */
-export function Details(props: { view: ConversationView; online: OnlineView | null; talk: Talk }) {
+export function Details(props: { view: ConversationView; online: OnlineView | null; talk: Conversation }) {
   const { view, online, talk } = props
   const say = useWords()
   const screen = useScreen()
@@ -48,17 +48,17 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
   )
 }
 
-const titleOf = ({ title, name }: AttributeView) => plainName(title || name)
+const titleOf = ({ title, name }: AttributeView) => sanitizeName(title || name)
 
 function rowsOf(
   view: ConversationView,
   online: OnlineView | null,
   attributes: readonly AttributeView[],
-  say: ConsoleSay,
+  say: ConsoleTranslator,
 ): (readonly [string, string])[] {
   const fact = (name: string) => view.facts.find(each => each.name === name)?.value
   const region = online?.country ?? fact('country')
-  const place = [online?.city, region && nameIn('region', region, say)].filter(Boolean).join(', ')
+  const place = [online?.city, region && languageName('region', region, say)].filter(Boolean).join(', ')
   const device = [online?.browser, online?.system].filter(Boolean).join(' · ')
   const language = fact('language')
   const own = (['visitor', 'conversation'] as const).flatMap(whose =>
@@ -66,17 +66,17 @@ function rowsOf(
       .filter(([name]) => !KNOWN.has(name))
       .map(([name, value]) => {
         const known = attributes.find(each => each.whose === whose && each.name === name)
-        const shown = known?.type === 'boolean' ? say(value === 'true' ? 'who.yes' : 'who.no') : plainName(value)
+        const shown = known?.type === 'boolean' ? say(value === 'true' ? 'who.yes' : 'who.no') : sanitizeName(value)
         return [known ? titleOf(known) : name, shown] as const
       }),
   )
   const told = view.facts
     .filter(({ name }) => !KNOWN.has(name))
-    .map(({ name, value }) => [plainName(name), plainName(value)] as const)
+    .map(({ name, value }) => [sanitizeName(name), sanitizeName(value)] as const)
   const rows = [
     [say('who.place'), place],
     [say('who.device'), device],
-    [say('who.language'), language ? nameIn('language', language, say) : ''],
+    [say('who.language'), language ? languageName('language', language, say) : ''],
     [say('who.channel'), view.channel === 'web' ? '' : channelName(view.channel, say)],
     ...own,
     ...told,
@@ -85,18 +85,18 @@ function rowsOf(
 }
 
 /** `en` is English: in the reader's words. */
-function nameIn(type: 'region' | 'language', code: string, say: ConsoleSay): string {
+function languageName(type: 'region' | 'language', code: string, say: ConsoleTranslator): string {
   try {
     return new Intl.DisplayNames(say.locale, { type }).of(code) ?? code
   } catch {
-    return plainName(code)
+    return sanitizeName(code)
   }
 }
 
 interface FormProps {
   view: ConversationView
   attributes: readonly AttributeView[]
-  talk: Talk
+  talk: Conversation
   onClose: () => void
 }
 
@@ -110,10 +110,10 @@ function AttributeForm({ view, attributes, talk, onClose }: FormProps) {
     for (const attribute of attributes) {
       const text = String(data.get(`${attribute.whose} ${attribute.name}`) ?? '').trim()
       if (text === (view.attributes[attribute.whose][attribute.name] ?? '')) continue
-      ;(body[attribute.whose] as Record<string, unknown>)[attribute.name] = typed(attribute, text)
+      ;(body[attribute.whose] as Record<string, unknown>)[attribute.name] = parseValue(attribute, text)
     }
     try {
-      await api.writeUntilDone('PUT', `conversations/${talk.session}/attributes`, body)
+      await api.writeWithRetry('PUT', `conversations/${talk.session}/attributes`, body)
       await talk.refresh()
       onClose()
     } catch {
@@ -161,7 +161,7 @@ function AttributeForm({ view, attributes, talk, onClose }: FormProps) {
   )
 }
 
-function typed({ type }: AttributeView, text: string): string | number | boolean | null {
+function parseValue({ type }: AttributeView, text: string): string | number | boolean | null {
   if (!text) return null
   if (type === 'number') return Number(text)
   return type === 'boolean' ? text === 'true' : text

@@ -6,13 +6,13 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
-import { hrefOf, plainName } from '../../ui/text.ts'
-import { times } from '../../ui/times.ts'
-import { factOf, lineOf, nameOf } from '../desk/line.ts'
+import { safeHref, sanitizeName } from '../../ui/text.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { pastConversations } from '../conversation/thread.ts'
+import { factOf, nameOf, rowFromConversation } from '../desk/inbox-row.ts'
+import { formatTimestamp } from '../format-time.ts'
 import { LabelDot } from '../label-dot.tsx'
-import { pastOf } from '../talk/thread.ts'
 import { useNow, useScreen } from '../use-screen.ts'
-import { when } from '../when.ts'
 import { Details } from './details.tsx'
 import { usePresence } from './use-presence.ts'
 import './visitor.css'
@@ -22,14 +22,14 @@ export function VisitorPane({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
   const { hasVisitor } = useStore(screen)
-  const talk = screen.desk.talk(session)
+  const talk = screen.desk.conversation(session)
   const state = useStore(talk)
   const { view } = state
   const online = usePresence(session)
   if (!view || !hasVisitor) return null
-  const name = visitorName(lineOf(view, []), session, say)
+  const name = visitorName(rowFromConversation(view, []), session, say)
   const email = factOf(view, 'email')
-  const past = pastOf(state.items)
+  const past = pastConversations(state.items)
   const canLabel = screen.can('note')
   return (
     <aside class="who" aria-label={say('who.panel')}>
@@ -42,11 +42,16 @@ export function VisitorPane({ session }: { session: string }) {
             </h2>
             {email && email !== name && (
               <p class="quiet cut" dir="auto">
-                {plainName(email)}
+                {sanitizeName(email)}
               </p>
             )}
           </div>
-          <button type="button" class="ib small uncover" aria-label={say('close')} onClick={() => screen.show(null)}>
+          <button
+            type="button"
+            class="ib small uncover"
+            aria-label={say('close')}
+            onClick={() => screen.showCover(null)}
+          >
             <Icon path={close} size={16} />
           </button>
         </div>
@@ -62,7 +67,7 @@ export function VisitorPane({ session }: { session: string }) {
           {view.labels.map(label => (
             <span key={label} class="tag" dir="auto">
               <LabelDot label={label} />
-              <span class="cut">{plainName(label)}</span>
+              <span class="cut">{sanitizeName(label)}</span>
             </span>
           ))}
           {canLabel && (
@@ -86,7 +91,7 @@ export function VisitorPane({ session }: { session: string }) {
                   </span>
                   <span class="quiet num">
                     {score !== null && `${say('con.rated', { n: score })} · `}
-                    {times(say.locale).ago(at, say('now'))}
+                    {timeFormats(say.locale).ago(at, say('now'))}
                   </span>
                 </button>
               </li>
@@ -132,10 +137,10 @@ function Pages({ online }: { online: OnlineView | null }) {
           .reverse()
           .map(({ url, title, at_ms }, at) => (
             <li key={`${at_ms} ${url}`} class={at === 0 ? 'now' : ''}>
-              <a class="cut" href={hrefOf(url) ?? undefined} target="_blank" rel="noopener noreferrer" dir="auto">
-                {plainName(title) || url}
+              <a class="cut" href={safeHref(url) ?? undefined} target="_blank" rel="noopener noreferrer" dir="auto">
+                {sanitizeName(title) || url}
               </a>
-              <span class="num">{when(at_ms, now, say)}</span>
+              <span class="num">{formatTimestamp(at_ms, now, say)}</span>
             </li>
           ))}
         {from && (

@@ -4,7 +4,7 @@ import { connectOverHttp, pause, request } from './requests.ts'
 /** Should a proxy answer in the node's stead, at once and with nothing, this keeps the loop cool. */
 const PAUSE_MS = 100
 
-interface Answer {
+interface PollResponse {
   next: number
   frames: unknown[]
   closed?: number
@@ -19,7 +19,7 @@ export const connectPolling = connectOverHttp(async ({ base, signal, onOpen, onF
   for (let after = 0, failed = 0; ; ) {
     const answer = await request(`${address}?after=${after}`, { signal })
     // An answer that breaks off in its middle comes again, too.
-    const told: Answer | null = await answer.json().catch(() => null)
+    const told: PollResponse | null = await answer.json().catch(() => null)
     if (signal.aborted) return
     if (!told && ++failed > 3) return
     if (!told?.frames.length) await pause(PAUSE_MS)

@@ -57,7 +57,7 @@ export class FrameSender {
   }
 }
 
-interface Reading {
+interface ReadContext {
   base: string
   signal: AbortSignal
   /** The connection has been named: frames can be sent to this address. */
@@ -67,7 +67,7 @@ interface Reading {
 
 /** What differs between the two transports: `read` reads frames until the connection is over. */
 
-export function connectOverHttp(read: (reading: Reading) => Promise<void>): Connect {
+export function connectOverHttp(read: (reading: ReadContext) => Promise<void>): Connect {
   return (base, events) => {
     const ending = new AbortController()
     const { signal } = ending

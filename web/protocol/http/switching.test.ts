@@ -4,7 +4,7 @@ import { Chat, type MessageItem } from '../chat.ts'
 import { memoryStore } from '../store.ts'
 import { FakeCluster, NO_FAULTS } from '../testing/fake-cluster.ts'
 import { FakeHttp, NO_HTTP_FAULTS } from '../testing/fake-http.ts'
-import { seeded } from '../testing/random.ts'
+import { seededRandom } from '../testing/random.ts'
 import type { Transport } from '../transport.ts'
 // Loaded before timers stand still; the chat asks for it when it needs it.
 import './transports.ts'
@@ -62,7 +62,7 @@ afterEach(() => {
 })
 
 function begin(seed: number) {
-  const random = seeded(seed)
+  const random = seededRandom(seed)
   upgrades = 'pass'
   cluster = new FakeCluster(random)
   http = new FakeHttp(cluster)

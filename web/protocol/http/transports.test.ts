@@ -3,7 +3,7 @@ import { Chat, type MessageItem } from '../chat.ts'
 import { memoryStore, type Store } from '../store.ts'
 import { FakeCluster, NO_FAULTS } from '../testing/fake-cluster.ts'
 import { FakeHttp, NO_HTTP_FAULTS } from '../testing/fake-http.ts'
-import { seeded } from '../testing/random.ts'
+import { seededRandom } from '../testing/random.ts'
 import type { Connect } from '../transport.ts'
 import { connectEventStream, connectPolling } from './transports.ts'
 
@@ -25,7 +25,7 @@ afterEach(() => {
 })
 
 function begin(seed: number) {
-  const random = seeded(seed)
+  const random = seededRandom(seed)
   cluster = new FakeCluster(random)
   http = new FakeHttp(cluster)
   vi.stubGlobal('fetch', http.fetch)

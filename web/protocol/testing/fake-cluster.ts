@@ -1,5 +1,5 @@
 // A cluster for tests: it answers as docs/PROTOCOL.md says, and loses, delays, doubles and refuses by a seed.
-import type { SendBody, ServerFrame, SessionEvent, Verbs } from '../frames.ts'
+import type { Requests, SendBody, ServerFrame, SessionEvent } from '../frames.ts'
 import { eventOf } from '../timeline.ts'
 import type { Connect, TransportEvents } from '../transport.ts'
 
@@ -16,7 +16,7 @@ interface FakeSession {
   isOpen: boolean
 }
 
-type Frame = { id: number } & { [V in keyof Verbs]?: Verbs[V] }
+type Frame = { id: number } & { [V in keyof Requests]?: Requests[V] }
 
 export interface Faults {
   /** Shares of frames, 0 to 1. */
@@ -40,7 +40,7 @@ export class FakeCluster {
   users = new Map<string, FakeSession>()
   sockets = new Set<FakeSocket>()
   /** Every frame that came, for tests that look at them. */
-  heard: Frame[] = []
+  received: Frame[] = []
   readonly random: () => number
 
   constructor(random: () => number) {
@@ -86,7 +86,7 @@ export class FakeCluster {
   }
 
   /** The rule of "Sending again": one number, one send, one answer. */
-  apply(session: FakeSession, device: string, { cid, n, session: _, ...body }: Verbs['send']): ServerFrame {
+  apply(session: FakeSession, device: string, { cid, n, session: _, ...body }: Requests['send']): ServerFrame {
     const known = session.devices.get(device) ?? { last: 0, answers: new Map() }
     session.devices.set(device, known)
     if (n > known.last + 1) return { error: { code: 'cid_gap', message: '', expected_n: known.last + 1 } }
@@ -165,10 +165,10 @@ export class FakeSocket {
         for (const socket of this.#cluster.sockets) socket.catchUp()
       }, this.#cluster.random() * 5000)
     }
-    this.#later('toNode', () => this.#take(frame))
+    this.#later('toNode', () => this.#receive(frame))
   }
 
-  tell(frame: ServerFrame) {
+  push(frame: ServerFrame) {
     if (this.#isSilent || !this.#cluster.isReachable) return
     if (this.#cluster.chance(this.#cluster.faults.lost)) return this.break(false)
     const text = JSON.stringify(frame)
@@ -180,52 +180,52 @@ export class FakeSocket {
     for (const event of this.#session?.events ?? []) {
       if (event.seq <= this.#cursor || event.seq > upto) continue
       this.#cursor = event.seq
-      this.tell({ event })
+      this.push({ event })
     }
   }
 
-  #take(frame: Frame) {
-    this.#cluster.heard.push(frame)
+  #receive(frame: Frame) {
+    this.#cluster.received.push(frame)
     const { id, hello, send, history, ping, cursor } = frame
     if (hello) return this.#hello(id, hello)
     const session = this.#session
-    if (!session) return this.tell({ id, error: { code: 'hello_expected', message: '' } })
+    if (!session) return this.push({ id, error: { code: 'hello_expected', message: '' } })
     if (send) this.#send(id, session, send)
     else if (history) {
       const { before = Number.POSITIVE_INFINITY, limit = 50 } = history
       const events = session.events.filter(({ seq }) => seq < before).slice(-limit)
-      this.tell({ id, history: { session: session.id, events, head: session.events.length } })
-    } else if (ping) this.tell({ id, pong: { heads: [{ session: session.id, head: session.events.length }] } })
-    else if (cursor) this.tell({ id, cursor: { ...cursor, from: { kind: 'visitor', id: '' } } })
-    else this.tell({ id, ok: {} })
+      this.push({ id, history: { session: session.id, events, head: session.events.length } })
+    } else if (ping) this.push({ id, pong: { heads: [{ session: session.id, head: session.events.length }] } })
+    else if (cursor) this.push({ id, cursor: { ...cursor, from: { kind: 'visitor', id: '' } } })
+    else this.push({ id, ok: {} })
   }
 
-  #hello(id: number, { token, device, resume }: Verbs['hello']) {
+  #hello(id: number, { token, device, resume }: Requests['hello']) {
     const session = [...this.#cluster.sessions.values()].find(each => each.token === token)
-    if (!session) return this.tell({ id, error: { code: 'unauthorized', message: '' } })
+    if (!session) return this.push({ id, error: { code: 'unauthorized', message: '' } })
     this.#session = session
     this.#device = device
     const opened = session.events.findLast(({ kind }) => kind === 'closed')?.seq ?? 0
     this.#cursor = resume?.[0]?.seq ?? (session.isOpen ? opened : session.events.length)
     const sessions = [{ session: session.id, head: session.events.length }]
-    this.tell({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
+    this.push({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
     this.catchUp()
   }
 
-  #send(id: number, session: FakeSession, send: Verbs['send']) {
+  #send(id: number, session: FakeSession, send: Requests['send']) {
     if (this.#cluster.chance(this.#cluster.faults.refused)) {
       const code = this.#cluster.chance(0.5) ? 'unavailable' : 'overloaded'
-      return this.tell({ id, error: { code, message: '', retry_after_ms: 100 } })
+      return this.push({ id, error: { code, message: '', retry_after_ms: 100 } })
     }
     const isRefused = this.#cluster.refuses && send.text?.includes(this.#cluster.refuses)
-    if (isRefused) return this.tell({ id, error: { code: 'bad_request', message: '' } })
+    if (isRefused) return this.push({ id, error: { code: 'bad_request', message: '' } })
     const answer = this.#cluster.apply(session, this.#device, send)
     if (answer.ack) {
       // One copy: the ack of an event above the cursor is that event.
       this.catchUp(answer.ack.seq - 1)
       this.#cursor = Math.max(this.#cursor, answer.ack.seq)
     }
-    this.tell({ id, ...answer })
+    this.push({ id, ...answer })
     for (const socket of this.#cluster.sockets) if (socket !== this) socket.catchUp()
   }
 }

@@ -82,7 +82,7 @@ export class FakeHttp {
     const connection = this.#connections.get(name)
     if (!connection) return Response.json({ error: { code: 'not_found', message: '' } }, { status: 404 })
     return init.method === 'POST'
-      ? this.#take(connection, Number(query.get('n')), String(init.body))
+      ? this.#receive(connection, Number(query.get('n')), String(init.body))
       : this.#poll(connection, Number(query.get('after')))
   }
 
@@ -111,7 +111,7 @@ export class FakeHttp {
     return name
   }
 
-  #take(connection: FakeConnection, n: number, body: string): Response {
+  #receive(connection: FakeConnection, n: number, body: string): Response {
     if (n > connection.taken + 1)
       return Response.json(
         { error: { code: 'cid_gap', message: '', expected_n: connection.taken + 1 } },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { addressOf, curlOf, routesOf, Schemas } from './document.ts'
+import { buildUrl, curlCommand, routesOf, Schemas } from './document.ts'
 import { sample } from './sample.ts'
 
 const [route] = routesOf(sample)
@@ -28,7 +28,7 @@ it('makes an example of what must be there, also of a schema that holds itself',
 
 it('keeps what was typed whole in the address and in the command', () => {
   if (!route) throw new Error('no route')
-  expect(addressOf(route, { label: 'a/b?', team: 'Käse & Wein' })).toBe('/v1/labels/a%2Fb%3F?team=K%C3%A4se+%26+Wein')
-  expect(addressOf(route, {})).toBe('/v1/labels/{label}')
-  expect(curlOf('PUT', 'http://node/v1/x', `{"text":"it's"}`)).toContain(`-d '{"text":"it'\\''s"}'`)
+  expect(buildUrl(route, { label: 'a/b?', team: 'Käse & Wein' })).toBe('/v1/labels/a%2Fb%3F?team=K%C3%A4se+%26+Wein')
+  expect(buildUrl(route, {})).toBe('/v1/labels/{label}')
+  expect(curlCommand('PUT', 'http://node/v1/x', `{"text":"it's"}`)).toContain(`-d '{"text":"it'\\''s"}'`)
 })

@@ -94,12 +94,12 @@ export class Schemas {
   }
 
   /** Without the reference, and without the choice of null. */
-  #plain(schema: Schema): Schema {
+  #resolve(schema: Schema): Schema {
     const name = schema.$ref?.split('/').at(-1)
-    const named = name === undefined ? {} : this.#plain(this.#known[name] ?? {})
+    const named = name === undefined ? {} : this.#resolve(this.#known[name] ?? {})
     const [first] = (schema.oneOf ?? schema.anyOf ?? []).filter(choice => choice.type !== 'null')
-    const chosen = first ? this.#plain(first) : {}
-    const parts = (schema.allOf ?? []).map(part => this.#plain(part))
+    const chosen = first ? this.#resolve(first) : {}
+    const parts = (schema.allOf ?? []).map(part => this.#resolve(part))
     const all = [named, chosen, ...parts, schema]
     const properties = Object.assign({}, ...all.map(each => each.properties))
     const required = all.flatMap(each => each.required ?? [])
@@ -108,12 +108,12 @@ export class Schemas {
 
   /** The fields of a body, those that must be there first. */
   fields(schema: Schema): Field[] {
-    const { properties = {}, required = [] } = this.#plain(schema)
+    const { properties = {}, required = [] } = this.#resolve(schema)
     const fields = Object.entries(properties).map(([name, property]) => ({
       name,
       type: this.type(property),
       isRequired: required.includes(name),
-      description: this.#plain(property).description ?? '',
+      description: this.#resolve(property).description ?? '',
     }))
     return fields.sort((a, b) => Number(b.isRequired) - Number(a.isRequired))
   }
@@ -122,7 +122,7 @@ export class Schemas {
   type(schema: Schema): string {
     const choices = (schema.oneOf ?? schema.anyOf ?? []).filter(choice => choice.type !== 'null')
     if (choices.length > 1) return choices.map(choice => this.type(choice)).join(' or ')
-    const plain = this.#plain(schema)
+    const plain = this.#resolve(schema)
     if (plain.enum) return plain.enum.map(value => JSON.stringify(value)).join(', ')
     if (plain.const !== undefined) return JSON.stringify(plain.const)
     const kind = [plain.type ?? 'any'].flat().find(each => each !== 'null') ?? 'null'
@@ -135,7 +135,7 @@ export class Schemas {
 
   /** A body to begin with: what must be there, or else everything. */
   example(schema: Schema, depth = 0): unknown {
-    const plain = this.#plain(schema)
+    const plain = this.#resolve(schema)
     const given = plain.example ?? plain.const ?? plain.default ?? plain.enum?.[0]
     if (given !== undefined && given !== null) return given
     const kind = [plain.type ?? 'object'].flat().find(each => each !== 'null')
@@ -152,7 +152,7 @@ export class Schemas {
 }
 
 /** The path with what was filled in, and the query of what is not empty. */
-export function addressOf({ path, parameters }: Route, filled: Readonly<Record<string, string>>): string {
+export function buildUrl({ path, parameters }: Route, filled: Readonly<Record<string, string>>): string {
   const value = (name: string) => filled[name]?.trim() ?? ''
   const place = path.replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(value(name)) || `{${name}}`)
   const asked = parameters.filter(parameter => parameter.in === 'query' && value(parameter.name))
@@ -161,7 +161,7 @@ export function addressOf({ path, parameters }: Route, filled: Readonly<Record<s
 }
 
 /** The same as a command. In single quotes a shell changes nothing. */
-export function curlOf(method: string, url: string, body: string | null): string {
+export function curlCommand(method: string, url: string, body: string | null): string {
   const quoted = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`
   const parts = [`curl -X ${method} ${quoted(url)}`, `-H "Authorization: Bearer $TOKEN"`]
   if (body !== null) parts.push(`-H 'Content-Type: application/json'`, `-d ${quoted(body)}`)

@@ -1,9 +1,9 @@
 import { useMemo, useState } from 'preact/hooks'
-import { fits } from '../find-text.ts'
+import { matchesQuery } from '../find-text.ts'
 import { useSharedWords } from '../shared-words.ts'
 import { type Document, type Field, type Route, routesOf, Schemas } from './document.ts'
 import './reference.css'
-import { type Send, Try } from './try.tsx'
+import { type Send, TryRequest } from './try.tsx'
 
 interface ReferenceProps {
   document: Document
@@ -21,7 +21,8 @@ export function ApiReference({ document, base, source, send }: ReferenceProps) {
   const schemas = useMemo(() => new Schemas(document), [document])
   const routes = useMemo(() => routesOf(document), [document])
   const words = wanted.split(/\s+/)
-  const isWanted = ({ method, path, summary }: Route) => words.every(word => fits(`${method} ${path} ${summary}`, word))
+  const isWanted = ({ method, path, summary }: Route) =>
+    words.every(word => matchesQuery(`${method} ${path} ${summary}`, word))
   const shown = routes.filter(isWanted)
   const groups = [...new Set(shown.map(({ group }) => group))]
   return (
@@ -49,13 +50,7 @@ export function ApiReference({ document, base, source, send }: ReferenceProps) {
           {shown
             .filter(route => route.group === group)
             .map(route => (
-              <RouteLine
-                key={`${route.method} ${route.path}`}
-                route={route}
-                schemas={schemas}
-                base={base}
-                send={send}
-              />
+              <RouteRow key={`${route.method} ${route.path}`} route={route} schemas={schemas} base={base} send={send} />
             ))}
         </section>
       ))}
@@ -70,7 +65,7 @@ interface RouteProps {
   send: Send
 }
 
-function RouteLine({ route, schemas, base, send }: RouteProps) {
+function RouteRow({ route, schemas, base, send }: RouteProps) {
   const say = useSharedWords()
   const [isOpen, setOpen] = useState(false)
   const fields = isOpen && route.body ? schemas.fields(route.body) : []
@@ -85,7 +80,7 @@ function RouteLine({ route, schemas, base, send }: RouteProps) {
         <div class="api-route">
           <p>{route.description}</p>
           {fields.length > 0 && <Fields title={say('api.body')} fields={fields} />}
-          <Try route={route} schemas={schemas} base={base} send={send} />
+          <TryRequest route={route} schemas={schemas} base={base} send={send} />
           <h3 lang={say.language}>{say('api.answers')}</h3>
           <dl class="api-answers">
             {route.answers.map(([status, meaning]) => (

@@ -1,7 +1,7 @@
 import { useId, useState } from 'preact/hooks'
-import { Alarm } from '../alarm.tsx'
+import { Alert } from '../alert.tsx'
 import { useSharedWords } from '../shared-words.ts'
-import { addressOf, curlOf, type Parameter, type Route, type Schemas } from './document.ts'
+import { buildUrl, curlCommand, type Parameter, type Route, type Schemas } from './document.ts'
 
 /** Asks in the name of who is logged in. Rejects when no node answers. */
 export type Send = (address: string, init: RequestInit) => Promise<Response>
@@ -13,24 +13,24 @@ interface TryProps {
   send: Send
 }
 
-interface Answer {
+interface TryResponse {
   status: number
   text: string
 }
 
 /** Fills in a route, sends it, and shows what came back. */
-export function Try({ route, schemas, base, send }: TryProps) {
+export function TryRequest({ route, schemas, base, send }: TryProps) {
   const say = useSharedWords()
   const bodyId = useId()
   const [filled, setFilled] = useState<Readonly<Record<string, string>>>({})
   const [body, setBody] = useState(() => (route.body ? JSON.stringify(schemas.example(route.body), null, 2) : null))
-  const [answer, setAnswer] = useState<Answer | null>(null)
+  const [answer, setAnswer] = useState<TryResponse | null>(null)
   const [problem, setProblem] = useState<string | null>(null)
   const [isAsking, setAsking] = useState(false)
-  const address = addressOf(route, filled)
+  const address = buildUrl(route, filled)
   const go = async () => {
     setProblem(null)
-    const fault = body === null ? null : faultOf(body)
+    const fault = body === null ? null : jsonError(body)
     if (fault) return setProblem(say('api.bad_json', { why: fault }))
     setAsking(true)
     const headers: Record<string, string> = body === null ? {} : { 'Content-Type': 'application/json' }
@@ -75,7 +75,7 @@ export function Try({ route, schemas, base, send }: TryProps) {
           />
         </div>
       )}
-      <Alarm text={problem} />
+      <Alert text={problem} />
       {route.takesFile ? (
         <p lang={say.language}>{say('api.file')}</p>
       ) : (
@@ -96,7 +96,7 @@ export function Try({ route, schemas, base, send }: TryProps) {
         )}
       </output>
       <h3 lang={say.language}>{say('api.command')}</h3>
-      <pre class="api-command">{curlOf(route.method, base + address, body)}</pre>
+      <pre class="api-command">{curlCommand(route.method, base + address, body)}</pre>
     </form>
   )
 }
@@ -131,7 +131,7 @@ function Input({ parameter: { name, required = false, schema }, about, value, on
   )
 }
 
-function faultOf(json: string): string | null {
+function jsonError(json: string): string | null {
   try {
     JSON.parse(json)
     return null

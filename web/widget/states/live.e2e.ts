@@ -23,7 +23,7 @@ const tells = (page: Page, told: (session: string) => ServerFrame) =>
     frame => {
       const [session] = window.cluster.sessions.keys()
       const own = JSON.parse(frame.replace(/SESSION/g, session ?? ''))
-      for (const socket of window.cluster.sockets) socket.tell(own)
+      for (const socket of window.cluster.sockets) socket.push(own)
     },
     JSON.stringify(told('SESSION')),
   )

@@ -6,7 +6,7 @@ import { Observable } from '../../protocol/observable.ts'
 import type { ChatState, MessageItem } from '../../protocol/state.ts'
 import { message } from './fixtures.ts'
 
-class Held<State extends object> extends Observable<State> {
+class PreviewStore<State extends object> extends Observable<State> {
   state: State
   constructor(state: State) {
     super()
@@ -18,16 +18,16 @@ class Held<State extends object> extends Observable<State> {
   }
 }
 
-export class PreviewHost extends Held<HostState> implements HostActions {
+export class PreviewHost extends PreviewStore<HostState> implements HostActions {
   close = () => this.set({ view: 'closed' })
   open = () => this.set({ view: 'open' })
-  nameBubble = () => {}
+  setBubbleLabels = () => {}
   showCard = (height: number | null) => {
     if (this.state.view !== 'open') this.set({ view: height === null ? 'closed' : 'card' })
   }
 }
 
-export class PreviewChat extends Held<ChatState> implements ChatActions {
+export class PreviewChat extends PreviewStore<ChatState> implements ChatActions {
   private change(seq: number, part: (item: MessageItem) => Partial<MessageItem>) {
     this.set({
       items: this.state.items.map(item =>

@@ -1,0 +1,40 @@
+import { Alert } from '../../ui/alert.tsx'
+import type { Problem } from '../site/problem.ts'
+import { useWords } from '../words.ts'
+
+/** What went wrong, what to do next, and what the node said of it. */
+export function ErrorMessage({ problem, onNewer }: { problem: Problem | null; onNewer?: () => void }) {
+  const say = useWords()
+  return (
+    <Alert text={problem && say(problem.text)} detail={problem?.detail}>
+      {problem?.status === 412 && onNewer && (
+        <button type="button" class="btn small" onClick={onNewer}>
+          {say('bad.newer')}
+        </button>
+      )}
+    </Alert>
+  )
+}
+
+/** The whole page could not be loaded. */
+export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () => void }) {
+  const say = useWords()
+  return (
+    <main class="not-yours">
+      <ErrorMessage problem={problem} />
+      <button type="button" class="btn main" onClick={onRetry}>
+        {say('again')}
+      </button>
+    </main>
+  )
+}
+
+/** Beside what was changed: it is being saved, or it is saved. */
+export function SaveIndicator({ state }: { state: 'idle' | 'busy' | 'done' }) {
+  const say = useWords()
+  return (
+    <span class="quiet saved-mark" role="status">
+      {state !== 'idle' && say(state === 'busy' ? 'do.saving' : 'do.saved')}
+    </span>
+  )
+}

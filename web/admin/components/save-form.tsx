@@ -1,0 +1,29 @@
+import type { ComponentChildren } from 'preact'
+import type { useDraft } from '../site/use-draft.ts'
+import { useWords } from '../words.ts'
+import { ErrorMessage, SaveIndicator } from './feedback.tsx'
+
+type Draft = Pick<ReturnType<typeof useDraft>, 'isChanged' | 'problem' | 'state' | 'save'>
+
+/** A form on the page, with its button and how saving went. */
+export function SaveForm({ draft, children }: { draft: Draft; children: ComponentChildren }) {
+  const say = useWords()
+  return (
+    <form
+      class="plain-form"
+      onSubmit={event => {
+        event.preventDefault()
+        void draft.save()
+      }}
+    >
+      {children}
+      <ErrorMessage problem={draft.problem} />
+      <p class="save-row">
+        <button type="submit" class="btn main" aria-disabled={!draft.isChanged || draft.state === 'busy'}>
+          {say('do.save')}
+        </button>
+        <SaveIndicator state={draft.state} />
+      </p>
+    </form>
+  )
+}

@@ -1,0 +1,61 @@
+import type { SiteResponse } from '../../api/schemas.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { AsyncContent, EmptyState } from '../components/section.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { pathOf } from './webhooks.tsx'
+
+/** What a webhook was not told, and why; each can be delivered after all. */
+export function DeadLetters({ name, onClose }: { name: string; onClose: () => void }) {
+  const say = useWords()
+  const site = useSite()
+  const path = `${pathOf(name)}/dead`
+  const known = useResource<SiteResponse<'DeadLetters'>>(path)
+  const { act, problem } = useAction()
+  const changes = [path, pathOf(name)]
+  const replay = (letter?: string) =>
+    act(() => site.write('POST', `${pathOf(name)}/replay`, letter ? { letter } : {}, { changes }))
+  const drop = (letter: string) => act(() => site.write('DELETE', `${path}/${letter}`, undefined, { changes }))
+  return (
+    <Sheet title={say('hook.dead_title', { name })} isWide onClose={onClose}>
+      <ErrorMessage problem={problem} />
+      <AsyncContent path={path} known={known}>
+        {({ letters }) =>
+          letters.length === 0 ? (
+            <EmptyState title={say('hook.none_dead')} />
+          ) : (
+            <>
+              <button type="button" class="btn start-btn" onClick={() => void replay()}>
+                {say('hook.replay_all')}
+              </button>
+              <ul class="rows">
+                {letters.map(({ letter, why, at_ms, replays }) => (
+                  <li key={letter}>
+                    <div>
+                      <b>{letter}</b> <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+                      <span class="cut" lang="en">
+                        {replays ? say('hook.replays') : why}
+                      </span>
+                    </div>
+                    {!replays && (
+                      <span class="acts">
+                        <button type="button" class="btn small" onClick={() => void replay(letter)}>
+                          {say('hook.replay')}
+                        </button>
+                        <button type="button" class="btn bare small" onClick={() => void drop(letter)}>
+                          {say('do.remove')}
+                        </button>
+                      </span>
+                    )}
+                  </li>
+                ))}
+              </ul>
+            </>
+          )
+        }
+      </AsyncContent>
+    </Sheet>
+  )
+}

@@ -1,0 +1,44 @@
+import type { SiteResponse } from '../../api/schemas.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { AsyncContent, EmptyState } from '../components/section.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useResource } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { pathOf } from './webhooks.tsx'
+
+/** What was sent to a webhook lately, and how it was answered. */
+export function DeliveryLog({ name, onClose }: { name: string; onClose: () => void }) {
+  const say = useWords()
+  const path = `${pathOf(name)}/deliveries`
+  const known = useResource<SiteResponse<'Deliveries'>>(path)
+  return (
+    <Sheet title={say('hook.log_title', { name })} isWide onClose={onClose}>
+      <AsyncContent path={path} known={known}>
+        {({ deliveries }) =>
+          deliveries.length === 0 ? (
+            <EmptyState title={say('hook.none_sent')} />
+          ) : (
+            <ul class="rows">
+              {deliveries.map(({ event, kind, at_ms, took_ms, why }) => (
+                <li key={`${event} ${at_ms}`}>
+                  <div>
+                    <b>{kind}</b> {why !== null && <span class="tag danger">{say('hook.failed')}</span>}{' '}
+                    <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+                    {why === null ? (
+                      <span class="cut">{say('hook.took', { n: took_ms })}</span>
+                    ) : (
+                      <span class="cut" lang="en">
+                        {why}
+                      </span>
+                    )}
+                    <code class="cut">{event}</code>
+                  </div>
+                </li>
+              ))}
+            </ul>
+          )
+        }
+      </AsyncContent>
+    </Sheet>
+  )
+}

@@ -1,0 +1,135 @@
+import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { Code } from '../components/code.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SegmentedControl, Switch, TextField } from '../components/form.tsx'
+import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { PAGE_CODE, SERVERS, type Server, serverCode } from './identity-code.ts'
+import { Secret } from './secret.tsx'
+
+type Settings = SiteResponse<'SettingsView', 'identity' | 'identity_keys' | 'keep_logins_of_removed_keys'>
+
+/** Two, so that one takes the other's place without a gap. */
+const KEYS_MAX = 2
+const TITLES: Record<Server, string> = { node: 'Node.js', python: 'Python', php: 'PHP' }
+
+/** Keys with which a site's own server says who its visitors are. */
+export function Identity() {
+  const say = useWords()
+  const site = useSite()
+  const known = useResource<Settings>('settings')
+  const [opened, open] = useState<'new' | { secret: string } | null>(null)
+  const [server, setServer] = useState<Server>('node')
+  const { act, problem } = useAction()
+  const set = (part: Partial<Settings>) => void act(() => site.write('PUT', 'settings', part))
+  const remove = async (name: string) => {
+    const question = { title: say('ask.remove', { name }), text: say('id.remove_why') }
+    if (await site.confirm({ ...question, go: say('do.remove'), stay: say('cancel') }))
+      await act(() => site.write('DELETE', `identity-keys/${name}`, undefined, { changes: ['settings'] }))
+  }
+  return (
+    <AsyncContent path="settings" known={known}>
+      {settings => {
+        const keys = settings.identity_keys
+        return (
+          <>
+            <SectionTitle of={say('tab.identity')}>
+              {keys.length < KEYS_MAX && (
+                <button type="button" class="btn main small" onClick={() => open('new')}>
+                  <Icon path={plus} size={14} />
+                  {say('key.one')}
+                </button>
+              )}
+            </SectionTitle>
+            <p class="about">{say('id.about')}</p>
+            <ErrorMessage problem={problem} />
+            {keys.length === 0 && <EmptyState title={say('id.none')} text={say('id.none_why')} />}
+            <ul class="rows">
+              {keys.map(name => (
+                <li key={name}>
+                  <div>
+                    <b>{name}</b>
+                  </div>
+                  <button
+                    type="button"
+                    class="btn small"
+                    aria-label={say('do.remove_one', { name })}
+                    onClick={() => void remove(name)}
+                  >
+                    {say('do.remove')}
+                  </button>
+                </li>
+              ))}
+            </ul>
+            <Switch
+              label={say('id.required')}
+              hint={say('id.required_why')}
+              isOn={settings.identity === 'required'}
+              onSwitch={isOn => set({ identity: isOn ? 'required' : 'optional' })}
+            />
+            <Switch
+              label={say('id.keep')}
+              isOn={settings.keep_logins_of_removed_keys}
+              onSwitch={isOn => set({ keep_logins_of_removed_keys: isOn })}
+            />
+            <SectionTitle of={say('id.server')} level={2}>
+              <SegmentedControl
+                label={say('id.server')}
+                value={server}
+                options={SERVERS.map(each => [each, TITLES[each]] as const)}
+                onPick={setServer}
+              />
+            </SectionTitle>
+            <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={say('id.server')} />
+            <SectionTitle of={say('id.page')} level={2} />
+            <Code text={PAGE_CODE} label={say('id.page')} />
+            {opened === 'new' && <NewKey taken={keys} onClose={() => open(null)} onKey={secret => open({ secret })} />}
+            {opened && opened !== 'new' && (
+              <Secret title="id.made" about="id.made_why" secret={opened.secret} onClose={() => open(null)} />
+            )}
+          </>
+        )
+      }}
+    </AsyncContent>
+  )
+}
+
+interface NewKeyProps {
+  /** Drawing a key under the same name would put it in the other's place. */
+  taken: readonly string[]
+  onClose: () => void
+  onKey: (secret: string) => void
+}
+
+function NewKey({ taken, onClose, onKey }: NewKeyProps) {
+  const say = useWords()
+  const site = useSite()
+  const [name, setName] = useState(taken.length ? `key-${new Date().getFullYear()}` : 'main')
+  const isTaken = taken.includes(name)
+  const save = async () => {
+    const path = `identity-keys/${name}`
+    const { secret } = await site.write<SiteResponse<'MadeIdentityKey'>>('PUT', path, undefined, {
+      changes: ['settings'],
+    })
+    setTimeout(() => onKey(secret))
+  }
+  return (
+    <Sheet title={say('id.new')} go={say('do.create')} onClose={onClose} save={save}>
+      <TextField
+        label={say('say.name')}
+        hint={say('say.plain_name')}
+        fault={isTaken ? say('say.taken') : undefined}
+        required
+        maxLength={64}
+        pattern="[A-Za-z0-9._\-]+"
+        value={name}
+        onText={setName}
+      />
+    </Sheet>
+  )
+}

@@ -1,0 +1,194 @@
+import { useState } from 'preact/hooks'
+import type { Override, SiteResponse } from '../../api/schemas.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SelectField, Switch, TextField } from '../components/form.tsx'
+import { SaveForm } from '../components/save-form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { useDraft } from '../site/use-draft.ts'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+
+type MailSettings = SiteResponse<'MailView'>
+
+/** The schema has plain strings for `kind` and `state`. */
+type Queued = Override<
+  SiteResponse<'Queued'>,
+  { kind: 'missed' | 'form' | 'transcript'; state: 'gathers' | 'waits' | 'dead' }
+>
+
+const MINUTE = 60
+const PATH = 'mail'
+const QUEUE = 'mail/queue'
+
+/** Which e-mails a site writes, a test, and those that wait or could not be delivered. */
+export function Mail() {
+  const say = useWords()
+  const known = useResource<MailSettings>(PATH)
+  return (
+    <>
+      <SectionTitle of={say('nav.mail')} />
+      <p class="about">{say('mail.about')}</p>
+      <AsyncContent path={PATH} known={known}>
+        {settings => <Settings settings={settings} tag={known.tag} />}
+      </AsyncContent>
+      <Test />
+      <Queue />
+    </>
+  )
+}
+
+function Settings({ settings, tag }: { settings: MailSettings; tag: string | null }) {
+  const say = useWords()
+  const site = useSite()
+  const draft = useDraft(settings, ({ can_send, ...body }) => site.write('PUT', PATH, body, { tag, changes: [PATH] }))
+  const { value, change } = draft
+  return (
+    <SaveForm draft={draft}>
+      {!settings.can_send && <p class="strip warn">{say('mail.no_server')}</p>}
+      <Switch
+        label={say('mail.on')}
+        isOn={value.on}
+        onSwitch={on => change({ on, ...(!value.base_url && { base_url: site.api.nodes[0] ?? '' }) })}
+      />
+      <TextField
+        label={say('mail.base_url')}
+        hint={say('mail.base_url_why')}
+        type="url"
+        placeholder="https://chat.example.com"
+        value={value.base_url}
+        onText={base_url => change({ base_url })}
+      />
+      <div class="two">
+        <TextField
+          label={say('mail.sender')}
+          hint={say('mail.sender_why')}
+          maxLength={120}
+          value={value.sender}
+          onText={sender => change({ sender })}
+        />
+        <SelectField
+          label={say('look.language')}
+          value={value.language}
+          options={[
+            ['en', 'English'],
+            ['zh', '中文'],
+          ]}
+          onPick={language => change({ language })}
+        />
+      </div>
+      <TextField
+        label={say('mail.missed')}
+        hint={say('mail.missed_why')}
+        type="number"
+        min={0}
+        max={10080}
+        value={String(Math.round(value.missed_after_s / MINUTE))}
+        onText={minutes => change({ missed_after_s: Number(minutes) * MINUTE })}
+      />
+      <TextField
+        label={say('mail.forms_to')}
+        hint={say('mail.forms_to_why')}
+        type="email"
+        value={value.forms_to}
+        onText={forms_to => change({ forms_to })}
+      />
+    </SaveForm>
+  )
+}
+
+function Test() {
+  const say = useWords()
+  const site = useSite()
+  const [to, setTo] = useState('')
+  const [told, setTold] = useState<{ sent: boolean; why?: string | null } | null>(null)
+  const { act, problem, state } = useAction()
+  const send = () => {
+    setTold(null)
+    return act(async () => setTold(await site.write('POST', 'mail/test', { to }, { changes: [] })))
+  }
+  return (
+    <>
+      <SectionTitle of={say('mail.test')} level={2} />
+      <form
+        class="plain-form"
+        onSubmit={event => {
+          event.preventDefault()
+          void send()
+        }}
+      >
+        <TextField label={say('mail.test_to')} type="email" required value={to} onText={setTo} />
+        <ErrorMessage problem={problem} />
+        <p class="save-row">
+          <button type="submit" class="btn" aria-disabled={state === 'busy'}>
+            {say('write.send')}
+          </button>
+          <span role="status" class={told && !told.sent ? 'hint bad' : 'hint'}>
+            {told && (told.sent ? say('mail.sent') : `${say('mail.not_sent')} ${told.why ?? ''}`)}
+          </span>
+        </p>
+      </form>
+    </>
+  )
+}
+
+function Queue() {
+  const say = useWords()
+  const site = useSite()
+  const known = useResource<Override<SiteResponse<'Queue'>, { emails: readonly Queued[] }>>(QUEUE)
+  const { act, problem } = useAction()
+  const pathOf = ({ session, number }: Queued) => `${QUEUE}/${session}/${number}`
+  const changes = [QUEUE]
+  return (
+    <>
+      <SectionTitle of={say('mail.queue')} level={2} />
+      <ErrorMessage problem={problem} />
+      <AsyncContent path={QUEUE} known={known}>
+        {({ emails }) => (
+          <>
+            {emails.length === 0 && <p class="quiet">{say('mail.queue_empty')}</p>}
+            <ul class="rows">
+              {emails.map(email => (
+                <li key={pathOf(email)}>
+                  <div>
+                    <b>{say(`mail.kind_${email.kind}`)}</b>{' '}
+                    {email.state === 'dead' ? (
+                      <span class="tag danger">{say('mail.dead')}</span>
+                    ) : (
+                      <span class="quiet">
+                        {say('mail.due', { time: timeFormats(say.locale).clock(email.due_ms) })}
+                      </span>
+                    )}
+                    <span class="cut" lang="en">
+                      {email.why}
+                    </span>
+                  </div>
+                  {email.state === 'dead' && (
+                    <span class="acts">
+                      <button
+                        type="button"
+                        class="btn small"
+                        onClick={() =>
+                          void act(() => site.write('POST', `${pathOf(email)}/retry`, undefined, { changes }))
+                        }
+                      >
+                        {say('again')}
+                      </button>
+                      <button
+                        type="button"
+                        class="btn bare small"
+                        onClick={() => void act(() => site.write('DELETE', pathOf(email), undefined, { changes }))}
+                      >
+                        {say('do.remove')}
+                      </button>
+                    </span>
+                  )}
+                </li>
+              ))}
+            </ul>
+          </>
+        )}
+      </AsyncContent>
+    </>
+  )
+}

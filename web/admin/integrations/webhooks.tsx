@@ -1,0 +1,183 @@
+import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
+import { EditableList } from '../components/editable-list.tsx'
+import { CheckboxGroup, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { DeadLetters } from './dead-letters.tsx'
+import { DeliveryLog } from './delivery-log.tsx'
+import { Secret } from './secret.tsx'
+
+export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'give_up_s' | 'on'>
+
+type WebhookStatus = SiteResponse<'WebhookStanding'>
+
+const KINDS: Webhook['kinds'] = [
+  'message',
+  'assigned',
+  'closed',
+  'queued',
+  'note',
+  'edited',
+  'recalled',
+  'reaction',
+  'label',
+  'snoozed',
+  'reopened',
+  'rated',
+  'attribute',
+  'prompt',
+  'invited',
+  'declined',
+  'gone',
+  'erased',
+  'hidden',
+]
+const HOUR = 3600
+export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`
+
+type OpenSheet = { sheet: 'dead' | 'log'; name: string } | { sheet: 'secret'; secret: string }
+
+/** Systems that hear of what happens, and what could not be delivered to them. */
+export function Webhooks() {
+  const [opened, open] = useState<OpenSheet | null>(null)
+  return (
+    <>
+      <EditableList<SiteResponse<'Webhooks'>, Webhook>
+        title="tab.webhooks"
+        about="hook.about"
+        one="hook.one"
+        path="webhooks"
+        rows={({ webhooks }) => webhooks}
+        nameOf={({ name }) => name}
+        textOf={({ url }) => url}
+        pathOf={({ name }) => pathOf(name)}
+        removing="hook.remove_why"
+        draw={hook => <WebhookRow hook={hook} onOpen={sheet => open({ sheet, name: hook.name })} />}
+        edit={(row, onClose, others) => (
+          <WebhookSheet
+            hook={row}
+            others={others}
+            onClose={onClose}
+            onSecret={secret => open({ sheet: 'secret', secret })}
+          />
+        )}
+      />
+      {opened?.sheet === 'dead' && <DeadLetters name={opened.name} onClose={() => open(null)} />}
+      {opened?.sheet === 'log' && <DeliveryLog name={opened.name} onClose={() => open(null)} />}
+      {opened?.sheet === 'secret' && (
+        <Secret title="hook.secret" about="hook.secret_why" secret={opened.secret} onClose={() => open(null)} />
+      )}
+    </>
+  )
+}
+
+function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 'log') => void }) {
+  const say = useWords()
+  const standing = useResource<WebhookStatus>(pathOf(hook.name)).value
+  const why = standing?.lags[0]?.why
+  return (
+    <>
+      <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{say('hook.paused')}</span>}{' '}
+      {standing !== null && standing.dead > 0 && (
+        <button type="button" class="tag danger" onClick={() => onOpen('dead')}>
+          {say('hook.dead', { n: standing.dead })}
+        </button>
+      )}
+      <span class="cut">{hook.url}</span>
+      <button type="button" class="btn bare small" onClick={() => onOpen('log')}>
+        {say('hook.log')}
+      </button>
+      {standing !== null && standing.behind > 0 && (
+        <span class="quiet">
+          {say('hook.behind', { n: standing.behind })}
+          {why && ` · ${why}`}
+        </span>
+      )}
+    </>
+  )
+}
+
+interface SheetProps {
+  hook: Webhook | null
+  others: readonly Webhook[]
+  onClose: () => void
+  onSecret: (secret: string) => void
+}
+
+function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
+  const say = useWords()
+  const site = useSite()
+  const [before] = useState<Webhook>(() => hook ?? { name: '', url: '', kinds: [], give_up_s: 24 * HOUR, on: true })
+  const [draft, setDraft] = useState(before)
+  const change = (part: Partial<Webhook>) => setDraft({ ...draft, ...part })
+  const path = pathOf(draft.name.trim())
+  const changes = ['webhooks', path]
+  const save = async () => {
+    const { url, kinds, give_up_s, on } = draft
+    const body = { url: url.trim(), kinds, give_up_s, on }
+    const { secret } = await site.write<SiteResponse<'MadeWebhook'>>('PUT', path, body, { changes })
+    // Behind the sheet's own closing.
+    if (secret) setTimeout(() => onSecret(secret))
+  }
+  const renew = async () => {
+    const question = {
+      title: say('hook.renew'),
+      text: say('hook.renew_why'),
+      go: say('hook.renew'),
+      stay: say('cancel'),
+    }
+    if (!(await site.confirm(question))) return
+    const { secret } = await site.write<SiteResponse<'WebhookSecret'>>('POST', `${path}/secret`, undefined, { changes })
+    onClose()
+    onSecret(secret)
+  }
+  return (
+    <Sheet title={hook?.name ?? say('hook.one')} isWide onClose={onClose} save={save} isChanged={draft !== before}>
+      <div class="two">
+        <TextField
+          label={say('say.name')}
+          hint={say('say.plain_name')}
+          fault={others.some(({ name }) => name === draft.name.trim()) ? say('say.taken') : undefined}
+          required
+          maxLength={64}
+          pattern="[A-Za-z0-9._\-]+"
+          disabled={hook !== null}
+          value={draft.name}
+          onText={name => change({ name })}
+        />
+        <TextField
+          label={say('hook.give_up')}
+          type="number"
+          min={1}
+          max={168}
+          value={String(Math.max(1, Math.round(draft.give_up_s / HOUR)))}
+          onText={hours => change({ give_up_s: Number(hours) * HOUR })}
+        />
+      </div>
+      <TextField
+        label={say('hook.url')}
+        hint={say('hook.url_why')}
+        type="url"
+        required
+        placeholder="https://"
+        value={draft.url}
+        onText={url => change({ url })}
+      />
+      <CheckboxGroup
+        label={say('hook.kinds')}
+        hint={say('hook.kinds_why')}
+        options={KINDS.map(kind => [kind, kind] as const)}
+        chosen={draft.kinds}
+        onChange={kinds => change({ kinds: kinds as Webhook['kinds'] })}
+      />
+      <Switch label={say('hook.on')} hint={say('hook.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
+      {hook && (
+        <button type="button" class="btn bare start" onClick={() => void renew()}>
+          {say('hook.renew')}
+        </button>
+      )}
+    </Sheet>
+  )
+}

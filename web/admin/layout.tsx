@@ -1,0 +1,123 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { down } from '../ui/action-icons.ts'
+import { logout, menu, theme } from '../ui/console-icons.ts'
+import { Icon } from '../ui/icon.tsx'
+import { close, desk } from '../ui/icons.ts'
+import { MenuItem, MenuRoot } from '../ui/menu.tsx'
+import { currentTheme, toggleTheme } from '../ui/theme.ts'
+import { ConfirmDialog } from './components/confirm-dialog.tsx'
+import { external } from './icons.ts'
+import { Onboarding } from './onboarding.tsx'
+import { type Page, pages, sections } from './sections.ts'
+import { SettingSearch } from './setting-search.tsx'
+import { useSite } from './site/use-site.ts'
+import { useHashRoute } from './use-hash-route.ts'
+import { useWords } from './words.ts'
+
+/** Where one can go, and the section that is open. */
+export function Layout() {
+  const say = useWords()
+  const shown = useHashRoute()
+  const [hasMenu, setMenu] = useState(false)
+  const main = useRef<HTMLElement>(null)
+  const section = sections.find(({ id }) => id === shown) ?? sections[0]
+  const page = pages.find(each => each.sections.some(({ id }) => id === shown)) ?? pages[0]
+  useEffect(() => {
+    setMenu(false)
+    main.current?.scrollTo(0, 0)
+  }, [shown])
+  useEffect(() => {
+    const leave = (event: KeyboardEvent) => event.key === 'Escape' && setMenu(false)
+    addEventListener('keydown', leave)
+    return () => removeEventListener('keydown', leave)
+  }, [])
+  return (
+    <div class={`admin ${hasMenu ? 'has-menu' : ''}`}>
+      <header class="top">
+        <button
+          type="button"
+          class="ib"
+          aria-label={say(hasMenu ? 'close' : 'adm.menu')}
+          aria-expanded={hasMenu}
+          onClick={() => setMenu(!hasMenu)}
+        >
+          <Icon path={hasMenu ? close : menu} />
+        </button>
+        <span class="cut">{say(page.name)}</span>
+      </header>
+      <Navigation page={page} />
+      <main class="pane" ref={main} aria-label={say(page.name)}>
+        <Onboarding section={shown} />
+        {page.sections.length > 1 && (
+          <nav class="seg tabs-of-page" aria-label={say(page.name)}>
+            {page.sections.map(({ id, name }) => (
+              <a
+                key={id}
+                href={`#${id}`}
+                class={id === shown ? 'on' : ''}
+                aria-current={id === shown ? 'page' : undefined}
+              >
+                {say(name)}
+              </a>
+            ))}
+          </nav>
+        )}
+        {section && <section.View key={section.id} />}
+      </main>
+      <ConfirmDialog />
+    </div>
+  )
+}
+
+function Navigation({ page }: { page: Page }) {
+  const say = useWords()
+  const site = useSite()
+  return (
+    <nav class="side" aria-label={say('adm.title')}>
+      <MenuRoot
+        buttonClass="self"
+        label={site.account.site}
+        button={
+          <>
+            <span class="av c1 s24">
+              <Icon path={desk} size={14} />
+            </span>
+            <span class="cut" dir="auto">
+              {site.account.site}
+            </span>
+            <Icon path={down} size={14} />
+          </>
+        }
+      >
+        {() => (
+          <>
+            <MenuItem icon={theme} onPick={toggleTheme}>
+              {say(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
+            </MenuItem>
+            <MenuItem icon={logout} onPick={() => void site.logout()}>
+              {say('in.out')}
+            </MenuItem>
+          </>
+        )}
+      </MenuRoot>
+      <SettingSearch />
+      <h2>{say('adm.site')}</h2>
+      {pages.map(each => (
+        <a
+          key={each.name}
+          href={`#${each.sections[0].id}`}
+          class={`nav ${each === page ? 'on' : ''}`}
+          aria-current={each === page ? 'page' : undefined}
+        >
+          <Icon path={each.icon} size={16} />
+          <span class="cut">{say(each.name)}</span>
+        </a>
+      ))}
+      <span class="gap" />
+      <a class="nav" href="../console/">
+        <Icon path={external} size={16} />
+        <span class="cut">{say('adm.console')}</span>
+      </a>
+    </nav>
+  )
+}

@@ -1,0 +1,14 @@
+import type { Agent, Appearance, Team } from '../../protocol/state.ts'
+
+/** What the page of the preview is told to show. */
+export interface PreviewOptions {
+  kind: 'preview'
+  screen: 'home' | 'talk' | 'closed'
+  theme: 'light' | 'dark'
+  locale: string
+  appearance: Appearance
+  teams: readonly Team[]
+  agents: readonly Agent[]
+  /** What the visitor and the agent say in the conversation. */
+  said: readonly [string, string]
+}

@@ -1,0 +1,125 @@
+import { useEffect, useState } from 'preact/hooks'
+import { search } from '../ui/console-icons.ts'
+import { matchesQuery } from '../ui/find-text.ts'
+import { Icon } from '../ui/icon.tsx'
+import { KeyboardHints } from '../ui/keyboard-hints.tsx'
+import { keysOf } from '../ui/keys.ts'
+import { type Group, type Option, Picker } from '../ui/picker.tsx'
+import { pages } from './sections.ts'
+import { settingsIn } from './settings-index.ts'
+import { useWords } from './words.ts'
+
+/** A section's code and figures may have to come first. */
+const SHOWN_WITHIN_MS = 3000
+const SETTINGS_MAX = 12
+
+/** The way to every section and setting by its name. */
+export function SettingSearch() {
+  const say = useWords()
+  const [isOpen, setOpen] = useState(false)
+  useEffect(() => {
+    const open = (event: KeyboardEvent) => {
+      if (!(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== 'k') return
+      event.preventDefault()
+      if (!document.querySelector('dialog[open]')) setOpen(true)
+    }
+    addEventListener('keydown', open)
+    return () => removeEventListener('keydown', open)
+  }, [])
+  return (
+    <>
+      <button type="button" class="find" onClick={() => setOpen(true)}>
+        <Icon path={search} size={16} />
+        <span>{say('adm.find')}</span>
+        <kbd>{keysOf('ctrl k').join(' ')}</kbd>
+      </button>
+      {isOpen && <SearchDialog onClose={() => setOpen(false)} />}
+    </>
+  )
+}
+
+function SearchDialog({ onClose }: { onClose: () => void }) {
+  const say = useWords()
+  const [query, setQuery] = useState('')
+  const places: Option[] = pages.flatMap(page =>
+    page.sections.map(({ id, name }) => ({
+      key: id,
+      text: say(name),
+      icon: page.icon,
+      hint: name === page.name ? undefined : say(page.name),
+      pick: () => navigate(id),
+    })),
+  )
+  const settings: Option[] = pages.flatMap(page =>
+    page.sections.flatMap(({ id, name }) =>
+      (settingsIn[id] ?? []).map(setting => {
+        const [label, shown] = typeof setting === 'string' ? [setting, setting] : setting
+        return {
+          key: `${id} ${label}`,
+          text: say(label),
+          icon: page.icon,
+          hint: say(name),
+          pick: () => {
+            navigate(id)
+            revealSetting(say(shown))
+          },
+        }
+      }),
+    ),
+  )
+  const fitting = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
+  const groups: Group[] = [
+    { title: say('adm.sections'), options: fitting(places) },
+    { title: say('adm.settings'), options: query.trim() ? fitting(settings).slice(0, SETTINGS_MAX) : [] },
+  ]
+  const pick = (option: Option) => {
+    onClose()
+    // The closing dialog gives the focus back first.
+    setTimeout(option.pick)
+  }
+  return (
+    <Picker
+      label={say('adm.find')}
+      icon={search}
+      groups={groups}
+      query={query}
+      onQuery={setQuery}
+      onPick={pick}
+      onClose={onClose}
+    >
+      <KeyboardHints />
+    </Picker>
+  )
+}
+
+function navigate(section: string) {
+  location.hash = section
+}
+
+/** Scrolls to what has this label, once it is there, and gives it the focus. */
+function revealSetting(label: string) {
+  const deadline = Date.now() + SHOWN_WITHIN_MS
+  const look = () => {
+    const found = findByLabel(label)
+    if (!found) {
+      if (Date.now() < deadline) requestAnimationFrame(look)
+      return
+    }
+    found.scrollIntoView({ block: 'center' })
+    const field = found instanceof HTMLLabelElement ? found.control : null
+    const nearby = found
+      .closest('.opt, fieldset, .field')
+      ?.querySelector<HTMLElement>('input, button, select, textarea')
+    ;(field ?? nearby ?? found).focus()
+  }
+  look()
+}
+
+/** What has this text in the open section, without the hint that may follow it. */
+function findByLabel(text: string): HTMLElement | null {
+  const texts = document.createTreeWalker(document.querySelector('main') ?? document.body, NodeFilter.SHOW_TEXT)
+  while (texts.nextNode()) {
+    if (texts.currentNode.textContent?.trim() === text) return texts.currentNode.parentElement
+  }
+  return null
+}

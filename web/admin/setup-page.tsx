@@ -1,0 +1,52 @@
+import { type Account, createFirstSite } from '../api/account.ts'
+import { passwordProblem } from '../api/password-problem.ts'
+import { LoginForm } from '../ui/login-form.tsx'
+import { toProblem } from './site/problem.ts'
+import { useWords } from './words.ts'
+
+interface Props {
+  nodes: readonly string[]
+  link: string
+  onLogin: (account: Account) => void
+}
+
+/** What begins the address behind the link that the first start of a cluster prints. */
+const LINK = /^#start=(.+)$/
+/** The link by which this page was opened, if it was. */
+export const setupLinkFromUrl = () => LINK.exec(location.hash)?.[1] ?? null
+
+/** The setup page of a new cluster: it creates the first site and its owner. */
+export function SetupPage({ nodes, link, onLogin }: Props) {
+  const say = useWords()
+  return (
+    <LoginForm
+      title={say('start.title')}
+      fields={[
+        {
+          name: 'site',
+          label: say('start.site'),
+          autocomplete: 'organization',
+          hint: say('start.site_why'),
+          value: 'demo',
+        },
+        { name: 'name', label: say('in.name'), autocomplete: 'username', hint: say('start.name_why') },
+        { name: 'password', label: say('in.password'), autocomplete: 'new-password', hint: say('new.why') },
+      ]}
+      submitLabel={say('start.go')}
+      onSubmit={({ site = '', name = '', password = '' }) =>
+        createFirstSite(nodes, { link, site, name, password }).then(onLogin)
+      }
+      explain={async error => {
+        const weakness = await passwordProblem(error)
+        if (weakness) return { text: say(weakness), fields: ['password'] }
+        const { detail, text } = await toProblem(error)
+        // The server names the invalid field first.
+        const field = /^(site|name):/.exec(detail)?.[1]
+        if (field) return { text: say('start.bad_name'), fields: [field] }
+        return { text: detail || say(text) }
+      }}
+    >
+      <p class="quiet">{say('start.why')}</p>
+    </LoginForm>
+  )
+}

@@ -1,0 +1,50 @@
+import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { Modal } from '../../ui/modal.tsx'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { useCluster, useClusterSession, useHasRole } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+
+/** Creates the command with which a new machine joins. */
+export function AddNode() {
+  const say = useWords()
+  const { view } = useCluster()
+  const { watch } = useClusterSession()
+  const [token, setToken] = useState<string | null>(null)
+  const [problem, setProblem] = useState<unknown>(null)
+  if (!useHasRole('admin') || !view) return null
+  const create = () => {
+    setProblem(null)
+    watch.operators
+      .request<AdminResponse<'JoinToken'>>('join-tokens', { method: 'POST' })
+      .then(made => setToken(made.token), setProblem)
+  }
+  const peer = view.nodes.find(node => node.up && node.state === 'active')?.peer ?? ''
+  const close = () => setToken(null)
+  return (
+    <>
+      <button type="button" class="btn" onClick={create}>
+        <Icon path={plus} size={16} />
+        {say('join.go')}
+      </button>
+      <ErrorMessage problem={problem} />
+      {token && (
+        <Modal label={say('join.go')} class="question wide" onClose={close}>
+          <h2>{say('join.go')}</h2>
+          <p>{say('join.text')}</p>
+          <code class="command">
+            everdesk start --listen HOST:8080 --peer-listen HOST:7080 --join {peer} --token {token}
+          </code>
+          <p class="hint">{say('join.secret')}</p>
+          <p class="form-do">
+            <button type="button" class="btn main" data-first onClick={close}>
+              {say('close')}
+            </button>
+          </p>
+        </Modal>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,45 @@
+import { useState } from 'preact/hooks'
+import { more } from '../../ui/action-icons.ts'
+import { pass, plus } from '../../ui/console-icons.ts'
+import { close } from '../../ui/icons.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import type { NodeView } from '../api/types.ts'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { useHasRole } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+import { afterMenuCloses } from './after-menu.ts'
+import { drainNode, type Planner, removeNode, returnToService } from './plans.ts'
+
+/** What can be done with a node. */
+export function NodeMenu({ node, pages }: { node: NodeView; pages: number | null }) {
+  const say = useWords()
+  const [planner, plan] = useState<{ planner: Planner } | null>(null)
+  if (!useHasRole('operator')) return null
+  const name = node.node
+  return (
+    <>
+      <MenuButton icon={more} label={say('node.menu', { node: name })} buttonClass="ib small">
+        {() => (
+          <>
+            {node.state !== 'active' && (
+              <MenuItem icon={plus} onPick={() => afterMenuCloses(() => plan({ planner: returnToService(name) }))}>
+                {say('serve.go')}
+              </MenuItem>
+            )}
+            {node.state === 'active' && node.up && (
+              <MenuItem icon={pass} onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, pages) }))}>
+                {say('drain.go', { node: name })}
+              </MenuItem>
+            )}
+            {node.state !== 'leaving' && (
+              <MenuItem icon={close} onPick={() => afterMenuCloses(() => plan({ planner: removeNode(name) }))}>
+                {say('remove.go', { node: name })}
+              </MenuItem>
+            )}
+          </>
+        )}
+      </MenuButton>
+      {planner && <PlanDialog planner={planner.planner} onClose={() => plan(null)} />}
+    </>
+  )
+}

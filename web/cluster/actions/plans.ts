@@ -1,0 +1,143 @@
+// What an act will do to the cluster, in words, and why it is refused.
+// Invariant: nothing is offered after which a shard would have no majority.
+import type { RequestOptions } from '../api/admin-client.ts'
+import type { ClusterView, NodeView, ReplicaView, ShardView } from '../api/types.ts'
+import { formatNumber, joinSentences, joinWithAnd } from '../format.ts'
+import { shardsLosingQuorum } from '../overview/quorum.ts'
+import type { ClusterTranslator } from '../words.ts'
+
+export interface Plan {
+  title: string
+  /** What will happen. */
+  text: string
+  /** Why it cannot be done now. */
+  refusal: string | null
+  /** The button that does it. */
+  go: string
+  isDanger?: boolean
+  path: string
+  asked: RequestOptions
+}
+
+/** Seen at the time when the dialog is drawn: it changes while the dialog is open. */
+export type Planner = (view: ClusterView, say: ClusterTranslator) => Plan
+
+/** A removed node must leave so many that are active. */
+const ACTIVE_MIN = 3
+/** A replica that is further behind cannot lead. */
+const LEADER_LAG_MAX = 1000
+
+const isActive = (node: NodeView) => node.up && node.state === 'active'
+
+function setState(node: string, state: 'active' | 'draining' | 'leaving') {
+  return { path: `nodes/${node}/state`, asked: { method: 'PUT', body: { state } } as const }
+}
+
+/** Why a node cannot be spared, or null. */
+function quorumBlocker(node: string, { shards, nodes }: ClusterView, say: ClusterTranslator): string | null {
+  const lost = shardsLosingQuorum(node, shards, nodes)
+  if (lost.length === 0) return null
+  const down = nodes.filter(each => !each.up && each.node !== node).map(each => each.node)
+  return joinSentences(say, [
+    down.length > 0 ? say('act.is_down', { n: down.length, nodes: joinWithAnd(say, down) }) : '',
+    lost.length === shards.length
+      ? say('act.no_shard', { node })
+      : say('act.no_majority', { n: lost.length, shards: joinWithAnd(say, lost), node }),
+  ])
+}
+
+const shardsLedBy = (node: string, view: ClusterView) => view.shards.filter(shard => shard.leader === node).length
+
+export const drainNode =
+  (node: string, pages: number | null): Planner =>
+  (view, say) => ({
+    title: say('drain.ask', { node }),
+    text: joinSentences(say, [
+      say('drain.leads', { n: shardsLedBy(node, view) }),
+      pages === null ? say('drain.clients') : say('drain.pages', { n: pages, pages: formatNumber(say, pages) }),
+      say('drain.stays'),
+    ]),
+    refusal: quorumBlocker(node, view, say),
+    go: say('drain.go', { node }),
+    ...setState(node, 'draining'),
+  })
+
+export const returnToService =
+  (node: string): Planner =>
+  (_, say) => ({
+    title: say('serve.ask', { node }),
+    text: say('serve.text'),
+    refusal: null,
+    go: say('serve.go'),
+    ...setState(node, 'active'),
+  })
+
+export const removeNode =
+  (node: string): Planner =>
+  (view, say) => {
+    const left = view.nodes.filter(each => isActive(each) && each.node !== node).length
+    const isUp = view.nodes.some(each => each.node === node && each.up)
+    const few = left < ACTIVE_MIN ? say('remove.few', { n: left }) : null
+    return {
+      title: say('remove.ask', { node }),
+      text: joinSentences(say, [say(isUp ? 'remove.text' : 'remove.lost'), say('remove.forever')]),
+      refusal: few ?? (isUp ? quorumBlocker(node, view, say) : null),
+      go: say('remove.go', { node }),
+      isDanger: true,
+      ...setState(node, 'leaving'),
+    }
+  }
+
+/** Gives the lead of a shard to another node. */
+export const transferLeader =
+  (name: string, to: string): Planner =>
+  (view, say) => {
+    const shard = view.shards.find(each => each.shard === name)
+    return {
+      title: say('lead.ask', { node: to, shard: name }),
+      text: say('lead.text'),
+      refusal: leaderBlocker(
+        shard,
+        view.nodes.find(node => node.node === to),
+        say,
+      ),
+      go: say('lead.go'),
+      path: `shards/${name}/leader`,
+      asked: { method: 'POST', body: { to } },
+    }
+  }
+
+function leaderBlocker(
+  shard: ShardView | undefined,
+  node: NodeView | undefined,
+  say: ClusterTranslator,
+): string | null {
+  const replica = shard?.replicas.find(each => each.node === node?.node)
+  if (!node?.up) return say('lead.down', { node: node?.node ?? '' })
+  if (node.state !== 'active') return say('lead.drained', { node: node.node })
+  if (!shard?.leader) return say('lead.electing')
+  if (!replica || replica.voter === false || (replica.lag ?? 0) > LEADER_LAG_MAX) {
+    return say('lead.behind', { node: node.node })
+  }
+  return null
+}
+
+/** The nodes that a replica of this shard can move to. */
+export function moveTargets(shard: ShardView, nodes: readonly NodeView[]): string[] {
+  const holders = new Set(shard.replicas.map(replica => replica.node))
+  return nodes.filter(node => isActive(node) && !holders.has(node.node)).map(node => node.node)
+}
+
+export const moveReplica =
+  (shard: ShardView, replica: ReplicaView, to: string): Planner =>
+  (view, say) => {
+    const isPossible = moveTargets(shard, view.nodes).includes(to)
+    return {
+      title: say('move.ask', { shard: shard.shard }),
+      text: say('move.text', { from: replica.node, to: to || '–' }),
+      refusal: isPossible ? null : say('move.nowhere', { shard: shard.shard }),
+      go: say('move.go'),
+      path: `replicas/${replica.replica}/move`,
+      asked: { method: 'POST', body: { to } },
+    }
+  }

@@ -1,0 +1,76 @@
+import { useState } from 'preact/hooks'
+import { down } from '../../ui/action-icons.ts'
+import { pass, star } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
+import type { ClusterView, ShardView } from '../api/types.ts'
+import { SelectField } from '../components/fields.tsx'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { useCluster, useHasRole } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+import { afterMenuCloses } from './after-menu.ts'
+import { moveReplica, moveTargets, transferLeader } from './plans.ts'
+
+/** The name of a shard, and what can be done with it. */
+export function ShardMenu({ shard }: { shard: ShardView }) {
+  const say = useWords()
+  const { view } = useCluster()
+  const [shown, show] = useState<{ leader: string } | 'move' | null>(null)
+  const name = shard.shard
+  if (!useHasRole('operator') || !view) return <>{name}</>
+  const close = () => show(null)
+  const others = shard.replicas.filter(replica => replica.node !== shard.leader && replica.voter !== false)
+  return (
+    <>
+      <MenuRoot
+        label={say('shard.menu', { shard: name })}
+        buttonClass="shard-name"
+        button={
+          <>
+            {name}
+            <Icon path={down} size={14} />
+          </>
+        }
+      >
+        {() => (
+          <>
+            {others.map(({ node }) => (
+              <MenuItem key={node} icon={star} onPick={() => afterMenuCloses(() => show({ leader: node }))}>
+                {say('lead.to', { node })}
+              </MenuItem>
+            ))}
+            <MenuItem icon={pass} onPick={() => afterMenuCloses(() => show('move'))}>
+              {say('move.one')}
+            </MenuItem>
+          </>
+        )}
+      </MenuRoot>
+      {shown === 'move' && <MoveDialog shard={shard} view={view} onClose={close} />}
+      {shown && shown !== 'move' && <PlanDialog planner={transferLeader(name, shown.leader)} onClose={close} />}
+    </>
+  )
+}
+
+function MoveDialog({ shard, view, onClose }: { shard: ShardView; view: ClusterView; onClose: () => void }) {
+  const say = useWords()
+  const possible = moveTargets(shard, view.nodes)
+  const [from, setFrom] = useState(shard.replicas[0]?.replica ?? '')
+  const [to, setTo] = useState(possible[0] ?? '')
+  const replica = shard.replicas.find(each => each.replica === from) ?? shard.replicas[0]
+  if (!replica) return null
+  return (
+    <PlanDialog planner={moveReplica(shard, replica, to)} onClose={onClose}>
+      {possible.length > 0 && (
+        <div class="two">
+          <SelectField
+            label={say('move.from')}
+            value={from}
+            options={shard.replicas.map(each => [each.replica, each.node])}
+            onPick={setFrom}
+          />
+          <SelectField label={say('move.to')} value={to} options={possible.map(node => [node, node])} onPick={setTo} />
+        </div>
+      )}
+    </PlanDialog>
+  )
+}

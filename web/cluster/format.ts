@@ -1,0 +1,69 @@
+// Lists, times and sizes as a reader of a language writes them.
+import type { ClusterTranslator } from './words.ts'
+
+const made = new Map<string, unknown>()
+
+/** Formats are slow to make, and the page is drawn every second. */
+function cachedFormat<Format>(say: ClusterTranslator, name: string, make: (locale: string) => Format): Format {
+  const key = `${say.locale} ${name}`
+  if (!made.has(key)) made.set(key, make(say.locale))
+  return made.get(key) as Format
+}
+
+/** `g1, g2 and g3` */
+export const joinWithAnd = (say: ClusterTranslator, items: readonly string[]) =>
+  cachedFormat(say, 'all', locale => new Intl.ListFormat(locale)).format(items)
+
+/** `n1, n2 or n3` */
+export const joinWithOr = (say: ClusterTranslator, items: readonly string[]) =>
+  cachedFormat(say, 'either', locale => new Intl.ListFormat(locale, { type: 'disjunction' })).format(items)
+
+/** Puts sentences behind each other. Ours have no full stop at the end in Chinese. */
+export const joinSentences = (say: ClusterTranslator, parts: readonly string[]) =>
+  parts.filter(Boolean).join(say.language === 'zh-CN' ? '。' : ' ')
+
+const formatDecimal = (say: ClusterTranslator, value: number, digits: number) =>
+  cachedFormat(say, `${digits}`, locale => new Intl.NumberFormat(locale, { maximumFractionDigits: digits })).format(
+    value,
+  )
+
+/** `47 ms`, `3.2 s`, `1 min 28 s`, `2 h 1 min` */
+export function formatSpan(say: ClusterTranslator, ms: number): string {
+  if (ms < 1000) return `${formatDecimal(say, ms, ms < 10 ? 1 : 0)} ms`
+  if (ms < 60_000) return `${formatDecimal(say, ms / 1000, 1)} s`
+  const minutes = Math.floor(ms / 60_000)
+  if (minutes < 60) return `${minutes} min ${Math.floor(ms / 1000) % 60} s`
+  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`
+}
+
+/** `0:05`, `1:28`, `2:01:28` */
+export function formatDuration(ms: number): string {
+  const total = Math.floor(Math.max(0, ms) / 1000)
+  const parts = [Math.floor(total / 3600), Math.floor(total / 60) % 60, total % 60]
+  const [hours = 0, minutes = 0, seconds = 0] = parts
+  const two = (value: number) => String(value).padStart(2, '0')
+  return hours > 0 ? `${hours}:${two(minutes)}:${two(seconds)}` : `${minutes}:${two(seconds)}`
+}
+
+/** `41 GB` */
+export function formatBytes(say: ClusterTranslator, count: number): string {
+  const units = ['B', 'kB', 'MB', 'GB', 'TB']
+  const step = Math.min(units.length - 1, Math.max(0, Math.floor(Math.log10(Math.max(count, 1)) / 3)))
+  const value = count / 1000 ** step
+  return `${formatDecimal(say, value, value < 10 && step > 0 ? 1 : 0)} ${units[step]}`
+}
+
+export const formatNumber = (say: ClusterTranslator, value: number) =>
+  formatDecimal(say, value, value < 1 ? 2 : value < 10 ? 1 : 0)
+
+/** `14:03:12` */
+export const formatTime = (say: ClusterTranslator, at: number) =>
+  cachedFormat(say, 'clock', locale => new Intl.DateTimeFormat(locale, { timeStyle: 'medium' })).format(at)
+
+/** `14:03` */
+export const formatShortTime = (say: ClusterTranslator, at: number) =>
+  cachedFormat(say, 'minute', locale => new Intl.DateTimeFormat(locale, { timeStyle: 'short' })).format(at)
+
+/** `12 Jan 2027` */
+export const formatDate = (say: ClusterTranslator, at: number) =>
+  cachedFormat(say, 'day', locale => new Intl.DateTimeFormat(locale, { dateStyle: 'medium' })).format(at)

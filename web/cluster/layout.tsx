@@ -1,0 +1,90 @@
+import { useEffect, useState } from 'preact/hooks'
+import { logout, menu, theme } from '../ui/console-icons.ts'
+import { Icon } from '../ui/icon.tsx'
+import { close, desk } from '../ui/icons.ts'
+import { currentTheme, toggleTheme } from '../ui/theme.ts'
+import { sections } from './sections.ts'
+import { roleIncludes, useClusterSession } from './use-cluster.ts'
+import { useWords } from './words.ts'
+
+const read = () => sections.find(({ id }) => id === location.hash.slice(1)) ?? sections[0]
+
+/** Where one can go, and the section that is open. */
+export function Layout() {
+  const say = useWords()
+  const [section, show] = useState(read)
+  const [hasMenu, setMenu] = useState(false)
+  useEffect(() => {
+    const follow = () => {
+      show(read())
+      setMenu(false)
+    }
+    const leave = (event: KeyboardEvent) => event.key === 'Escape' && setMenu(false)
+    addEventListener('hashchange', follow)
+    addEventListener('keydown', leave)
+    return () => {
+      removeEventListener('hashchange', follow)
+      removeEventListener('keydown', leave)
+    }
+  }, [])
+  return (
+    <div class={`cluster ${hasMenu ? 'has-menu' : ''}`}>
+      <header class="top">
+        <button
+          type="button"
+          class="ib"
+          aria-label={say(hasMenu ? 'close' : 'cluster.menu')}
+          aria-expanded={hasMenu}
+          onClick={() => setMenu(!hasMenu)}
+        >
+          <Icon path={hasMenu ? close : menu} />
+        </button>
+        <span class="cut">{say(section.name)}</span>
+      </header>
+      <Navigation shown={section.id} />
+      <main class="pane" aria-label={say(section.name)}>
+        <section.View />
+      </main>
+    </div>
+  )
+}
+
+function Navigation({ shown }: { shown: string }) {
+  const say = useWords()
+  const { leave, role } = useClusterSession()
+  const [isDark, setDark] = useState(() => currentTheme() === 'dark')
+  return (
+    <nav class="side" aria-label={say('cluster.title')}>
+      <p class="self">
+        <span class="av c1 s24">
+          <Icon path={desk} size={14} />
+        </span>
+        <span class="cut">{say('cluster.title')}</span>
+      </p>
+      {sections
+        .filter(section => roleIncludes(role, section.role))
+        .map(({ id, name, icon }) => (
+          <a key={id} href={`#${id}`} class={`nav ${id === shown ? 'on' : ''}`} aria-current={id === shown && 'page'}>
+            <Icon path={icon} size={16} />
+            <span class="cut">{say(name)}</span>
+          </a>
+        ))}
+      <span class="gap" />
+      <button
+        type="button"
+        class="nav"
+        onClick={() => {
+          toggleTheme()
+          setDark(!isDark)
+        }}
+      >
+        <Icon path={theme} size={16} />
+        <span class="cut">{say(isDark ? 'cluster.light' : 'cluster.dark')}</span>
+      </button>
+      <button type="button" class="nav" onClick={leave}>
+        <Icon path={logout} size={16} />
+        <span class="cut">{say('cluster.logout')}</span>
+      </button>
+    </nav>
+  )
+}

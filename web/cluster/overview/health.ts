@@ -1,0 +1,65 @@
+// How the cluster is, in one sentence. Invariant: "every chat goes on" is said only while every shard has a leader that answers.
+import type { ClusterState } from '../api/poller.ts'
+import { formatSpan, joinSentences, joinWithAnd, joinWithOr } from '../format.ts'
+import type { ClusterTranslator } from '../words.ts'
+import { type Failover, failovers } from './failovers.ts'
+import { hasQuorum } from './quorum.ts'
+
+export interface HealthSummary {
+  tone: 'good' | 'warn' | 'bad'
+  title: string
+  /** What to do, or what became of it. */
+  text: string
+}
+
+const META = 'g0'
+
+export function summarizeHealth(state: ClusterState, say: ClusterTranslator): HealthSummary | null {
+  const { view, isLost } = state
+  if (!view) return isLost ? { tone: 'warn', title: say('enter.nobody'), text: '' } : null
+  const list = (items: readonly string[]) => joinWithAnd(say, items)
+  if (isLost) return { tone: 'warn', title: say('health.lost', { node: view.node }), text: say('health.lost_why') }
+  const down = view.nodes.filter(node => !node.up).map(node => node.node)
+  const leaderless = view.shards.filter(shard => shard.leader === null)
+  const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes))
+  const names = (shards: typeof stuck) => list(shards.map(shard => shard.shard))
+  const chats = stuck.filter(shard => shard.shard !== META)
+  const start = down.length > 0 ? say('health.start', { nodes: joinWithOr(say, down) }) : ''
+  if (chats.length > 0) {
+    const isAll = stuck.length === view.shards.length
+    const lost = isAll ? say('health.no_shard') : say('health.majority', { n: stuck.length, shards: names(stuck) })
+    const title = chats.length === view.shards.length - 1 ? say('health.all_stand') : say('health.some_stand')
+    return {
+      tone: 'bad',
+      title,
+      text: joinSentences(say, [lost, say('health.kept'), start]),
+    }
+  }
+  if (stuck.length > 0)
+    return { tone: 'bad', title: say('health.meta'), text: joinSentences(say, [say('health.meta_why'), start]) }
+  if (leaderless.length > 0) {
+    const text = say('health.electing_why')
+    return { tone: 'bad', title: say('health.electing', { n: leaderless.length, shards: names(leaderless) }), text }
+  }
+  if (down.length > 0) {
+    const title = say('health.down', { n: down.length, nodes: list(down) })
+    return { tone: 'warn', title, text: describeFailovers(state, down, say) }
+  }
+  const { length } = view.nodes
+  if (view.health.warnings.length > 0) {
+    return { tone: 'warn', title: say('health.warned'), text: say('health.up', { n: length }) }
+  }
+  return { tone: 'good', title: say('health.good'), text: say('health.up', { n: length }) }
+}
+
+/** Where the shards of nodes that are down have gone, and how long that took. */
+function describeFailovers(state: ClusterState, down: readonly string[], say: ClusterTranslator): string {
+  const isOfThese = ({ from, at_ms }: Failover) => down.includes(from) && at_ms >= (state.downSince[from] ?? 0) - 5000
+  const found = failovers(state.changes).filter(isOfThese)
+  const moves = found.flatMap(each => each.moves)
+  const gap = Math.max(0, ...found.map(each => each.gap_ms ?? 0))
+  const next = say('health.next', { nodes: joinWithAnd(say, down) })
+  if (moves.length === 0) return next
+  const moved = gap > 0 ? 'health.moved_after' : 'health.moved'
+  return joinSentences(say, [say(moved, { n: moves.length, time: formatSpan(say, gap) }), next])
+}

@@ -1,0 +1,20 @@
+// Whether shards keep a majority of their voters. A shard without one serves nobody until it has one again.
+import type { NodeView, ShardView } from '../api/types.ts'
+
+function upVoters(shard: ShardView, nodes: readonly NodeView[], without?: string): { up: number; all: number } {
+  const up = new Set(nodes.filter(node => node.up && node.node !== without).map(node => node.node))
+  const voters = shard.replicas.filter(replica => replica.voter !== false)
+  return { up: voters.filter(replica => up.has(replica.node)).length, all: voters.length }
+}
+
+export function hasQuorum(shard: ShardView, nodes: readonly NodeView[], without?: string): boolean {
+  const { up, all } = upVoters(shard, nodes, without)
+  return 2 * up > all
+}
+
+/** The shards that would have no majority if this node stopped now. */
+export function shardsLosingQuorum(node: string, shards: readonly ShardView[], nodes: readonly NodeView[]): string[] {
+  const isLost = (shard: ShardView) =>
+    !hasQuorum(shard, nodes, node) && shard.replicas.some(replica => replica.node === node)
+  return shards.filter(isLost).map(shard => shard.shard)
+}

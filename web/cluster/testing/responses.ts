@@ -1,0 +1,116 @@
+// What the cluster in memory answers besides its nodes and shards: backups, drills, settings, tokens, a message's way.
+
+export function responsesAt(now: number): Record<string, unknown> {
+  const setting = (name: string, value: string | null, fallback: string | null, most: number | null) => ({
+    name,
+    value,
+    default: fallback,
+    type: most === null ? 'filter' : 'number',
+    least: most === null ? null : 0,
+    most,
+    about: 'What it is.',
+  })
+  const step = (name: string, node: string, after_ms: number, party: string | null = null) => ({
+    step: name,
+    node,
+    at_ms: now + after_ms,
+    party,
+    term: name === 'committed' ? 12 : null,
+    index: name === 'committed' ? 48_211 : null,
+    nodes: null,
+  })
+  const drill = (shard: string, leader_before: string, leader_after: string, gap_ms: number) => ({
+    shard,
+    leader_before,
+    leader_after,
+    gap_ms,
+  })
+  return {
+    'GET upgrade': {
+      version: 14,
+      next: 15,
+      nodes: ['n1', 'n2', 'n3'].map(node => ({ node, min: 14, max: 15 })),
+      shards: [],
+    },
+    'GET backups': {
+      backup: {
+        id: 'b1',
+        to: 's3://pinemoss/backups',
+        state: 'done',
+        rows: 1_284_117,
+        bytes: 3.2e9,
+        chunks: 812,
+        chunks_new: 14,
+        bytes_stored: 41e6,
+        took_ms: 48_000,
+      },
+    },
+    'GET drills': {
+      drills: [
+        { kind: 'leader', node: 'n2', started_ms: now - 60_000, for_ms: 3000, shards: [drill('g2', 'n2', 'n1', 312)] },
+      ],
+    },
+    'GET certificates': {
+      authorities: [{ authority: 2, pin: 'b7' }],
+      nodes: ['n1', 'n2', 'n3'].map(node => ({ node, authority: 2 })),
+    },
+    'GET audit': {
+      head: { seq: 2 },
+      cut: { seq: 0 },
+      entries: [1, 2].map(seq => ({
+        ...{
+          seq,
+          ts_ms: now - 60_000,
+          phase: seq === 1 ? 'begun' : 'done',
+          begun: seq - 1,
+          status: seq === 1 ? 0 : 200,
+        },
+        ...{ who: 'admin', address: '10.0.0.9', method: 'PUT', target: '/admin/v1/settings/drain_over_s' },
+      })),
+    },
+    'GET settings': {
+      settings: [
+        setting('drain_over_s', '9', '5', 600),
+        setting('dead_after_s', null, null, 86_400),
+        setting('log_filter', null, null, null),
+        setting('of_a_newer_build', null, '3', 10),
+      ],
+    },
+    'GET sites': {
+      sites: [
+        { site: 'site1', name: 'demo', closed: false },
+        { site: 'site2', name: 'shop', closed: false },
+        { site: 'site3', name: 'wholesale', closed: true },
+      ],
+      next: null,
+    },
+    'DELETE sites/demo': { erased: 12, next: null },
+    'GET api-tokens': {
+      tokens: [
+        { name: 'ci', role: 'monitor', created_ms: now - 9e8, expires_ms: now + 9e8, expired: false },
+        { name: 'deploy', role: 'operator', created_ms: now, expires_ms: null, expired: false },
+        { name: 'grafana', role: 'monitor', created_ms: now - 9e9, expires_ms: null, expired: false },
+      ],
+    },
+    'POST api-tokens': { name: 'deploy', role: 'operator', token: 'op_4fJ2mZqk81' },
+    'POST join-tokens': { token: 'join.4fJ2mZqk81', expires_in_s: 900 },
+    'GET sessions': { sessions: [{ session: 's7f3k', head: 13 }], next: null, missing: [] },
+    'GET sessions/s7f3k/messages/13/trace': {
+      session: 's7f3k',
+      seq: 13,
+      shard: 'g5',
+      event: 'message',
+      from: 'visitor',
+      ts_ms: now,
+      steps: [
+        step('accepted', 'n1', 0),
+        step('committed', 'n3', 4),
+        step('routed', 'n3', 4),
+        step('acked', 'n1', 5),
+        step('delivered', 'n1', 6, 'a1'),
+        step('received', 'n3', 21, 'a1'),
+        step('read', 'n3', 3200, 'a1'),
+      ],
+    },
+  }
+}

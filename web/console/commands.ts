@@ -1,0 +1,118 @@
+// Everything that an agent can do by a key or in the palette, in one table.
+import { check, clock, moon, pen, undo as undoIcon } from '../ui/action-icons.ts'
+import {
+  eye,
+  filter,
+  globe,
+  inbox,
+  keys,
+  layers,
+  note,
+  pass,
+  person,
+  search,
+  star,
+  tag,
+  theme,
+} from '../ui/console-icons.ts'
+import type { ConsoleKey } from '../ui/console-words.ts'
+import { currentTheme, toggleTheme } from '../ui/theme.ts'
+import type { ViewId } from './desk/views.ts'
+import type { Screen } from './screen.ts'
+
+export interface Command {
+  name: ConsoleKey
+  icon: string
+  /** As `event.key` has it, in lower case; `g m` is one after the other. */
+  key?: string
+  /** The shortcut waits a moment, in case its letter is the start of a word. */
+  isDelayed?: boolean
+  group: 'talk' | 'list' | 'go' | 'other'
+  /** Left out: always. */
+  can?(screen: Screen): boolean
+  run(screen: Screen): void
+}
+
+const viewCommand = (name: ConsoleKey, icon: string, key: string, view: ViewId): Command => ({
+  name,
+  icon,
+  key,
+  group: 'go',
+  run: screen => screen.openView(view),
+})
+
+export const COMMANDS: readonly Command[] = [
+  {
+    name: 'offer.accept',
+    icon: check,
+    key: 'a',
+    isDelayed: true,
+    group: 'list',
+    can: ({ desk }) => desk.state.offers.length > 0,
+    run: screen => void screen.accept(),
+  },
+  {
+    name: 'offer.pass',
+    icon: clock,
+    key: 'd',
+    isDelayed: true,
+    group: 'list',
+    can: ({ desk }) => desk.state.offers.length > 0,
+    run: screen => screen.decline(),
+  },
+  { name: 'write.reply', icon: pen, key: 'r', group: 'talk', can: s => s.can('write'), run: s => s.write('reply') },
+  { name: 'write.note', icon: note, key: 'n', group: 'talk', can: s => s.can('note'), run: s => s.write('note') },
+  {
+    name: 'do.resolve',
+    icon: check,
+    key: 'e',
+    isDelayed: true,
+    group: 'talk',
+    can: s => s.can('resolve'),
+    run: s => s.resolve(),
+  },
+  { name: 'do.snooze', icon: moon, key: 's', group: 'talk', can: s => s.can('snooze'), run: s => s.open('snooze') },
+  {
+    name: 'do.transfer',
+    icon: pass,
+    key: 't',
+    group: 'talk',
+    can: s => s.can('transfer'),
+    run: s => s.open('transfer'),
+  },
+  { name: 'do.label', icon: tag, key: 'l', group: 'talk', can: s => s.can('note'), run: s => s.open('labels') },
+  { name: 'do.take', icon: inbox, group: 'talk', can: s => s.can('take'), run: s => void s.take() },
+  { name: 'do.take_over', icon: eye, group: 'talk', can: s => s.can('takeOver'), run: s => s.takeOver() },
+  { name: 'do.write', icon: pen, group: 'talk', can: s => s.can('begin'), run: s => void s.startConversation() },
+  { name: 'do.reopen', icon: undoIcon, group: 'talk', can: s => s.can('reopen'), run: s => void s.reopen() },
+  {
+    name: 'keys.panel',
+    icon: person,
+    key: 'i',
+    group: 'talk',
+    can: ({ state }) => state.chosen !== null,
+    run: screen => screen.toggleVisitor(),
+  },
+  {
+    name: 'do.undo',
+    icon: undoIcon,
+    key: 'z',
+    isDelayed: true,
+    group: 'list',
+    can: ({ state }) => state.undo !== null,
+    run: screen => screen.undo(),
+  },
+  { name: 'filter.title', icon: filter, key: 'f', group: 'list', run: screen => screen.open('filter') },
+  viewCommand('con.mine', inbox, 'g m', 'mine'),
+  viewCommand('con.waiting', clock, 'g w', 'waiting'),
+  viewCommand('con.mentions', note, 'g n', 'mentions'),
+  viewCommand('con.snoozed', moon, 'g s', 'snoozed'),
+  viewCommand('con.all', layers, 'g a', 'all'),
+  viewCommand('con.ratings', star, 'g r', 'ratings'),
+  viewCommand('con.visitors', globe, 'g v', 'visitors'),
+  { name: 'con.find', icon: search, key: 'ctrl k', group: 'other', run: screen => screen.open('palette') },
+  { name: 'keys.all', icon: keys, key: '?', group: 'other', run: screen => screen.open('keys') },
+  { name: 'you.title', icon: person, group: 'other', run: screen => screen.open('you') },
+  { name: 'do.dark', icon: theme, group: 'other', can: () => currentTheme() === 'light', run: toggleTheme },
+  { name: 'do.light', icon: theme, group: 'other', can: () => currentTheme() === 'dark', run: toggleTheme },
+]

@@ -1,0 +1,20 @@
+import { retry } from '../ui/action-icons.ts'
+import { useWords } from '../ui/console-words.ts'
+import { Icon } from '../ui/icon.tsx'
+import { useDesk } from './use-screen.ts'
+
+/** A lost node or network is one quiet line. */
+export function ConnectionBanner() {
+  const say = useWords()
+  const { connection } = useDesk()
+  return (
+    <div role="status">
+      {connection === 'offline' && (
+        <p class="strip warn">
+          <Icon path={retry} size={16} />
+          {say('net.away')}
+        </p>
+      )}
+    </div>
+  )
+}

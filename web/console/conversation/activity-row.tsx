@@ -1,0 +1,73 @@
+import type { AttributeView, Person } from '../../api/types.ts'
+import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
+import { memo } from '../../ui/memo.ts'
+import { personName } from '../../ui/names.ts'
+import { sanitizeName, truncate } from '../../ui/text.ts'
+import { timeFormats } from '../../ui/times.ts'
+import type { ActivityItem } from '../desk/timeline.ts'
+import { formatFutureTime } from '../format-time.ts'
+
+interface ActivityRowProps {
+  item: ActivityItem
+  people: readonly Person[]
+  attributes: readonly AttributeView[]
+  me: string
+  visitor: string
+}
+
+const TEXT_CHARS_MAX = 300
+
+/** What was done in between, in one line. */
+export const ActivityRow = memo((props: ActivityRowProps) => {
+  const { item } = props
+  const say = useWords()
+  const comment = item.event.comment ?? (item.event.reason && say('did.reason', { text: item.event.reason }))
+  return (
+    <li class="sys">
+      <span>
+        <span dir="auto">{describeActivity(props, say)}</span>
+        {` · ${timeFormats(say.locale).clock(item.at)}`}
+        {comment && (
+          <span class="comment" dir="auto">
+            {truncate(comment, TEXT_CHARS_MAX)}
+          </span>
+        )}
+      </span>
+    </li>
+  )
+})
+
+function describeActivity({ item, people, attributes, me }: ActivityRowProps, say: ConsoleTranslator): string {
+  const { what, by, agent, before, event } = item
+  const nameOf = (id: string | null) => (id === me ? say('did.you') : personName(people, id))
+  const name = by === 'agent' || agent ? nameOf(agent) : say(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
+  const own = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
+  switch (what) {
+    case 'assigned':
+      if (before === me) return say('did.passed_on', { name })
+      if (before) return say(agent === me ? 'did.passed_you' : 'did.passed', { before: nameOf(before), name })
+      return agent === me ? say('did.assigned_you') : say('did.assigned', { name })
+    case 'queued':
+      return by === 'agent' ? say('did.queued_by', { name }) : say('did.queued')
+    case 'closed':
+      return by === 'agent' ? say('did.closed_by', { name }) : say(by === 'visitor' ? 'did.left' : 'did.closed')
+    case 'snoozed':
+      return say('did.snoozed', { name, time: formatFutureTime(event.until ?? 0, say, item.at) })
+    case 'reopened':
+      return say(event.conversation === 0 ? 'did.began' : 'did.reopened', { name })
+    case 'label':
+      return say(event.on === false ? 'did.unlabel' : 'did.label', { name, label: own(event.label) })
+    case 'attribute': {
+      const fact = own(attributes.find(each => each.name === event.name)?.title || event.name)
+      return event.value === undefined
+        ? say('did.no_attribute', { name, fact })
+        : say('did.attribute', { name, fact, value: own(event.value) })
+    }
+    case 'rated':
+      return say('did.rated', { n: event.score ?? 0 })
+    case 'merged':
+      return say('did.merged')
+    case 'declined':
+      return say('did.declined')
+  }
+}

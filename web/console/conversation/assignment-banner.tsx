@@ -1,0 +1,38 @@
+import { eye } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { personName } from '../../ui/names.ts'
+import type { ConversationState } from '../desk/conversation.ts'
+import { formatFutureTime } from '../format-time.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+
+/** Says whose a conversation is when it is not the reader's. */
+export function AssignmentBanner({ state: { view } }: { state: ConversationState }) {
+  const say = useWords()
+  const screen = useScreen()
+  const { me, people } = useDesk()
+  if (!view || view.head === 0 || (view.state === 'open' && view.agent === me.agent)) return null
+  const text = {
+    closed: () => say('talk.is_closed'),
+    waiting: () => say('talk.is_waiting'),
+    snoozed: () => say('talk.is_snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, say) }),
+    open: () => say('talk.is_theirs', { name: personName(people, view.agent) }),
+  }[view.state]()
+  return (
+    <p class={`strip ${view.state === 'open' ? 'watched' : ''}`}>
+      {view.state === 'open' && <Icon path={eye} size={16} />}
+      <span class="cut">{text}</span>
+      <span class="gap" />
+      {screen.can('take') && (
+        <button type="button" class="btn small on-phone" onClick={() => void screen.take()}>
+          {say('do.take')}
+        </button>
+      )}
+      {screen.can('takeOver') && (
+        <button type="button" class="btn small" onClick={() => screen.takeOver()}>
+          {say('do.take_over')}
+        </button>
+      )}
+    </p>
+  )
+}

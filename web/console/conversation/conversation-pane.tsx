@@ -1,0 +1,210 @@
+import { useEffect } from 'preact/hooks'
+import { check, moon, more, pen, save, undo } from '../../ui/action-icons.ts'
+import { eye, inbox, pass, person, tag } from '../../ui/console-icons.ts'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { back, desk as deskIcon } from '../../ui/icons.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { visitorName } from '../../ui/names.ts'
+import { useStore } from '../../ui/store.ts'
+import { ConnectionBanner } from '../connection-banner.tsx'
+import type { ConversationState } from '../desk/conversation.ts'
+import type { ConversationAction } from '../screen.ts'
+import { isPhone, useDesk, useScreen } from '../use-screen.ts'
+import { AssignmentBanner } from './assignment-banner.tsx'
+import { Composer } from './composer.tsx'
+import { Log } from './log.tsx'
+import './conversation.css'
+import { useFiles } from '../../ui/use-files.ts'
+import { rowFromConversation } from '../desk/inbox-row.ts'
+import { downloadTranscript } from './transcript.ts'
+
+const REFUSED: Record<string, ConsoleKey> = { gone: 'do.gone', full: 'do.full', failed: 'do.failed' }
+
+/** One conversation: what was said and what happened, and what is written next. */
+export function ConversationPane({ session }: { session: string }) {
+  const say = useWords()
+  const screen = useScreen()
+  const talk = screen.desk.conversation(session)
+  const state = useStore(talk)
+  const { refused } = useStore(screen)
+  const isViewer = useDesk().me.role === 'viewer'
+  const isKnown = state.view !== null || talk.isMine
+  const files = useFiles(talk, state.uploads, () => screen.writing?.acceptFiles() ?? false)
+  const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
+  const name = visitorName(line, session, say)
+
+  useEffect(() => void talk.refresh(), [talk])
+  useEffect(() => {
+    const read = () => {
+      if (!document.hidden) talk.markRead()
+    }
+    read()
+    document.addEventListener('visibilitychange', read)
+    return () => document.removeEventListener('visibilitychange', read)
+  }, [talk, state.items])
+  // Whoever was named has seen it when they go on: until then the list stays as it is.
+  useEffect(
+    () => () => {
+      for (const mention of screen.desk.state.mentions)
+        if (mention.session === session) void screen.desk.dismiss(mention)
+    },
+    [session],
+  )
+  useFollow(talk.isMine, () => talk.refresh())
+  const isTheirs = state.view?.state === 'open' && !talk.isMine
+  useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
+
+  return (
+    <main class="talk" aria-label={say('talk.with', { name })} {...files.drop}>
+      <header class="bar">
+        <button type="button" class="ib on-phone" aria-label={say('back')} onClick={() => screen.select(null)}>
+          <Icon path={back} flips />
+        </button>
+        <h2 class="cut" dir="auto" aria-level={isPhone() ? 1 : 2}>
+          {name}
+        </h2>
+        <TeamTag session={session} />
+        <span class="gap" />
+        <ConversationActions state={state} />
+      </header>
+      <div class="on-phone">
+        <ConnectionBanner />
+      </div>
+      {refused && (
+        <p class="strip warn" role="alert">
+          {say(REFUSED[refused] ?? 'do.failed')}
+        </p>
+      )}
+      <AssignmentBanner state={state} />
+      {state.isGone ? <p class="empty">{say('empty.gone')}</p> : <Log talk={talk} state={state} name={name} />}
+      {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
+      {!isViewer && isKnown && !state.isGone && <Composer talk={talk} state={state} name={name} files={files} />}
+      {files.isOver && <p class="drop">{say('file.drop')}</p>}
+    </main>
+  )
+}
+
+function TeamTag({ session }: { session: string }) {
+  const { lists } = useScreen()
+  // Drawn when lists know more.
+  useStore(lists)
+  const team = lists.teamOf(session)
+  return team && <span class="tag cut on-wide">{team}</span>
+}
+
+const LOOK_EVERY_MS = 3000
+
+/** What is somebody else's is not told by the socket. */
+function useFollow(isMine: boolean, look: () => void) {
+  useEffect(() => {
+    if (isMine) return
+    const timer = setInterval(() => {
+      if (!document.hidden) look()
+    }, LOOK_EVERY_MS)
+    return () => clearInterval(timer)
+  }, [isMine])
+}
+
+function ConversationActions({ state }: { state: ConversationState }) {
+  const say = useWords()
+  const screen = useScreen()
+  const can = (what: ConversationAction) => screen.can(what)
+  const { api } = screen.desk
+  return (
+    <>
+      {can('transfer') && (
+        <button
+          type="button"
+          class="ib on-wide"
+          aria-label={say('do.transfer')}
+          title={`${say('do.transfer')} (T)`}
+          onClick={() => screen.open('transfer')}
+        >
+          <Icon path={pass} flips />
+        </button>
+      )}
+      {can('snooze') && (
+        <button
+          type="button"
+          class="ib on-wide"
+          aria-label={say('do.snooze')}
+          title={`${say('do.snooze')} (S)`}
+          onClick={() => screen.open('snooze')}
+        >
+          <Icon path={moon} />
+        </button>
+      )}
+      <MenuButton icon={more} label={say('do.more')}>
+        {() => (
+          <>
+            {isPhone() && can('transfer') && (
+              <MenuItem icon={pass} onPick={() => screen.open('transfer')}>
+                {say('do.transfer')}
+              </MenuItem>
+            )}
+            {isPhone() && can('snooze') && (
+              <MenuItem icon={moon} onPick={() => screen.open('snooze')}>
+                {say('do.snooze')}
+              </MenuItem>
+            )}
+            {can('note') && (
+              <MenuItem icon={tag} onPick={() => screen.open('labels')}>
+                {say('do.label')}
+              </MenuItem>
+            )}
+            <MenuItem icon={person} onPick={() => screen.toggleVisitor()}>
+              {say('keys.panel')}
+            </MenuItem>
+            {can('takeOver') && (
+              <MenuItem icon={eye} onPick={() => screen.takeOver()}>
+                {say('do.take_over')}
+              </MenuItem>
+            )}
+            <MenuItem icon={save} onPick={() => void downloadTranscript(api, state.session)}>
+              {say('do.transcript')}
+            </MenuItem>
+          </>
+        )}
+      </MenuButton>
+      {can('resolve') && (
+        <button type="button" class="btn" title="E" onClick={() => screen.resolve()}>
+          <Icon path={check} size={16} />
+          <span class="word">{say('do.resolve')}</span>
+        </button>
+      )}
+      {can('take') && (
+        <button type="button" class="btn" onClick={() => void screen.take()}>
+          <Icon path={inbox} size={16} />
+          <span class="word">{say('do.take')}</span>
+        </button>
+      )}
+      {can('begin') && (
+        <button type="button" class="btn" onClick={() => void screen.startConversation()}>
+          <Icon path={pen} size={16} />
+          <span class="word">{say('do.write')}</span>
+        </button>
+      )}
+      {can('reopen') && !can('begin') && (
+        <button type="button" class="btn" onClick={() => void screen.reopen()}>
+          <Icon path={undo} size={16} />
+          <span class="word">{say('do.reopen')}</span>
+        </button>
+      )}
+    </>
+  )
+}
+
+/** No conversation is open. */
+export function NoConversation() {
+  const say = useWords()
+  return (
+    <main class="talk no-talk">
+      <div class="empty">
+        <Icon path={deskIcon} />
+        <h2>{say('empty.choose')}</h2>
+        <p>{say('empty.choose_why', { down: 'J', up: 'K' })}</p>
+      </div>
+    </main>
+  )
+}

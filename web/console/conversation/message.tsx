@@ -1,0 +1,215 @@
+import type { Person } from '../../api/types.ts'
+import { canEdit, canRecall } from '../../protocol/actions.ts'
+import { check, checks, clock, more, pen, reply, undo } from '../../ui/action-icons.ts'
+import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
+import { FileView } from '../../ui/file-view.tsx'
+import { Icon } from '../../ui/icon.tsx'
+import { isEmojiOnly } from '../../ui/links.ts'
+import { memo } from '../../ui/memo.ts'
+import { MenuButton, MenuItem, openMenuByTap } from '../../ui/menu.tsx'
+import { personName, shortName } from '../../ui/names.ts'
+import { RichText } from '../../ui/rich-text.tsx'
+import { SendFailure } from '../../ui/send-failure.tsx'
+import { sanitizeName } from '../../ui/text.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import type { Conversation } from '../desk/conversation.ts'
+import type { MessageItem } from '../desk/timeline.ts'
+import { useScreen } from '../use-screen.ts'
+import { NoteText } from './note-text.tsx'
+
+interface MessageProps {
+  item: MessageItem
+  isLast: boolean
+  /** What has become of it stands below the newest of one's own. */
+  hasState: boolean
+  people: readonly Person[]
+  me: string
+  visitor: string
+  quoted: string | undefined
+  talk: Conversation
+  canWrite: boolean
+}
+
+export const Message = memo((props: MessageProps) => {
+  const { item } = props
+  const say = useWords()
+  const name = authorName(props, say)
+  const at = timeFormats(say.locale).clock(item.at)
+  const sr = <span class="sr">{`${name}, ${at}: `}</span>
+  if (item.kind === 'note') {
+    return (
+      <li class="note">
+        <AgentAvatar agent={item.agent} size={24} />
+        <div class="note-lines">
+          <p>
+            <b dir="auto">{name}</b>{' '}
+            <small>
+              {say('talk.a_note')} · {say('talk.only_team')} · {at}
+            </small>
+          </p>
+          <NoteText text={item.text} people={props.people} mentions={item.mentions} />
+          <Failure {...props} />
+        </div>
+      </li>
+    )
+  }
+  const side = item.from === 'visitor' ? 'they' : 'me'
+  return (
+    <li id={`said-${item.seq}`} class={`said ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''}`}>
+      {sr}
+      {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
+      <div class="parts" title={at} onClick={openMenuByTap}>
+        <MessageBody item={item} quoted={props.quoted} />
+        {item.seq !== null && !item.isRecalled && item.kind === 'message' && props.canWrite && (
+          <MessageMenu item={item} talk={props.talk} isMine={item.agent === props.me} />
+        )}
+      </div>
+      <Reactions item={item} talk={props.talk} canWrite={props.canWrite} />
+      <MessageFooter {...props} name={name} at={at} />
+    </li>
+  )
+})
+
+function authorName({ item, people, me, visitor }: MessageProps, say: ConsoleTranslator): string {
+  if (item.from === 'visitor') return visitor
+  if (item.from === 'system') return sanitizeName(item.name ?? '') || say('talk.system')
+  return item.agent === me ? say('did.you') : personName(people, item.agent)
+}
+
+function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
+  const say = useWords()
+  if (item.isRecalled) return <p class="m is-recalled">{say('talk.recalled')}</p>
+  return (
+    <>
+      {item.files.length > 0 && (
+        <div class="shots">
+          {item.files.map(file => (
+            <FileView key={file.id} file={file} />
+          ))}
+        </div>
+      )}
+      {item.text && (
+        <div class={isEmojiOnly(item.text) && !quoted ? 'large-emoji' : 'm'}>
+          {quoted && (
+            <blockquote class="quote" dir="auto">
+              {quoted.slice(0, 200)}
+            </blockquote>
+          )}
+          <RichText text={item.text} />
+          {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
+        </div>
+      )}
+      {item.choices.length > 0 && (
+        <p class="choices" dir="auto">
+          {item.choices.map(choice => (
+            <span key={choice}>{choice}</span>
+          ))}
+        </p>
+      )}
+    </>
+  )
+}
+
+const REACTIONS = ['👍', '❤️', '😂', '🎉', '😮', '😢']
+
+function MessageMenu({ item, talk, isMine }: { item: MessageItem; talk: Conversation; isMine: boolean }) {
+  const say = useWords()
+  const screen = useScreen()
+  const { seq } = item
+  if (seq === null) return null
+  const isOn = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.byAgent)
+  return (
+    <MenuButton label={say('act.more')} icon={more} class="message-menu">
+      {() => (
+        <>
+          {!isMine && (
+            <div class="menu-emoji" role="presentation">
+              {REACTIONS.map(emoji => (
+                <button
+                  type="button"
+                  key={emoji}
+                  role="menuitemcheckbox"
+                  aria-checked={isOn(emoji)}
+                  aria-label={say('act.react', { emoji })}
+                  tabIndex={-1}
+                  onClick={() => talk.sendAction({ react: { of: seq, emoji, on: !isOn(emoji) } })}
+                >
+                  {emoji}
+                </button>
+              ))}
+            </div>
+          )}
+          <MenuItem icon={reply} onPick={() => screen.writing?.answer(item)}>
+            {say('act.reply')}
+          </MenuItem>
+          {isMine && item.text && canEdit(item) && (
+            <MenuItem icon={pen} onPick={() => screen.writing?.edit(item)}>
+              {say('act.edit')}
+            </MenuItem>
+          )}
+          {isMine && canRecall(item) && (
+            <MenuItem icon={undo} onPick={() => talk.sendAction({ recall: { of: seq } })}>
+              {say('act.recall')}
+            </MenuItem>
+          )}
+        </>
+      )}
+    </MenuButton>
+  )
+}
+
+function Reactions({ item, talk, canWrite }: { item: MessageItem; talk: Conversation; canWrite: boolean }) {
+  const say = useWords()
+  const { seq } = item
+  if (item.reactions.length === 0 || seq === null) return null
+  return (
+    <p class="reactions">
+      {item.reactions.map(({ emoji, byAgent, byVisitor }) => (
+        <button
+          type="button"
+          key={emoji}
+          disabled={!canWrite}
+          aria-pressed={byAgent}
+          aria-label={say('act.react', { emoji })}
+          onClick={() => talk.sendAction({ react: { of: seq, emoji, on: !byAgent } })}
+        >
+          {emoji}
+          {byAgent && byVisitor && <span class="num"> 2</span>}
+        </button>
+      ))}
+    </p>
+  )
+}
+
+function MessageFooter(props: MessageProps & { name: string; at: string }) {
+  const { item, isLast, hasState, name, at, me } = props
+  const say = useWords()
+  if (item.delivery === 'failed') return <Failure {...props} />
+  if (item.delivery === 'sending') {
+    return (
+      <p class="meta comes-late">
+        <Icon path={clock} size={14} />
+        {say('talk.sending')}
+      </p>
+    )
+  }
+  if (!isLast && !hasState) return null
+  const about = item.kind === 'prompt' ? ` · ${say(item.agent ? 'talk.invited' : 'talk.prompted')}` : ''
+  if (hasState) {
+    return (
+      <p class="meta">
+        <Icon path={item.delivery === 'read' ? checks : check} size={14} />
+        {say(item.delivery === 'read' ? 'talk.read' : 'talk.delivered')} · {at}
+      </p>
+    )
+  }
+  return (
+    <p class="meta" dir="auto">
+      {item.agent === me ? at : `${shortName(name)} · ${at}${about}`}
+    </p>
+  )
+}
+
+const Failure = ({ item, talk }: MessageProps) =>
+  item.delivery === 'failed' ? <SendFailure class="meta" item={item} outbox={talk} /> : null

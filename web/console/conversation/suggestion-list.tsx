@@ -1,0 +1,99 @@
+import { useLayoutEffect } from 'preact/hooks'
+import type { MacroView } from '../../api/types.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Highlight } from '../../ui/highlight.tsx'
+import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
+import { personName } from '../../ui/names.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import { useDesk } from '../use-screen.ts'
+import type { Suggestion } from './suggest.ts'
+import type { Suggestions } from './use-suggestions.ts'
+
+const TITLES = { canned: 'write.canned', macro: 'write.macros', colleague: 'write.colleagues' } as const
+const STEPS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
+
+/** Stands above the composer; the text field keeps the focus and says which one is chosen. */
+export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (choice: Suggestion) => void }) {
+  const say = useWords()
+  const { site } = useDesk()
+  useLayoutEffect(() => {
+    document.getElementById(`suggestion-${has.at}`)?.scrollIntoView({ block: 'nearest' })
+  }, [has.at])
+  const tagOf = ({ canned }: Suggestion) => {
+    if (!canned) return null
+    if (canned.mine) return say('write.mine')
+    return site?.teams.find(({ team }) => team === canned.team)?.name ?? say('write.all')
+  }
+  return (
+    <div class="suggestions">
+      {has.choices.length === 0 && <p class="none">{say('write.none')}</p>}
+      {has.choices.length > 0 && (
+        <div role="listbox" id="suggestions" aria-label={say(TITLES[has.kind])}>
+          {has.choices.map((choice, at) => (
+            // biome-ignore lint/a11y/useKeyWithClickEvents: the text field hears the keys
+            // biome-ignore lint/a11y/useFocusableInteractive: the text field keeps the focus
+            <div
+              key={choice.key}
+              id={`suggestion-${at}`}
+              class={`option ${has.kind} ${at === has.at ? 'on' : ''}`}
+              role="option"
+              aria-selected={at === has.at}
+              onPointerDown={event => event.preventDefault()}
+              onClick={() => onPick(choice)}
+            >
+              {choice.person ? (
+                <AgentAvatar agent={choice.person.agent} size={20} />
+              ) : (
+                <code class="cut">
+                  {has.kind === 'canned' ? '/' : '\\'}
+                  <Highlight text={choice.name} query={has.query} />
+                </code>
+              )}
+              {choice.macro ? (
+                <MacroSteps macro={choice.macro} />
+              ) : (
+                <span class="cut" dir="auto">
+                  {choice.person ? choice.name : choice.text.slice(0, 200)}
+                </span>
+              )}
+              {tagOf(choice) && <span class="tag">{tagOf(choice)}</span>}
+            </div>
+          ))}
+        </div>
+      )}
+      <KeyboardHints enter={has.kind === 'macro' ? 'write.run' : 'write.insert'}>
+        <span>
+          <kbd>Esc</kbd>
+          {say('write.close')}
+        </span>
+        <span class="gap" />
+        {has.kind === 'canned' && has.canRunMacros && <span>{say('write.macros_with', { key: '\\' })}</span>}
+      </KeyboardHints>
+    </div>
+  )
+}
+
+/** Lists every step on its own line, because a macro runs without confirmation. */
+function MacroSteps({ macro }: { macro: MacroView }) {
+  const say = useWords()
+  const { site, people } = useDesk()
+  const describe = ([kind, value]: [string, unknown]) => {
+    const step = STEPS.find(each => each === kind)
+    if (!step) return kind
+    if (step === 'snooze') return say('step.snooze', { n: Math.round(Number(value) / 60) })
+    if (step !== 'transfer') return say(`step.${step}`, { text: String(value).slice(0, 200) })
+    const { agent, team } = value as { agent?: string; team?: string }
+    const teamName = site?.teams.find(each => each.team === team)?.name ?? team
+    const name = agent ? personName(people, agent) || agent : teamName
+    return name ? say('give.named', { name }) : say('give.queue')
+  }
+  return (
+    <span class="macro-steps">
+      {macro.actions.flatMap(Object.entries).map((step, at) => (
+        <span key={at} class="cut" dir="auto">
+          {describe(step)}
+        </span>
+      ))}
+    </span>
+  )
+}

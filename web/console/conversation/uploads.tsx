@@ -1,0 +1,58 @@
+import type { Upload } from '../../protocol/state.ts'
+import { file, image } from '../../ui/action-icons.ts'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { fileSize } from '../../ui/sizes.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { Conversation } from '../desk/conversation.ts'
+
+const WHY: Record<NonNullable<Upload['failure']>, ConsoleKey> = {
+  too_large: 'file.big',
+  quota: 'file.quota',
+  storage_full: 'file.storage_full',
+  empty: 'file.empty',
+  refused: 'file.refused',
+}
+const PICTURE = /\.(png|jpe?g|gif|webp|heic|avif)$/i
+
+/** The files that go with the next message. */
+export function Uploads(props: {
+  uploads: readonly Upload[]
+  talk: Conversation
+  /** Addresses of pictures, by key. */
+  previews: ReadonlyMap<string, string>
+}) {
+  const say = useWords()
+  if (props.uploads.length === 0) return null
+  return (
+    <ul class="uploads">
+      {props.uploads.map(upload => {
+        const name = sanitizeName(upload.name)
+        const preview = props.previews.get(upload.key)
+        return (
+          <li key={upload.key} class={upload.failure ? 'is-bad' : ''}>
+            {preview ? <img src={preview} alt="" /> : <Icon path={PICTURE.test(name) ? image : file} size={16} />}
+            <span class="upload-lines">
+              <span class="cut" dir="auto">
+                {name}
+              </span>
+              {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
+              {upload.state === 'waiting' && <small>{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</small>}
+              {upload.state === 'done' && <small>{fileSize(upload.bytes, say.locale)}</small>}
+              {upload.failure && <small role="alert">{say(WHY[upload.failure])}</small>}
+            </span>
+            <button
+              type="button"
+              class="ib small"
+              aria-label={say(upload.state === 'done' ? 'file.remove' : 'file.cancel', { name })}
+              onClick={() => props.talk.cancelUpload(upload.key)}
+            >
+              <Icon path={close} size={14} />
+            </button>
+          </li>
+        )
+      })}
+    </ul>
+  )
+}

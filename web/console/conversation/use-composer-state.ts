@@ -1,0 +1,141 @@
+// The composer's state. Two invariants keep a note from reaching the customer:
+// - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
+// - Each way to send reads only its own draft, and only a reply has files.
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { ConsoleKey } from '../../ui/console-words.ts'
+import { useStore } from '../../ui/store.ts'
+import type { Conversation } from '../desk/conversation.ts'
+import type { Mode } from '../desk/drafts.ts'
+import type { MessageItem } from '../desk/timeline.ts'
+import { useScreen } from '../use-screen.ts'
+import { mentionsIn } from './suggest.ts'
+
+/** A message that is being answered or edited. */
+export type Target = { kind: 'answer' | 'edit'; item: MessageItem }
+
+export type ComposerState = ReturnType<typeof useComposerState>
+
+/** Call it only once the conversation has loaded: its first call decides which field is shown. */
+export function useComposerState(talk: Conversation) {
+  const screen = useScreen()
+  const { desk } = screen
+  const { drafts } = desk
+  const { session } = talk
+  const { claimed } = useStore(screen)
+  const draft = useDraft(session)
+  const { lostFiles, dismissLostFiles } = useLostFiles(talk, draft.fileNames)
+  const [target, setTarget] = useState<Target | null>(null)
+  const [edit, setEdit] = useState('')
+  const [problem, setProblem] = useState<ConsoleKey | null>(null)
+  const canInvite = screen.can('invite')
+  const canReply = talk.isMine || canInvite
+  const hasReply = draft.reply !== '' || talk.state.uploads.length > 0
+  const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
+  const mode: Mode = draft.isNote || (opensAsNote && claimed !== session) ? 'note' : 'reply'
+  const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
+  useEffect(() => () => talk.setTyping(false), [talk])
+
+  const setMode = (next: Mode) => {
+    setTarget(null)
+    setProblem(null)
+    setOpensAsNote(false)
+    drafts.setMode(session, next)
+  }
+  /** Changes the text of the field that was shown when this function was created, even if another is shown by now. */
+  const update = (change: (text: string) => string) => {
+    if (field === 'edit') setEdit(change)
+    else drafts.setText(session, field, change(drafts.get(session)[field]))
+  }
+
+  const sendNote = () => {
+    const text = drafts.get(session).note.trim()
+    if (talk.sendNote(text, mentionsIn(text, desk.state.people))) drafts.setText(session, 'note', '')
+  }
+  const sendEdit = () => {
+    const text = edit.trim()
+    if (!text || !target?.item.seq || !talk.isMine) return
+    if (text !== target.item.text) talk.sendAction({ edit: { of: target.item.seq, text } })
+    setTarget(null)
+  }
+  const sendInvitation = async () => {
+    const text = drafts.get(session).reply.trim()
+    if (!text) return
+    drafts.setText(session, 'reply', '')
+    if (await desk.invite(session, text)) return
+    setProblem('write.not_invited')
+    drafts.setText(session, 'reply', [text, drafts.get(session).reply].filter(Boolean).join('\n'))
+  }
+  const sendReply = () => {
+    const text = drafts.get(session).reply.trim()
+    const files = talk.state.uploads.flatMap(({ key, state }) => (state === 'done' ? [key] : []))
+    if (!talk.isMine || !talk.sendMessage(text, { files, replyTo: target?.item.seq ?? undefined })) return
+    drafts.setText(session, 'reply', '')
+    drafts.setFileNames(session, [])
+    setTarget(was => (was === target ? null : was))
+  }
+
+  return {
+    mode,
+    field,
+    text: field === 'edit' ? edit : draft[field],
+    target,
+    canReply,
+    canInvite,
+    hasReply,
+    /** The field is for the customer, but the conversation is not this agent's. The text stays and is not sent. */
+    isBlocked: field === 'edit' ? !talk.isMine : field === 'reply' && !canReply,
+    lostFiles: field === 'reply' ? lostFiles : [],
+    dismissLostFiles,
+    problem,
+    setProblem,
+    setMode,
+    update,
+    setText(next: string) {
+      if (field === 'note') drafts.setMode(session, 'note')
+      else if (field === 'reply') talk.setTyping(next !== '')
+      update(() => next)
+    },
+    aim(next: Target | null) {
+      if (next) setMode('reply')
+      setTarget(next)
+      if (next?.kind === 'edit') setEdit(next.item.text)
+    },
+    /** Returns whether files can be attached now, and shows the reason if not. */
+    acceptFiles(): boolean {
+      const isAccepted = field === 'reply' && talk.isMine
+      setProblem(isAccepted ? null : field === 'note' ? 'write.no_note_files' : 'write.no_files')
+      return isAccepted
+    },
+    send() {
+      setProblem(null)
+      if (field === 'note') sendNote()
+      else if (field === 'edit') sendEdit()
+      else if (canInvite) void sendInvitation()
+      else sendReply()
+    },
+    /** Sends the reply once the conversation is this agent's again, unless they have changed the text by then. */
+    async reopenAndSend() {
+      if ((await screen.reclaim(session)) && drafts.get(session).reply === draft.reply) sendReply()
+    },
+  }
+}
+
+/** Records the names of the reply's files in its draft, and returns those that an earlier page had attached. */
+function useLostFiles(talk: Conversation, recorded: readonly string[]) {
+  const { drafts } = useScreen().desk
+  const attached = talk.state.uploads.flatMap(({ name, failure }) => (failure ? [] : [name]))
+  const previous = useRef<readonly string[]>([])
+  const lostFiles = recorded.filter(name => !attached.includes(name) && !previous.current.includes(name))
+  useLayoutEffect(() => {
+    if (attached.length || previous.current.length) drafts.setFileNames(talk.session, [...lostFiles, ...attached])
+    previous.current = attached
+  }, [JSON.stringify(attached)])
+  return { lostFiles, dismissLostFiles: () => drafts.setFileNames(talk.session, attached) }
+}
+
+function useDraft(session: string) {
+  const { drafts } = useScreen().desk
+  const [, setSeen] = useState(drafts.get(session))
+  useLayoutEffect(() => drafts.subscribe(() => setSeen(drafts.get(session))), [drafts, session])
+  return drafts.get(session)
+}

@@ -1,0 +1,407 @@
+// One session as the console holds it: what happened in it, what the agent has not sent yet, who writes and who has read.
+// Invariant: the events are those of the server, without gaps; what the socket does not bring is asked for.
+
+import type { SiteApi } from '../../api/site-api.ts'
+import type { ConversationView } from '../../api/types.ts'
+import { FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
+import type { VisitorTyping } from '../../protocol/agent-frames.ts'
+import { ApiError } from '../../protocol/api.ts'
+import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
+import { EventLog } from '../../protocol/log.ts'
+import { Observable } from '../../protocol/observable.ts'
+import { Outbox, type OutboxEntry, randomId } from '../../protocol/outbox.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import type { SendRequest } from '../../protocol/session.ts'
+import type { Upload } from '../../protocol/state.ts'
+import type { Store } from '../../protocol/store.ts'
+import { Uploads } from '../../protocol/uploads.ts'
+import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
+import { Sender } from './sender.ts'
+import { buildTimeline, type TimelineItem } from './timeline.ts'
+
+const PAGE = 100
+const PAGE_MAX = 200
+const TYPING_LAPSES_MS = 6000
+const TYPING_EVERY_MS = 2000
+/** One request for a burst of events. */
+const LOOK_AFTER_MS = 150
+const AGAIN_MS = 3000
+const SENT_LOOK_MS = 50
+const MINE_WITHIN_MS = 5000
+const FILES_FRESH_MS = 50 * 60_000
+
+export interface ConversationState {
+  session: string
+  /** Null until the first answer. */
+  view: ConversationView | null
+  items: readonly TimelineItem[]
+  hasEarlier: boolean
+  isLoading: boolean
+  /** There is no such conversation, or it may not be read. */
+  isGone: boolean
+  /** What the visitor writes just now; null: nothing. */
+  visitorDraft: string | null
+  /** Whether the visitor has a page open; null: nobody said so. */
+  isVisitorOnline: boolean | null
+  uploads: readonly Upload[]
+}
+
+export interface ConversationOptions {
+  api: SiteApi
+  store: Store
+  /** The agent, and under which name the device keeps what they have not sent. */
+  me: string
+  account: string
+  ask: SendRequest
+  /** The address of the node that is talked to. */
+  base(): string
+  onChange(talk: Conversation): void
+}
+
+export class Conversation extends Observable<ConversationState> {
+  readonly session: string
+  readonly #options: ConversationOptions
+  readonly #log = new EventLog()
+  readonly #outbox: Outbox
+  readonly #uploads: Uploads
+  #view: ConversationView | null = null
+  #theirRead = 0
+  #myRead = 0
+  #visitorDraft: string | null = null
+  #isVisitorOnline: boolean | null = null
+  #isGone = false
+  #isFollowed = false
+  #isLoading = false
+  #state: ConversationState | null = null
+  #told: ConversationState | null = null
+  #line: InboxRow | undefined
+  #lapse: ReturnType<typeof setTimeout> | undefined
+  #refreshTimer: ReturnType<typeof setTimeout> | undefined
+  #refreshing: Promise<void> | null = null
+  #isOutdated = false
+  #typedAt = 0
+  #filesAt = Date.now()
+
+  constructor(session: string, parts: ConversationOptions) {
+    super()
+    this.session = session
+    this.#options = parts
+    const sender = new Sender(parts.api, session)
+    this.#outbox = new Outbox(parts.store, `${parts.account}/${session}`, {
+      request: sender.request,
+      onAck: (entry, ack) => this.#handleAck(entry, ack),
+      onChange: () => this.#changed(),
+      // Whoever spoke before: over HTTP every lane can be sent at once.
+      onSpeaker: () => queueMicrotask(() => this.#outbox.restart()),
+    })
+    const target = () => ({
+      base: parts.base(),
+      token: parts.api.token,
+      path: `conversations/${session}/attachments`,
+    })
+    this.#uploads = new Uploads(target, () => this.#changed())
+    // What an earlier page left is older: nothing is sent before it is here.
+    const who = { visitor: parts.me, session, token: '' }
+    void this.#outbox
+      .adopt()
+      .then(() => this.#outbox.identify(who))
+      .then(() => this.#outbox.restart())
+  }
+
+  // --- the state
+
+  get state(): ConversationState {
+    this.#state ??= reuseUnchanged(this.#told, this.#computeState())
+    return this.#state
+  }
+
+  /** As a list shows it; undefined until the first answer. */
+  get row(): InboxRow | undefined {
+    if (!this.#view) return undefined
+    this.#line = reuseUnchanged(this.#line, rowFromConversation(this.#view, this.#log.events, this.#myRead))
+    return this.#line
+  }
+
+  /** The last event without a gap before it; undefined: nothing is known yet. */
+  get head(): number | undefined {
+    return this.#log.cursor
+  }
+
+  get isMine(): boolean {
+    if (!this.#view) return this.#isFollowed
+    return this.#view.state === 'open' && this.#view.agent === this.#options.me
+  }
+
+  /** Somebody looks at it, has it, or has written what is not there yet. */
+  get isNeeded(): boolean {
+    return this.isMine || this.hasListeners || this.#outbox.unsent.length > 0
+  }
+
+  /** The node tells what happens in it, so it is this agent's, whatever else is known. */
+  follow(): void {
+    this.#isFollowed = true
+  }
+
+  #computeState(): ConversationState {
+    const { unsent, failed } = this.#outbox
+    const { me, base } = this.#options
+    const events = this.#log.events
+    const theirRead = Math.max(this.#theirRead, this.#view?.visitor_cursor.read ?? 0)
+    return {
+      session: this.session,
+      view: this.#view,
+      items: buildTimeline({ events, unsent, failed, me, base: base(), theirRead }),
+      hasEarlier: this.#log.first > 1,
+      isLoading: this.#isLoading,
+      isGone: this.#isGone,
+      visitorDraft: this.#visitorDraft,
+      isVisitorOnline: this.#isVisitorOnline,
+      uploads: this.#uploads.list,
+    }
+  }
+
+  #changed() {
+    this.#state = null
+    this.schedule(() => {
+      const { state } = this
+      // A list shows what the log does not: how much is unread.
+      this.#options.onChange(this)
+      if (state === this.#told) return
+      this.#told = state
+      this.notify(() => state)
+    })
+  }
+
+  // --- what the server has
+
+  /** Asks for everything that is not here yet. Resolves when the screen equals the server's truth, or will later. */
+  refresh(): Promise<void> {
+    if (this.#refreshing) this.#isOutdated = true
+    this.#refreshing ??= this.#refresh().finally(() => {
+      this.#refreshing = null
+    })
+    return this.#refreshing
+  }
+
+  async #refresh() {
+    do {
+      this.#isOutdated = false
+      try {
+        this.#view = await this.#options.api.get<ConversationView>(`conversations/${this.session}`)
+        this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
+        await this.#catchUp(this.#view.head)
+        await this.#renewFiles()
+        this.#isGone = false
+      } catch (error) {
+        this.#isGone = error instanceof ApiError && !error.isTemporary
+        if (!this.#isGone) this.#refreshLater(AGAIN_MS)
+      }
+      this.#changed()
+    } while (this.#isOutdated)
+  }
+
+  async #catchUp(head: number) {
+    while ((this.#log.cursor ?? -1) < head) {
+      const { cursor } = this.#log
+      const events = await this.#fetchPage(cursor === undefined ? `limit=${PAGE}` : `after=${cursor}&limit=${PAGE_MAX}`)
+      for (const event of events) this.#log.push(event)
+      // A session in which nothing has happened.
+      if (events.length === 0) break
+    }
+  }
+
+  /** Addresses of files are good for an hour, and this page is open all day. */
+  async #renewFiles() {
+    if (!this.hasOldFiles) return
+    this.#log.addHistory(await this.#fetchPage(`limit=${PAGE_MAX}`))
+    this.#filesAt = Date.now()
+  }
+
+  get hasOldFiles(): boolean {
+    const isOld = Date.now() - this.#filesAt > FILES_FRESH_MS
+    return isOld && this.#log.events.some(({ attachments }) => attachments?.length)
+  }
+
+  async #fetchPage(query: string): Promise<SessionEvent[]> {
+    const path = `conversations/${this.session}/events?${query}`
+    return (await this.#options.api.get<{ events: SessionEvent[] }>(path)).events
+  }
+
+  #refreshLater(wait = LOOK_AFTER_MS) {
+    clearTimeout(this.#refreshTimer)
+    this.#refreshTimer = setTimeout(() => void this.refresh(), wait)
+  }
+
+  async loadEarlier(): Promise<void> {
+    const { first } = this.#log
+    if (this.#isLoading || first <= 1) return
+    this.#isLoading = true
+    this.#changed()
+    const events = await this.#fetchPage(`before=${first}&limit=${PAGE}`).catch(() => [])
+    this.#log.addHistory(events)
+    this.#isLoading = false
+    this.#changed()
+  }
+
+  /** The number of the conversation that is open, or was last; null when that cannot be told now. */
+  async lastConversation(): Promise<number | null> {
+    if (this.#view?.conversation) return this.#view.conversation
+    await this.refresh()
+    for (let first = 0; this.#log.first > 1 && this.#log.first !== first; ) {
+      first = this.#log.first
+      await this.loadEarlier()
+    }
+    return this.#view?.conversation ?? (lastConversation(this.#log.events) || null)
+  }
+
+  // --- what the socket brings
+
+  push(event: SessionEvent): void {
+    if (event.from?.kind === 'visitor') this.#setVisitorDraft(null)
+    // What lies between was not this agent's, so nobody told it.
+    const isWhole = this.#log.push(event)
+    if (isWhole && this.#view) this.#view = applyEvent(this.#view, event)
+    if (!isWhole || needsRefresh(event) || !this.#view) this.#refreshLater()
+    this.#changed()
+  }
+
+  handleFrame({ cursor, typing, presence }: ServerFrame): void {
+    if (cursor?.from.kind === 'visitor') this.#theirRead = Math.max(this.#theirRead, cursor.read ?? 0)
+    else if (cursor) this.#myRead = Math.max(this.#myRead, cursor.read ?? 0)
+    if (typing?.from.kind === 'visitor') {
+      this.#setVisitorDraft(typing.on ? ((typing as VisitorTyping).draft ?? '') : null)
+    }
+    if (presence?.who.kind === 'visitor') this.#isVisitorOnline = presence.online
+    this.#changed()
+  }
+
+  #setVisitorDraft(draft: string | null) {
+    clearTimeout(this.#lapse)
+    this.#visitorDraft = draft
+    if (draft === null) return
+    this.#lapse = setTimeout(() => {
+      this.#visitorDraft = null
+      this.#changed()
+    }, TYPING_LAPSES_MS)
+  }
+
+  /** The network has come back: nothing is on its way any more. */
+  wake(): void {
+    this.#outbox.restart()
+    this.#uploads.wake()
+  }
+
+  // --- what the agent does
+
+  /** False when there is nothing to send, or it is too long: then it is still the composer's. */
+  sendMessage(
+    text: string,
+    { files = [], replyTo }: { files?: readonly string[]; replyTo?: number | undefined } = {},
+  ): boolean {
+    if (isTooLong(text) || files.length > FILES_MAX) return false
+    const sent = this.#uploads.take(files)
+    if (!text.trim() && !sent.length) return false
+    this.#typedAt = 0
+    const body: SendBody = { text }
+    if (sent.length) body.attachments = sent.map(({ id }) => id)
+    if (replyTo) body.reply_to = replyTo
+    this.#outbox.add(body, sent)
+    return true
+  }
+
+  sendNote(text: string, mentions: readonly string[] = []): boolean {
+    if (isTooLong(text) || !text.trim()) return false
+    this.#outbox.add({ note: { text, mentions } })
+    return true
+  }
+
+  /** Everything else that is kept with the messages. */
+  sendAction(body: Pick<SendBody, 'edit' | 'recall' | 'react' | 'label' | 'snooze' | 'reopen'>): void {
+    this.#outbox.add(body)
+  }
+
+  /** Sends a message again that was refused. */
+  retry(key: string): void {
+    const entry = this.#outbox.discard(key)
+    if (entry) this.#outbox.add(entry.body, entry.files)
+  }
+
+  /** Resolves once nothing of what was written is on its way. */
+  async whenSent(): Promise<void> {
+    while (this.#outbox.unsent.length) await new Promise(resolve => setTimeout(resolve, SENT_LOOK_MS))
+  }
+
+  /** Resolves once the agent has the conversation; false: they do not get it just now. */
+  async whenMine(): Promise<boolean> {
+    const until = Date.now() + MINE_WITHIN_MS
+    while (!this.isMine && Date.now() < until) await new Promise(resolve => setTimeout(resolve, SENT_LOOK_MS))
+    return this.isMine
+  }
+
+  discard(key: string): void {
+    this.#outbox.discard(key)
+  }
+
+  upload(file: File): string {
+    const key = randomId(12)
+    this.#uploads.add(key, file)
+    return key
+  }
+
+  cancelUpload(key: string): void {
+    this.#uploads.cancel(key)
+  }
+
+  setTyping(isTyping: boolean): void {
+    if (!this.isMine || (isTyping && Date.now() - this.#typedAt < TYPING_EVERY_MS)) return
+    this.#typedAt = isTyping ? Date.now() : 0
+    this.#options.ask('typing', { session: this.session, on: isTyping })
+  }
+
+  /** Everything that is there was seen. */
+  markRead(): void {
+    const { cursor } = this.#log
+    if (!cursor || !this.isMine || this.#myRead >= cursor) return
+    this.#myRead = cursor
+    this.#options.ask('cursor', { session: this.session, received: cursor, read: cursor })
+    this.#changed()
+  }
+
+  stop(): void {
+    clearTimeout(this.#lapse)
+    clearTimeout(this.#refreshTimer)
+  }
+
+  #handleAck({ body, files }: OutboxEntry, { seq, ts }: NonNullable<ServerFrame['ack']>) {
+    const event = ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files)
+    // What an earlier page left may be acked before anything else is here: then the log must not begin with it.
+    if (this.#log.cursor === undefined) this.#refreshLater(0)
+    else if (!this.#log.get(seq)) this.push(event)
+  }
+}
+
+const isTooLong = (text: string) => new TextEncoder().encode(text).length > TEXT_BYTES_MAX
+
+/** The event that comes of a send of this agent. */
+function ownEvent(
+  { text, reply_to, note, edit, recall, react, label, snooze, reopen }: SendBody,
+  place: { session: string; seq: number; ts: number },
+  me: string,
+  attachments: OutboxEntry['files'],
+): SessionEvent {
+  const head = { ...place, from: { kind: 'agent', id: me } as const }
+  if (note) return { ...head, kind: 'note', ...note }
+  if (edit) return { ...head, kind: 'edited', ...edit }
+  if (recall) return { ...head, kind: 'recalled', ...recall }
+  if (react) return { ...head, kind: 'reaction', ...react }
+  if (label) return { ...head, kind: 'label', ...label }
+  if (snooze) return { ...head, kind: 'snoozed', ...snooze }
+  if (reopen) return { ...head, kind: 'reopened', ...reopen }
+  return {
+    ...head,
+    kind: 'message',
+    ...(text !== undefined && { text }),
+    ...(attachments && { attachments }),
+    ...(reply_to && { reply_to }),
+  }
+}

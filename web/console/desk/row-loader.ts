@@ -1,0 +1,64 @@
+// What lists say of sessions that the inbox does not list: who is on the site, who was mentioned, where something was found.
+// It is asked for when they are in sight, many at a time.
+
+import type { SiteApi } from '../../api/site-api.ts'
+import type { LineView } from '../../protocol/agent-frames.ts'
+import { reuseUnchanged } from '../../protocol/reuse.ts'
+import { type InboxRow, rowFromView } from './inbox-row.ts'
+
+const SESSIONS_MAX = 100
+const FRESH_MS = 10_000
+
+export class RowLoader {
+  #api: SiteApi
+  #onChange: () => void
+  #lines = new Map<string, { line: InboxRow | undefined; at: number }>()
+  #wanted = new Set<string>()
+  #isAsking = false
+
+  constructor(api: SiteApi, onChange: () => void) {
+    this.#api = api
+    this.#onChange = onChange
+  }
+
+  get(session: string): InboxRow | undefined {
+    return this.#lines.get(session)?.line
+  }
+
+  /** These sessions are in sight. */
+  setVisible(sessions: readonly string[]): void {
+    for (const session of sessions) {
+      const known = this.#lines.get(session)
+      if (!known || Date.now() - known.at > FRESH_MS) this.#wanted.add(session)
+    }
+    void this.#fetchNext()
+  }
+
+  stop(): void {
+    this.#wanted.clear()
+  }
+
+  async #fetchNext() {
+    if (this.#isAsking || !this.#wanted.size) return
+    this.#isAsking = true
+    // What comes into sight in the same moment is asked for together.
+    await Promise.resolve()
+    const sessions = [...this.#wanted].slice(0, SESSIONS_MAX)
+    for (const session of sessions) this.#wanted.delete(session)
+    const path = `inbox/lines?sessions=${sessions.join(',')}`
+    const told = await this.#api.get<{ lines: LineView[] }>(path).catch(() => null)
+    this.#isAsking = false
+    if (told) this.#cacheRows(sessions, told.lines)
+    void this.#fetchNext()
+  }
+
+  #cacheRows(sessions: readonly string[], lines: readonly LineView[]) {
+    const told = new Map(lines.map(line => [line.session, rowFromView(line)]))
+    const at = Date.now()
+    for (const session of sessions) {
+      const line = told.get(session)
+      this.#lines.set(session, { line: line && reuseUnchanged(this.get(session), line), at })
+    }
+    this.#onChange()
+  }
+}

@@ -1,0 +1,91 @@
+import { expect, it } from 'vitest'
+import type { SessionEvent } from '../../protocol/frames.ts'
+import type { OutboxEntry } from '../../protocol/outbox.ts'
+import { type ActivityItem, buildTimeline, type MessageItem } from './timeline.ts'
+
+const visitor = { kind: 'visitor', id: 'v1' } as const
+const fern = { kind: 'agent', id: 'a1' } as const
+const alder = { kind: 'agent', id: 'a2' } as const
+
+type Brief = Partial<SessionEvent> & { kind: string }
+const eventsOf = (...events: Brief[]): SessionEvent[] =>
+  events.map((event, at) => ({ session: 's1', seq: at + 1, ts: 1000 * (at + 1), ...event }))
+
+const read = (events: SessionEvent[], more: Partial<Parameters<typeof buildTimeline>[0]> = {}) =>
+  buildTimeline({ events, unsent: [], failed: [], me: 'a1', base: 'https://chat.example/desk/', theirRead: 0, ...more })
+
+const unsent = (body: OutboxEntry['body'], more: Partial<OutboxEntry> = {}): OutboxEntry => ({
+  device: 'd',
+  n: 1,
+  cid: 'c1',
+  body,
+  at: 9000,
+  who: null,
+  ...more,
+})
+
+it('hides the attributes that are recorded at sign-in', () => {
+  const events = eventsOf(...['user', 'name', 'email', 'plan'].map(name => ({ kind: 'attribute', name, value: 'x' })))
+  expect((read(events) as ActivityItem[]).map(({ event }) => event.name)).toEqual(['plan'])
+})
+
+it('shows messages as they are now', () => {
+  const items = read(
+    eventsOf(
+      { kind: 'message', from: visitor, text: 'good mornign' },
+      { kind: 'message', from: visitor, text: 'secret' },
+      { kind: 'edited', from: visitor, of: 1, text: 'good morning' },
+      { kind: 'recalled', from: visitor, of: 2 },
+      { kind: 'reaction', from: fern, of: 1, emoji: '👍' },
+      { kind: 'reaction', from: visitor, of: 1, emoji: '👍' },
+      { kind: 'reaction', from: fern, of: 1, emoji: '👍', on: false },
+      { kind: 'of tomorrow', from: visitor },
+    ),
+  ) as MessageItem[]
+  expect(items.map(({ text, isEdited, isRecalled }) => [text, isEdited, isRecalled])).toEqual([
+    ['good morning', true, false],
+    ['', false, true],
+  ])
+  expect(items[0]?.reactions).toEqual([{ emoji: '👍', byAgent: false, byVisitor: true }])
+})
+
+it('tells who passed a conversation on, and not twice that somebody has it', () => {
+  const items = read(
+    eventsOf(
+      { kind: 'assigned', agent: 'a2' },
+      { kind: 'assigned', agent: 'a2' },
+      { kind: 'assigned', agent: 'a1' },
+      { kind: 'queued', by: fern },
+      { kind: 'assigned', agent: 'a2' },
+    ),
+  ) as ActivityItem[]
+  expect(items.map(({ what, agent, before }) => [what, agent, before])).toEqual([
+    ['assigned', 'a2', null],
+    ['assigned', 'a1', 'a2'],
+    ['queued', 'a1', null],
+    ['assigned', 'a2', null],
+  ])
+})
+
+it('shows what is on its way, but not beside its own event', () => {
+  const events = eventsOf({ kind: 'message', from: fern, text: 'Hello', ts: 9001 })
+  const entries = [unsent({ text: 'Hello' }), unsent({ text: 'And?' }, { cid: 'c2' })]
+  const items = read(events, { unsent: entries, theirRead: 1 }) as MessageItem[]
+  expect(items.map(({ text, delivery }) => [text, delivery])).toEqual([
+    ['Hello', 'read'],
+    ['And?', 'sending'],
+  ])
+})
+
+it('shows an edit at once, and a refused note with its text', () => {
+  const events = eventsOf({ kind: 'message', from: fern, text: 'Helo' }, { kind: 'note', from: alder, text: 'vip' })
+  const items = read(events, {
+    unsent: [unsent({ edit: { of: 1, text: 'Hello' } })],
+    failed: [unsent({ note: { text: 'mine' } }, { failure: 'too_long' })],
+  }) as MessageItem[]
+  expect(items.map(({ kind, text, delivery }) => [kind, text, delivery])).toEqual([
+    ['message', 'Hello', 'delivered'],
+    ['note', 'vip', null],
+    ['note', 'mine', 'failed'],
+  ])
+})

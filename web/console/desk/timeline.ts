@@ -1,0 +1,224 @@
+// Turns the events of a session, and what an agent has not sent yet, into what the log shows. Pure.
+import type { Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
+import type { OutboxEntry } from '../../protocol/outbox.ts'
+import type { FileInfo } from '../../protocol/state.ts'
+import { fileInfo } from '../../protocol/timeline.ts'
+
+export type TimelineItem = MessageItem | ActivityItem
+
+interface Item {
+  /** Stays the same for as long as the item is there. */
+  key: string
+  /** Null until a node has it. */
+  seq: number | null
+  at: number
+}
+
+export interface MessageItem extends Item {
+  kind: 'message' | 'note' | 'prompt'
+  from: 'visitor' | 'agent' | 'system'
+  /** The agent who said it. */
+  agent: string | null
+  /** As whom a trigger spoke. */
+  name: string | null
+  text: string
+  files: readonly FileInfo[]
+  mentions: readonly string[]
+  replyTo: number | null
+  isEdited: boolean
+  isRecalled: boolean
+  reactions: readonly Reaction[]
+  choices: readonly string[]
+  /** Of the reader's own; null for others. */
+  delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
+  failure: OutboxEntry['failure'] | null
+}
+
+export interface Reaction {
+  emoji: string
+  byAgent: boolean
+  byVisitor: boolean
+}
+
+/** What was done beside writing. */
+export interface ActivityItem extends Item {
+  kind: 'happened'
+  what:
+    | 'assigned'
+    | 'queued'
+    | 'closed'
+    | 'snoozed'
+    | 'reopened'
+    | 'label'
+    | 'attribute'
+    | 'rated'
+    | 'merged'
+    | 'declined'
+  by: 'visitor' | 'agent' | 'system'
+  agent: string | null
+  /** Who had it before, when it was `assigned` without waiting in between. */
+  before: string | null
+  event: SessionEvent
+}
+
+export interface TimelineInput {
+  events: readonly SessionEvent[]
+  unsent: readonly OutboxEntry[]
+  failed: readonly OutboxEntry[]
+  me: string
+  /** The node's address, for files. */
+  base: string
+  /** How far the visitor has read. */
+  theirRead: number
+}
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] }
+
+const HAPPENED = new Set<string>([
+  'assigned',
+  'queued',
+  'closed',
+  'snoozed',
+  'reopened',
+  'label',
+  'attribute',
+  'rated',
+  'merged',
+  'declined',
+])
+
+export function buildTimeline(facts: TimelineInput): TimelineItem[] {
+  const items: TimelineItem[] = []
+  const said = new Map<number, Mutable<MessageItem>>()
+  let holder: string | null = null
+  for (const event of facts.events) {
+    const target = said.get(event.of ?? -1)
+    if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
+      const item = toMessageItem(event, facts)
+      said.set(event.seq, item)
+      items.push(item)
+    } else if (target) applyChange(target, event)
+    else if (HAPPENED.has(event.kind)) {
+      const what = event.kind as ActivityItem['what']
+      const agent = event.agent ?? idOf(event.by ?? event.from)
+      // To open it again is to let it wait again.
+      const isSaid = what === 'queued' && isReopening(items.at(-1))
+      const isSame = (what === 'assigned' && agent === holder) || isSaid
+      if (!isSame && !isIdentityAttribute(event))
+        items.push(toActivityItem(event, what, agent, what === 'assigned' ? holder : null))
+      if (what === 'assigned') holder = agent
+      else if (['queued', 'closed', 'snoozed'].includes(what)) holder = null
+    }
+  }
+  const waiting = [...facts.failed, ...facts.unsent].sort((a, b) => a.at - b.at)
+  for (const entry of waiting) addUnsent(items, said, entry, facts)
+  return items
+}
+
+const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
+
+/** The server records these when a visitor signs in. The visitor panel already shows them. */
+const isIdentityAttribute = ({ kind, name = '', by, from }: SessionEvent) =>
+  kind === 'attribute' && IDENTITY_ATTRIBUTES.includes(name) && (by ?? from)?.kind !== 'agent'
+
+const isReopening = (item: TimelineItem | undefined) => item?.kind === 'happened' && item.what === 'reopened'
+
+const idOf = (party: Party | undefined) => (party?.kind === 'agent' ? party.id : null)
+
+function toMessageItem(event: SessionEvent, { me, base, theirRead }: TimelineInput): Mutable<MessageItem> {
+  const { seq, ts, text = '', attachments = [] } = event
+  const from = event.from?.kind ?? 'system'
+  const agent = idOf(event.from)
+  const kind = event.kind === 'message' || event.kind === 'note' ? event.kind : 'prompt'
+  return {
+    kind,
+    key: `s${seq}`,
+    seq,
+    at: ts,
+    from,
+    agent,
+    name: event.name ?? null,
+    text,
+    files: attachments.map(file => fileInfo(base, file)),
+    mentions: event.mentions ?? [],
+    replyTo: event.reply_to ?? null,
+    isEdited: false,
+    isRecalled: text === '' && attachments.length === 0,
+    reactions: [],
+    choices: event.choices ?? [],
+    delivery: agent !== me || kind === 'note' ? null : seq <= theirRead ? 'read' : 'delivered',
+    failure: null,
+  }
+}
+
+const toActivityItem = (event: SessionEvent, what: ActivityItem['what'], agent: string | null, before: string | null) =>
+  ({
+    kind: 'happened',
+    key: `s${event.seq}`,
+    seq: event.seq,
+    at: event.ts,
+    what,
+    by: (event.by ?? event.from)?.kind ?? 'system',
+    agent,
+    before: before === agent ? null : before,
+    event,
+  }) satisfies ActivityItem
+
+function applyChange(item: Mutable<MessageItem>, { kind, text = '', emoji = '', on, from }: SessionEvent) {
+  if (kind === 'edited') Object.assign(item, { text, isEdited: true })
+  else if (kind === 'recalled') Object.assign(item, { text: '', files: [], isRecalled: true })
+  else if (kind === 'reaction') {
+    const whose = from?.kind === 'visitor' ? 'byVisitor' : 'byAgent'
+    const known = item.reactions.find(each => each.emoji === emoji) ?? { emoji, byAgent: false, byVisitor: false }
+    const changed = { ...known, [whose]: on !== false }
+    const others = item.reactions.filter(each => each !== known)
+    item.reactions = changed.byAgent || changed.byVisitor ? [...others, changed] : others
+  }
+}
+
+/** What is done beside writing is shown as if a node had done it. */
+function changeOf({ edit, recall, react }: SendBody): Pick<SessionEvent, 'kind' | 'of'> | null {
+  if (edit) return { kind: 'edited', ...edit }
+  if (recall) return { kind: 'recalled', ...recall }
+  return react ? { kind: 'reaction', ...react } : null
+}
+
+function addUnsent(
+  items: TimelineItem[],
+  said: Map<number, Mutable<MessageItem>>,
+  entry: OutboxEntry,
+  facts: TimelineInput,
+) {
+  const { body, cid, at, files = [], failure } = entry
+  const done = changeOf(body)
+  const target = said.get(done?.of ?? -1)
+  if (done && target)
+    applyChange(target, { session: '', seq: 0, ts: at, from: { kind: 'agent', id: facts.me }, ...done })
+  const text = body.note?.text ?? body.text
+  if (text === undefined || done) return
+  const kind = body.note ? 'note' : 'message'
+  // The event of a message may come before the answer to its request.
+  const isThere = items.some(
+    item => item.kind === kind && item.agent === facts.me && item.at >= at && item.text === text && !failure,
+  )
+  if (isThere) return
+  items.push({
+    kind,
+    key: cid,
+    seq: null,
+    at,
+    from: 'agent',
+    agent: facts.me,
+    name: null,
+    text,
+    files: files.map(file => fileInfo(facts.base, file)),
+    mentions: body.note?.mentions ?? [],
+    replyTo: body.reply_to ?? null,
+    isEdited: false,
+    isRecalled: false,
+    reactions: [],
+    choices: [],
+    delivery: failure ? 'failed' : 'sending',
+    failure: failure ?? null,
+  })
+}

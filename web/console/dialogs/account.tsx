@@ -1,0 +1,268 @@
+import type { ComponentChildren } from 'preact'
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { passwordProblem } from '../../api/password-problem.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { LoginView, ProfileView } from '../../api/types.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import {
+  disableNotifications,
+  enableNotifications,
+  type NotificationStatus,
+  notificationStatus,
+  renewSubscription,
+} from '../notifications/browser.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { deviceName } from './device.ts'
+import { Modal } from './picker.tsx'
+import './account.css'
+
+/** One's own name, picture, password and logins. */
+export function AccountDialog() {
+  const say = useWords()
+  const screen = useScreen()
+  const { me } = useDesk()
+  return (
+    <Modal label={say('you.title')} class="sheet small-sheet">
+      <header class="bar">
+        <h2>{say('you.title')}</h2>
+        <span class="gap" />
+        <button type="button" class="ib" aria-label={say('close')} onClick={() => screen.open(null)}>
+          <Icon path={close} />
+        </button>
+      </header>
+      <div class="you">
+        {me.role !== 'viewer' && <Profile />}
+        {me.role !== 'viewer' && <BrowserNotifications />}
+        <Password />
+        <Logins />
+      </div>
+    </Modal>
+  )
+}
+
+type SaveResult = { is: 'done' | 'bad'; text: ConsoleKey } | null
+
+/** What became of it, beside what was pressed. */
+function Outcome({ told }: { told: SaveResult }) {
+  const say = useWords()
+  return (
+    <p class={`hint ${told?.is === 'bad' ? 'bad' : ''}`} role={told?.is === 'bad' ? 'alert' : 'status'}>
+      {told && say(told.text)}
+    </p>
+  )
+}
+
+function Profile() {
+  const say = useWords()
+  const { desk } = useScreen()
+  const { me } = useDesk()
+  const [profile, setProfile] = useState<ProfileView | null>(null)
+  const [told, setTold] = useState<SaveResult>(null)
+  const file = useRef<HTMLInputElement>(null)
+  useEffect(() => {
+    desk.api.get<ProfileView>('me/profile').then(setProfile, () => {})
+  }, [])
+  const change = async (path: string, body: object, refused: ConsoleKey) => {
+    try {
+      setProfile(await desk.changeProfile(path, body))
+      setTold({ is: 'done', text: 'you.saved' })
+    } catch {
+      setTold({ is: 'bad', text: refused })
+    }
+  }
+  const setPicture = (picture: Blob) => change('me/picture', picture, 'you.no_picture')
+  return (
+    <section>
+      <div class="you-picture">
+        <AgentAvatar agent={me.agent} size={44} />
+        <button type="button" class="btn small" onClick={() => file.current?.click()}>
+          {say('you.picture')}
+        </button>
+        {profile?.picture && (
+          <button type="button" class="btn bare small" onClick={() => void setPicture(new Blob())}>
+            {say('you.remove')}
+          </button>
+        )}
+        <input
+          ref={file}
+          type="file"
+          accept="image/*"
+          hidden
+          onChange={event => {
+            const [picture] = event.currentTarget.files ?? []
+            event.currentTarget.value = ''
+            if (picture) void setPicture(picture)
+          }}
+        />
+      </div>
+      <form
+        class="you-name"
+        onSubmit={event => {
+          event.preventDefault()
+          const name = String(new FormData(event.currentTarget).get('name')).trim()
+          void change('me/profile', { name: name || null }, 'you.no_name')
+        }}
+      >
+        <label class="field">
+          <span>{say('you.name')}</span>
+          <input
+            class="in"
+            name="name"
+            data-first
+            maxLength={60}
+            autocomplete="nickname"
+            dir="auto"
+            disabled={!profile}
+            defaultValue={profile?.name ?? ''}
+            key={profile?.name}
+          />
+        </label>
+        <button type="submit" class="btn">
+          {say('who.save')}
+        </button>
+      </form>
+      <Outcome told={told} />
+    </section>
+  )
+}
+
+const NOT_ALLOWED = { on: null, off: null, blocked: 'notice.blocked', none: 'notice.failed' } as const
+
+/** Notices while no page of the console is open. Browsers that cannot show them are not asked. */
+function BrowserNotifications() {
+  const say = useWords()
+  const { api } = useScreen().desk
+  const [notices, setNotices] = useState<NotificationStatus>('none')
+  const [told, setTold] = useState<SaveResult>(null)
+  useEffect(() => {
+    notificationStatus(api).then(setNotices, () => {})
+  }, [])
+  const change = async () => {
+    try {
+      const next = await (notices === 'on' ? disableNotifications(api) : enableNotifications(api, say))
+      const text = NOT_ALLOWED[next]
+      setNotices(next)
+      setTold(text && { is: 'bad', text })
+    } catch {
+      setTold({ is: 'bad', text: 'notice.failed' })
+    }
+  }
+  if (notices === 'none') return null
+  return (
+    <section>
+      <h3>{say('notice.title')}</h3>
+      <p class="hint">{say('notice.why')}</p>
+      <button type="button" class="btn" onClick={() => void change()}>
+        {say(notices === 'on' ? 'notice.off' : 'notice.on')}
+      </button>
+      <Outcome told={told} />
+    </section>
+  )
+}
+
+const WHY_NOT: Record<number, ConsoleKey> = { 422: 'you.wrong', 429: 'in.many' }
+
+function Password() {
+  const say = useWords()
+  const { desk } = useScreen()
+  const [told, setTold] = useState<SaveResult>(null)
+  const change = async (form: HTMLFormElement) => {
+    const { old = '', next = '' } = Object.fromEntries(new FormData(form)) as Record<string, string>
+    try {
+      await desk.setPassword(old, next)
+      form.reset()
+      // The notices belonged to the login that has ended with the old password.
+      renewSubscription(desk.api, say).catch(() => {})
+      setTold({ is: 'done', text: 'you.changed' })
+    } catch (error) {
+      setTold({
+        is: 'bad',
+        text: (await passwordProblem(error)) ?? WHY_NOT[error instanceof ApiError ? error.status : 0] ?? 'in.nobody',
+      })
+    }
+  }
+  return (
+    <form
+      onSubmit={event => {
+        event.preventDefault()
+        void change(event.currentTarget)
+      }}
+    >
+      <h3>{say('in.password')}</h3>
+      <input type="text" name="name" autocomplete="username" defaultValue={desk.account.name} hidden />
+      <label class="field">
+        <span>{say('you.old')}</span>
+        <input class="in" type="password" name="old" autocomplete="current-password" required />
+      </label>
+      <label class="field">
+        <span>{say('you.new')}</span>
+        <input class="in" type="password" name="next" autocomplete="new-password" minLength={8} required />
+      </label>
+      <p class="hint">{say('you.new_why')}</p>
+      <Outcome told={told} />
+      <button type="submit" class="btn">
+        {say('you.change')}
+      </button>
+    </form>
+  )
+}
+
+function Logins() {
+  const say = useWords()
+  const { api } = useScreen().desk
+  const [logins, setLogins] = useState<readonly LoginView[]>([])
+  const look = () =>
+    api.get<SiteResponse<'Logins'>>('me/logins').then(
+      told => setLogins(told.logins),
+      () => {},
+    )
+  useEffect(() => void look(), [])
+  const end = async (ended: readonly LoginView[]) => {
+    await Promise.all(ended.map(({ login }) => api.writeWithRetry('DELETE', `me/logins/${login}`).catch(() => {})))
+    await look()
+  }
+  const others = logins.filter(({ current }) => !current)
+  return (
+    <section>
+      <h3>{say('you.logins')}</h3>
+      <ul class="logins">
+        {logins.toReversed().map(each => (
+          <Login key={each.login} login={each}>
+            <button
+              type="button"
+              class="btn bare small"
+              aria-label={say('you.end_one', { name: deviceName(each.device) })}
+              onClick={() => void end([each])}
+            >
+              {say('you.end')}
+            </button>
+          </Login>
+        ))}
+      </ul>
+      {others.length > 1 && (
+        <button type="button" class="btn" onClick={() => void end(others)}>
+          {say('you.end_others')}
+        </button>
+      )}
+    </section>
+  )
+}
+
+function Login({ login, children }: { login: LoginView; children: ComponentChildren }) {
+  const say = useWords()
+  const at = login.used_ms ?? login.created_ms
+  return (
+    <li>
+      <span class="cut" dir="auto">
+        {deviceName(login.device) || say('you.unknown')}
+      </span>
+      <span class="quiet">{login.current ? say('you.here') : at && timeFormats(say.locale).ago(at, say('now'))}</span>
+      {!login.current && children}
+    </li>
+  )
+}

@@ -1,0 +1,90 @@
+import { useState } from 'preact/hooks'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { keysOf } from '../../ui/keys.ts'
+import { COMMANDS, type Command } from '../commands.ts'
+import { useScreen } from '../use-screen.ts'
+import { hasSingleKeyShortcuts, setSingleKeyShortcuts } from '../use-shortcuts.ts'
+import { Modal } from './picker.tsx'
+
+const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [
+  ['keys.send', ['Enter']],
+  ['keys.line', ['Shift', 'Enter']],
+  ['write.canned', ['/']],
+  ['write.macros', ['\\']],
+  ['write.colleagues', ['@']],
+  ['keys.edit_last', ['↑']],
+  ['keys.leave', ['Esc']],
+]
+
+/** Every key, and whether single letters are keys at all. */
+export function ShortcutsDialog() {
+  const say = useWords()
+  const screen = useScreen()
+  const [isOn, setOn] = useState(hasSingleKeyShortcuts)
+  const rowsOf = (...groups: Command['group'][]) =>
+    COMMANDS.flatMap(({ group, name, key }) => (key && groups.includes(group) ? [[name, keysOf(key)] as const] : []))
+  return (
+    <Modal label={say('keys.title')} class="sheet">
+      <header class="bar">
+        <h2>{say('keys.title')}</h2>
+        <span class="gap" />
+        <button type="button" class="ib" aria-label={say('close')} onClick={() => screen.open(null)}>
+          <Icon path={close} />
+        </button>
+      </header>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: what scrolls must be reached by keyboard */}
+      <div class="sheet-groups" tabIndex={0}>
+        <ShortcutGroup
+          title={say('keys.list')}
+          rows={[['keys.next', ['J', 'K', '↓', '↑']], ...rowsOf('list', 'other')]}
+        />
+        <ShortcutGroup title={say('keys.talk')} rows={rowsOf('talk')} />
+        <ShortcutGroup title={say('keys.go')} rows={rowsOf('go')} />
+        <ShortcutGroup title={say('keys.write')} rows={WRITING} />
+      </div>
+      <label class="single">
+        <input
+          type="checkbox"
+          checked={isOn}
+          onChange={event => {
+            setSingleKeyShortcuts(event.currentTarget.checked)
+            setOn(event.currentTarget.checked)
+          }}
+        />
+        <span>
+          <b>{say('keys.single')}</b>
+          <small>{say('keys.single_why')}</small>
+        </span>
+      </label>
+    </Modal>
+  )
+}
+
+function ShortcutGroup({
+  title,
+  rows,
+}: {
+  title: string
+  rows: readonly (readonly [ConsoleKey, readonly string[]])[]
+}) {
+  const say = useWords()
+  return (
+    <section>
+      <h3>{title}</h3>
+      <dl>
+        {rows.map(([name, keys]) => (
+          <div key={name}>
+            <dt>{say(name)}</dt>
+            <dd>
+              {keys.map(key => (
+                <kbd key={key}>{key}</kbd>
+              ))}
+            </dd>
+          </div>
+        ))}
+      </dl>
+    </section>
+  )
+}

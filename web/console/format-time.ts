@@ -1,0 +1,45 @@
+// Times as lists show them: as short as they can be.
+
+import type { ConsoleTranslator } from '../ui/console-words.ts'
+import { dayNumber, timeFormats } from '../ui/times.ts'
+
+type Unit = 'minute' | 'hour' | 'day'
+
+/** Formats are slow to make. */
+const formats = new Map<string, Intl.NumberFormat>()
+
+function inUnits(count: number, unit: Unit, locale: string): string {
+  const key = `${locale} ${unit}`
+  let format = formats.get(key)
+  if (!format) {
+    format = new Intl.NumberFormat(locale, { style: 'unit', unit, unitDisplay: 'short' })
+    formats.set(key, format)
+  }
+  return format.format(count)
+}
+
+/** When something was: `now`, `4 min`, `13:47`, `12 Nov`. */
+export function formatTimestamp(at: number, now: number, say: ConsoleTranslator): string {
+  const past = Math.floor((now - at) / 60_000)
+  if (past < 1) return say('now')
+  if (past < 60) return inUnits(past, 'minute', say.locale)
+  return dayNumber(at) === dayNumber(now)
+    ? timeFormats(say.locale).clock(at)
+    : timeFormats(say.locale).ago(at, say('now'), now)
+}
+
+/** For how long somebody waits: `4 min`, `2 hr`. */
+export function formatWait(since: number, now: number, say: ConsoleTranslator): string {
+  const past = Math.max(0, Math.floor((now - since) / 60_000))
+  if (past < 1) return say('con.less')
+  if (past < 60) return inUnits(past, 'minute', say.locale)
+  const unit = past < 1440 ? 'hour' : 'day'
+  const count = Math.floor(past / (unit === 'hour' ? 60 : 1440))
+  return inUnits(count, unit, say.locale)
+}
+
+/** A time to come: `14:00`, `tomorrow 09:00`, `12 January 09:00`. */
+export function formatFutureTime(at: number, say: ConsoleTranslator, now = Date.now()): string {
+  const { clock, day } = timeFormats(say.locale)
+  return dayNumber(at) === dayNumber(now) ? clock(at) : `${day(at, now)} ${clock(at)}`
+}

@@ -1,0 +1,111 @@
+// Lets this browser get notices while no page of the console is open. The subscription belongs to the login.
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { ConsoleTranslator } from '../../ui/console-words.ts'
+
+/** `none`: this browser cannot, or the page did not come by https. */
+export type NotificationStatus = 'on' | 'off' | 'blocked' | 'none'
+
+/** What a browser offers for it. */
+export interface Browser {
+  /** Where the console's page is. */
+  address: string
+  workers: Pick<ServiceWorkerContainer, 'register' | 'getRegistration' | 'ready'> | undefined
+  permission(): NotificationPermission
+  ask(): Promise<NotificationPermission>
+}
+
+export const currentBrowser = (): Browser => ({
+  address: location.href,
+  workers: 'PushManager' in globalThis && 'Notification' in globalThis ? navigator.serviceWorker : undefined,
+  permission: () => Notification.permission,
+  ask: () => Notification.requestPermission(),
+})
+
+type PushView = SiteResponse<'PushView'>
+
+/** The worker speaks the language of the page that registered it last. */
+function workerUrl(address: string, say: ConsoleTranslator): string {
+  const url = new URL('notices.js', address)
+  url.search = new URLSearchParams({
+    visitor: say('con.visitor', { id: '{id}' }),
+    offer: say('offer.for', { name: '{name}' }),
+    mention: say('notice.mention', { name: '{name}' }),
+  }).toString()
+  return url.href
+}
+
+const base64url = (bytes: ArrayBuffer) =>
+  btoa(String.fromCharCode(...new Uint8Array(bytes)))
+    .replaceAll('+', '-')
+    .replaceAll('/', '_')
+    .replaceAll('=', '')
+
+async function subscriptionOf({ address, workers }: Browser): Promise<PushSubscription | null> {
+  const registration = await workers?.getRegistration(new URL('.', address).href)
+  return (await registration?.pushManager.getSubscription()) ?? null
+}
+
+/** Whether this browser gets notices of this login. Rejects with `ApiError`. */
+export async function notificationStatus(api: SiteApi, browser = currentBrowser()): Promise<NotificationStatus> {
+  if (!browser.workers) return 'none'
+  if (browser.permission() === 'denied') return 'blocked'
+  if (!(await subscriptionOf(browser))) return 'off'
+  return (await api.get<PushView>('me/push')).on ? 'on' : 'off'
+}
+
+/** Asks the agent and subscribes. Rejects when the push service or the node refuses. */
+export async function enableNotifications(
+  api: SiteApi,
+  say: ConsoleTranslator,
+  browser = currentBrowser(),
+): Promise<NotificationStatus> {
+  if (!browser.workers) return 'none'
+  if ((await browser.ask()) !== 'granted') return browser.permission() === 'denied' ? 'blocked' : 'off'
+  await browser.workers.register(workerUrl(browser.address, say))
+  const { pushManager } = await browser.workers.ready
+  const { key } = await api.get<PushView>('me/push')
+  let subscription = await pushManager.getSubscription()
+  const known = subscription?.options.applicationServerKey
+  // A browser takes notices of one key only.
+  if (subscription && (!known || base64url(known) !== key)) {
+    await subscription.unsubscribe()
+    subscription = null
+  }
+  subscription ??= await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key })
+  const { endpoint, keys } = subscription.toJSON()
+  await api.write('PUT', 'me/push', { endpoint, keys })
+  return 'on'
+}
+
+/** Goes on with what this browser was allowed before: the login, the site's key or the language may be new. */
+export async function renewSubscription(
+  api: SiteApi,
+  say: ConsoleTranslator,
+  browser = currentBrowser(),
+): Promise<void> {
+  if (!browser.workers || browser.permission() !== 'granted') return
+  if (await subscriptionOf(browser)) await enableNotifications(api, say, browser)
+}
+
+/** Shows a notice in the worker's name, so that it and the one that a node sends of the same session are one. False: there is no worker. */
+export async function showViaWorker(
+  title: string,
+  options: NotificationOptions,
+  browser = currentBrowser(),
+): Promise<boolean> {
+  const registration = await browser.workers?.getRegistration(new URL('.', browser.address).href)
+  await registration?.showNotification(title, options)
+  return registration !== undefined
+}
+
+/** The browser forgets its subscription; the node forgets it with the login. */
+export async function dropSubscription(browser = currentBrowser()): Promise<void> {
+  await (await subscriptionOf(browser))?.unsubscribe()
+}
+
+export async function disableNotifications(api: SiteApi, browser = currentBrowser()): Promise<NotificationStatus> {
+  await api.writeWithRetry('DELETE', 'me/push')
+  await dropSubscription(browser)
+  return 'off'
+}

@@ -1,0 +1,78 @@
+// What the service worker does: it shows what a node has sent, and a click opens the conversation.
+import { sanitizeName } from '../../ui/text.ts'
+
+/** What a node sends, see `Payload` in node/src/notices/delivery.rs. */
+export interface PushPayload {
+  kind: 'offer' | 'message' | 'mention'
+  session: string
+  name: string | null
+  text: string
+}
+
+interface Page {
+  url: string
+  focused: boolean
+  focus(): Promise<unknown>
+  postMessage(message: ClickMessage): void
+}
+
+/** What a page is told when somebody clicks a notice. */
+export interface ClickMessage {
+  open: string
+}
+
+interface WorkerEvent {
+  waitUntil(work: Promise<unknown>): void
+}
+export interface PushEvent extends WorkerEvent {
+  data: { json(): unknown } | null
+}
+export interface ClickEvent extends WorkerEvent {
+  notification: { close(): void; tag: string }
+}
+
+/** The part of `ServiceWorkerGlobalScope` that is used here. */
+export interface WorkerScope {
+  location: { href: string }
+  registration: { scope: string; showNotification(title: string, options: NotificationOptions): Promise<void> }
+  clients: {
+    matchAll(options: { type: 'window'; includeUncontrolled: boolean }): Promise<readonly Page[]>
+    openWindow(url: string): Promise<unknown>
+  }
+  addEventListener(type: 'push', listener: (event: PushEvent) => void): void
+  addEventListener(type: 'notificationclick', listener: (event: ClickEvent) => void): void
+}
+
+export function registerHandlers(worker: WorkerScope): void {
+  // The page that registered the worker put its words there.
+  const words = new URL(worker.location.href).searchParams
+  const say = (word: string, name: string, value: string) =>
+    (words.get(word) ?? `{${name}}`).replace(`{${name}}`, () => value)
+  const pages = async () => {
+    const all = await worker.clients.matchAll({ type: 'window', includeUncontrolled: true })
+    return all.filter(({ url }) => url.startsWith(worker.registration.scope))
+  }
+
+  const show = async ({ kind, session, name, text }: PushPayload) => {
+    // Who looks at the console sees it there.
+    if ((await pages()).some(({ focused }) => focused)) return
+    const visitor = sanitizeName(name ?? '') || say('visitor', 'id', session.slice(0, 4).toUpperCase())
+    const title = kind === 'message' ? visitor : say(kind, 'name', visitor)
+    await worker.registration.showNotification(title, { body: text, tag: session })
+  }
+
+  const open = async (session: string) => {
+    const [page] = await pages()
+    if (!page) return worker.clients.openWindow(`${worker.registration.scope}#mine/${encodeURIComponent(session)}`)
+    page.postMessage({ open: session })
+    return page.focus()
+  }
+
+  worker.addEventListener('push', event => {
+    if (event.data) event.waitUntil(show(event.data.json() as PushPayload))
+  })
+  worker.addEventListener('notificationclick', event => {
+    event.notification.close()
+    event.waitUntil(open(event.notification.tag))
+  })
+}

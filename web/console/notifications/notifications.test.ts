@@ -1,0 +1,182 @@
+import { beforeEach, expect, it, vi } from 'vitest'
+import type { SiteApi } from '../../api/site-api.ts'
+import { loadConsoleTranslator } from '../../ui/console-words.ts'
+import {
+  type Browser,
+  disableNotifications,
+  dropSubscription,
+  enableNotifications,
+  notificationStatus,
+  renewSubscription,
+} from './browser.ts'
+import { type ClickEvent, type PushEvent, type PushPayload, registerHandlers, type WorkerScope } from './handlers.ts'
+
+const SESSION = '0a1b2c3d4e5f60718293a4b5c6d7e8f9'
+const say = await loadConsoleTranslator('en')
+
+/** A browser with one worker, and a node that keeps what it is sent. */
+class FakeBrowser {
+  answer: NotificationPermission = 'granted'
+  permission: NotificationPermission = 'default'
+  worker = ''
+  /** The key of its subscription. */
+  key: string | null = null
+  kept: unknown = null
+  siteKey = 'AQID'
+
+  #subscription() {
+    if (this.key === null) return null
+    return {
+      options: { applicationServerKey: Uint8Array.from(atob(this.key), each => each.charCodeAt(0)).buffer },
+      toJSON: () => ({
+        endpoint: `https://push.example/${this.key}`,
+        expirationTime: null,
+        keys: { p256dh: 'p', auth: 'a' },
+      }),
+      unsubscribe: async () => {
+        this.key = null
+        return true
+      },
+    }
+  }
+
+  readonly registration = {
+    pushManager: {
+      getSubscription: async () => this.#subscription(),
+      subscribe: async ({ applicationServerKey }: { applicationServerKey: string }) => {
+        this.key = applicationServerKey
+        return this.#subscription()
+      },
+    },
+  } as unknown as ServiceWorkerRegistration
+
+  readonly browser: Browser = {
+    address: 'https://chat.example/desk/console/?lang=en#mine',
+    workers: {
+      register: async url => {
+        this.worker = String(url)
+        return this.registration
+      },
+      getRegistration: async () => (this.worker ? this.registration : undefined),
+      ready: Promise.resolve(this.registration),
+    },
+    permission: () => this.permission,
+    ask: async () => {
+      this.permission = this.answer
+      return this.answer
+    },
+  }
+
+  readonly api = {
+    get: async () => ({ key: this.siteKey, on: this.kept !== null }),
+    write: async (_method: string, _path: string, body: unknown) => {
+      this.kept = body
+    },
+    writeWithRetry: async () => {
+      this.kept = null
+    },
+  } as unknown as SiteApi
+}
+
+let fake: FakeBrowser
+beforeEach(() => {
+  fake = new FakeBrowser()
+})
+
+it('an agent who allows notices subscribes with the key of the site, until they turn them off', async () => {
+  const { api, browser } = fake
+  expect(await notificationStatus(api, browser)).toBe('off')
+  expect(await enableNotifications(api, say, browser)).toBe('on')
+  expect(fake.worker).toMatch(/^https:\/\/chat\.example\/desk\/console\/notices\.js\?visitor=/)
+  expect(fake.kept).toEqual({ endpoint: 'https://push.example/AQID', keys: { p256dh: 'p', auth: 'a' } })
+  expect(await notificationStatus(api, browser)).toBe('on')
+  expect(await disableNotifications(api, browser)).toBe('off')
+  expect([fake.kept, fake.key]).toEqual([null, null])
+})
+
+it('who says no, or has a browser that cannot, gets nothing', async () => {
+  fake.answer = 'denied'
+  expect(await enableNotifications(fake.api, say, fake.browser)).toBe('blocked')
+  expect(await notificationStatus(fake.api, fake.browser)).toBe('blocked')
+  expect(await notificationStatus(fake.api, { ...fake.browser, workers: undefined })).toBe('none')
+  expect([fake.worker, fake.kept]).toEqual(['', null])
+})
+
+it('a new login goes on with the notices of the browser, also after the site got another key', async () => {
+  await renewSubscription(fake.api, say, fake.browser)
+  expect(fake.kept).toBeNull()
+  await enableNotifications(fake.api, say, fake.browser)
+  fake.kept = null
+  fake.siteKey = 'BAUG'
+  await renewSubscription(fake.api, say, fake.browser)
+  expect(fake.kept).toMatchObject({ endpoint: 'https://push.example/BAUG' })
+  await dropSubscription(fake.browser)
+  fake.kept = null
+  await renewSubscription(fake.api, say, fake.browser)
+  expect(fake.kept).toBeNull()
+})
+
+/** The worker of a console at `/console/`, and the pages that are open. */
+function worker(...pages: { url: string; focused: boolean }[]) {
+  const listeners: Record<string, (event: never) => void> = {}
+  const open = pages.map(page => ({ ...page, focus: vi.fn(async () => {}), postMessage: vi.fn() }))
+  const shown = vi.fn(async () => {})
+  const openWindow = vi.fn(async () => {})
+  const words = new URLSearchParams({ visitor: 'Visitor {id}', offer: 'For you: {name}', mention: 'Mentioned: {name}' })
+  registerHandlers({
+    location: { href: `https://chat.example/console/notices.js?${words}` },
+    registration: { scope: 'https://chat.example/console/', showNotification: shown },
+    clients: { matchAll: async () => open, openWindow },
+    addEventListener: (type: string, listener: (event: never) => void) => {
+      listeners[type] = listener
+    },
+  } as WorkerScope)
+  const dispatch = async (type: string, event: Partial<PushEvent & ClickEvent>) => {
+    const work: Promise<unknown>[] = []
+    listeners[type]?.({ ...event, waitUntil: (each: Promise<unknown>) => work.push(each) } as never)
+    await Promise.all(work)
+  }
+  return {
+    open,
+    shown,
+    openWindow,
+    push: (notice: Partial<PushPayload>) => {
+      const json = () => ({ kind: 'message', session: SESSION, name: null, text: 'hello', ...notice })
+      return dispatch('push', { data: { json } })
+    },
+    click: () => dispatch('notificationclick', { notification: { close: () => {}, tag: SESSION } }),
+  }
+}
+
+it('a notice says who writes, and what', async () => {
+  const { push, shown } = worker({ url: 'https://chat.example/console/', focused: false })
+  await push({})
+  await push({ kind: 'offer', name: 'Mei $& \u202eLin' })
+  await push({ kind: 'mention', name: 'Mei' })
+  const options = { body: 'hello', tag: SESSION }
+  expect(shown.mock.calls).toEqual([
+    ['Visitor 0A1B', options],
+    ['For you: Mei $& Lin', options],
+    ['Mentioned: Mei', options],
+  ])
+})
+
+it('who has the console in front sees no notice', async () => {
+  const { push, shown } = worker({ url: 'https://chat.example/console/#mine', focused: true })
+  await push({})
+  expect(shown).not.toHaveBeenCalled()
+  const beside = worker({ url: 'https://chat.example/demo/', focused: true })
+  await beside.push({})
+  expect(beside.shown).toHaveBeenCalledOnce()
+})
+
+it('a click opens the conversation in the page that is there, or in a new one', async () => {
+  const { open, click, openWindow } = worker({ url: 'https://chat.example/console/', focused: false })
+  await click()
+  expect(open[0]?.postMessage).toHaveBeenCalledWith({ open: SESSION })
+  expect(open[0]?.focus).toHaveBeenCalledOnce()
+  expect(openWindow).not.toHaveBeenCalled()
+  const closed = worker()
+  await closed.click()
+  expect(closed.openWindow).toHaveBeenCalledWith(`https://chat.example/console/#mine/${SESSION}`)
+})

@@ -1,0 +1,27 @@
+import { useEffect } from 'preact/hooks'
+import { useWords } from '../../ui/console-words.ts'
+import type { Screen } from '../screen.ts'
+import { renewSubscription } from './browser.ts'
+import type { ClickMessage } from './handlers.ts'
+
+/** Keeps the notices of this browser going, and opens the conversation whose notice was clicked. */
+export function useBrowserNotifications(screen: Screen): void {
+  const say = useWords()
+  useEffect(() => {
+    // Viewers have no conversations. Without an answer the next page tries again.
+    const stop = screen.desk.subscribe(({ isSeated, me }) => {
+      if (!isSeated) return
+      stop()
+      if (me.role !== 'viewer') renewSubscription(screen.desk.api, say).catch(() => {})
+    })
+    const open = ({ data }: MessageEvent<Partial<ClickMessage> | null>) => {
+      if (typeof data?.open === 'string') screen.select(data.open)
+    }
+    const workers: ServiceWorkerContainer | undefined = navigator.serviceWorker
+    workers?.addEventListener('message', open)
+    return () => {
+      stop()
+      workers?.removeEventListener('message', open)
+    }
+  }, [screen])
+}

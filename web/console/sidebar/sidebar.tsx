@@ -1,0 +1,121 @@
+import type { ComponentChildren } from 'preact'
+import { clock, moon } from '../../ui/action-icons.ts'
+import { globe, inbox, layers, note, search, star, users } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { keysOf } from '../../ui/keys.ts'
+import { useStore } from '../../ui/store.ts'
+import type { ViewId } from '../desk/views.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { StatusMenu } from './status-menu.tsx'
+import './sidebar.css'
+
+/** Where one can look, and how full one's own seat is. */
+export function Sidebar() {
+  const say = useWords()
+  const screen = useScreen()
+  const { site, mine, mentions, me, isSeated } = useDesk()
+  const { saved, figures } = useStore(screen.lists)
+  const { site: counts } = figures
+  const isViewer = me.role === 'viewer' && isSeated
+  const seat = site?.seats.find(({ agent }) => agent === me.agent)
+  const countOf = (team: string) => {
+    const found = counts?.teams.find(each => each.team === team)
+    return found ? found.open + found.waiting : null
+  }
+  return (
+    <nav class="side" aria-label={say('con.views')}>
+      <StatusMenu />
+      <button type="button" class="find" onClick={() => screen.open('palette')}>
+        <Icon path={search} size={16} />
+        <span>{say('con.find')}</span>
+        <kbd>{keysOf('ctrl k').join(' ')}</kbd>
+      </button>
+      {!isViewer && (
+        <NavItem view="mine" icon={inbox} count={mine.length}>
+          {say('con.mine')}
+        </NavItem>
+      )}
+      <NavItem view="waiting" icon={clock} count={counts?.waiting ?? site?.queued ?? null} isHot>
+        {say('con.waiting')}
+      </NavItem>
+      {!isViewer && (
+        <NavItem view="mentions" icon={note} count={mentions.length} isNew>
+          {say('con.mentions')}
+        </NavItem>
+      )}
+      <NavItem view="snoozed" icon={moon} count={counts?.snoozed ?? site?.aside ?? null}>
+        {say('con.snoozed')}
+      </NavItem>
+      <NavItem view="all" icon={layers} count={counts && counts.open + counts.waiting}>
+        {say('con.all')}
+      </NavItem>
+      <NavItem view="ratings" icon={star} count={null}>
+        {say('con.ratings')}
+      </NavItem>
+      {site && site.teams.length > 0 && <h3>{say('con.teams')}</h3>}
+      {site?.teams.map(({ team, name }) => (
+        <NavItem key={team} view={`team:${team}`} icon={users} count={countOf(team)}>
+          {name}
+        </NavItem>
+      ))}
+      {saved.length > 0 && <h3>{say('con.saved')}</h3>}
+      {saved.map(({ name }) => (
+        <NavItem key={name} view={`saved:${name}`} icon={search} count={figures.saved[name] ?? null}>
+          {name}
+        </NavItem>
+      ))}
+      <span class="gap" />
+      <NavItem view="visitors" icon={globe} count={figures.onSite}>
+        {say('con.visitors')}
+      </NavItem>
+      {seat && <CapacityMeter open={seat.open - seat.offered} capacity={seat.capacity} />}
+    </nav>
+  )
+}
+
+interface NavItemProps {
+  view: ViewId
+  icon: string
+  /** Null: not known. */
+  count: number | null
+  /** Somebody waits. */
+  isHot?: boolean
+  isNew?: boolean
+  children: ComponentChildren
+}
+
+function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
+  const screen = useScreen()
+  const say = useWords()
+  const isOn = useStore(screen.lists).view === view
+  const kind = isNew ? 'count' : isHot ? 'num hot' : 'num'
+  return (
+    <button type="button" class={`nav ${isOn ? 'on' : ''}`} aria-current={isOn} onClick={() => screen.openView(view)}>
+      <Icon path={icon} size={16} />
+      <span class="cut" dir="auto">
+        {children}
+      </span>
+      {count !== null && count > 0 && <span class={kind}>{new Intl.NumberFormat(say.locale).format(count)}</span>}
+    </button>
+  )
+}
+
+/** Up to here each conversation has a mark of its own. */
+const MARKS_MAX = 12
+
+function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
+  const say = useWords()
+  return (
+    <div class="room">
+      <span>{say('seat.room', { n: open, all: capacity })}</span>
+      {capacity <= MARKS_MAX && (
+        <span class="marks" aria-hidden="true">
+          {Array.from({ length: capacity }, (_, at) => (
+            <i key={at} class={at < open ? 'on' : ''} />
+          ))}
+        </span>
+      )}
+    </div>
+  )
+}

@@ -1,0 +1,86 @@
+import { check, down } from '../../ui/action-icons.ts'
+import { bell, keys, logout, person, shield, theme } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
+import { currentTheme, toggleTheme } from '../../ui/theme.ts'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import { hasSound, setSound } from '../use-notifications.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+
+const STATES = ['online', 'busy', 'away'] as const
+
+/** Who is logged in, and whether they take conversations. */
+export function StatusMenu() {
+  const say = useWords()
+  const screen = useScreen()
+  const { me, seat } = useDesk()
+  const isViewer = me.role === 'viewer'
+  const state = say(isViewer ? 'seat.viewer' : `seat.${seat}`)
+  return (
+    <MenuRoot
+      class="seat"
+      buttonClass="self"
+      label={say('seat.label', { state })}
+      button={
+        <>
+          <span class="face">
+            <AgentAvatar agent={me.agent} size={24} />
+            {!isViewer && <span class={`dot ${seat}`} />}
+          </span>
+          <span class="cut" dir="auto">
+            {me.name}
+          </span>
+          <span class="quiet state">{state}</span>
+          <Icon path={down} size={14} />
+        </>
+      }
+    >
+      {() => (
+        <>
+          {!isViewer &&
+            STATES.map(each => (
+              <button
+                type="button"
+                key={each}
+                role="menuitemradio"
+                aria-checked={each === seat}
+                tabIndex={-1}
+                onClick={() => void screen.desk.setSeat(each)}
+              >
+                <span class={`dot ${each}`} />
+                <span class="two-lines">
+                  {say(`seat.${each}`)}
+                  <small>{say(`seat.${each}_why`)}</small>
+                </span>
+                {each === seat && <Icon path={check} size={16} />}
+              </button>
+            ))}
+          {!isViewer && <hr />}
+          {!isViewer && (
+            <MenuItem icon={bell} onPick={() => setSound(!hasSound())}>
+              {say(hasSound() ? 'seat.quiet' : 'seat.loud')}
+            </MenuItem>
+          )}
+          <MenuItem icon={person} onPick={() => screen.open('you')}>
+            {say('you.title')}
+          </MenuItem>
+          <MenuItem icon={theme} onPick={toggleTheme}>
+            {say(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
+          </MenuItem>
+          <MenuItem icon={keys} onPick={() => screen.open('keys')}>
+            {say('keys.all')}
+          </MenuItem>
+          {(me.role === 'admin' || me.role === 'owner') && (
+            <MenuItem icon={shield} onPick={() => location.assign('../admin/')}>
+              {say('do.admin')}
+            </MenuItem>
+          )}
+          <MenuItem icon={logout} onPick={() => void screen.desk.logout()}>
+            {say('in.out')}
+          </MenuItem>
+        </>
+      )}
+    </MenuRoot>
+  )
+}

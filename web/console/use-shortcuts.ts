@@ -1,0 +1,96 @@
+import { useEffect } from 'preact/hooks'
+import { COMMANDS, type Command } from './commands.ts'
+import type { Screen } from './screen.ts'
+import { ShortcutGuard } from './shortcut-guard.ts'
+
+const CHORD_WITHIN_MS = 1500
+const SINGLE = 'everdesk.console.keys'
+
+/** Single letters can be switched off (WCAG 2.1.4). */
+export function hasSingleKeyShortcuts(): boolean {
+  try {
+    return localStorage.getItem(SINGLE) !== 'off'
+  } catch {
+    return true
+  }
+}
+
+export function setSingleKeyShortcuts(isOn: boolean): void {
+  try {
+    localStorage.setItem(SINGLE, isOn ? 'on' : 'off')
+  } catch {}
+}
+
+const isTextField = (target: EventTarget | null) =>
+  target instanceof HTMLElement && target.closest('input, textarea, select, [contenteditable]') !== null
+
+/** Handles the page's shortcuts. Dialogs and menus handle their keys first. */
+export function useShortcuts(screen: Screen): void {
+  useEffect(() => {
+    const guard = new ShortcutGuard()
+    let begun = { key: '', at: 0 }
+    const run = (act: Command) => {
+      if (!act.isDelayed) return act.run(screen)
+      const { chosen } = screen.state
+      const offer = screen.desk.state.offers[0]?.offer
+      guard.delay(() => {
+        const isSameOffer = act.group === 'talk' || screen.desk.state.offers[0]?.offer === offer
+        if (screen.state.chosen === chosen && isSameOffer) act.run(screen)
+      })
+    }
+    const onKeyDown = (event: KeyboardEvent) => {
+      if (event.defaultPrevented || event.isComposing || event.altKey) return
+      const key = event.key.toLowerCase()
+      const isPalette = (event.ctrlKey || event.metaKey) && key === 'k'
+      if (isPalette) {
+        guard.endRun()
+        screen.open(screen.state.dialog === 'palette' ? null : 'palette')
+        return event.preventDefault()
+      }
+      if (event.ctrlKey || event.metaKey || screen.state.dialog) return
+      if (event.key === 'Escape' || event.key === 'Tab') guard.endRun()
+      if (event.key === 'Escape') return handleEscape(screen, event)
+      const isLetter = key.length === 1
+      const isCapital = event.shiftKey && key !== key.toUpperCase()
+      // Text in a field counts, too: the field can disappear in the middle of a sentence.
+      if (isLetter && (isTextField(event.target) || isCapital || guard.isTyping)) return guard.typed()
+      if (isTextField(event.target) || (isLetter && !hasSingleKeyShortcuts())) return
+      const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined
+      const isInPlace = (event.target as Element | null)?.closest?.('[role=menu], [role=log], select')
+      if (step && !(key.startsWith('arrow') && isInPlace)) {
+        screen.moveSelection(step)
+        return event.preventDefault()
+      }
+      // Enter presses whatever has the focus; only where that is nothing it writes.
+      const isOnList = !(event.target as Element | null)?.closest?.('button, a, summary')
+      const chord = Date.now() - begun.at < CHORD_WITHIN_MS ? `${begun.key} ${key}` : key
+      const isAfterPrefix = chord !== key
+      begun = key === 'g' ? { key, at: Date.now() } : { key: '', at: 0 }
+      if (key === 'enter' && isOnList && !guard.isTyping && screen.can('write')) {
+        screen.write()
+        return event.preventDefault()
+      }
+      const act = COMMANDS.find(each => each.key === chord)
+      if (act && (!act.can || act.can(screen))) {
+        run(act)
+        event.preventDefault()
+      } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.typed()
+    }
+    const onPointerDown = () => guard.endRun()
+    document.addEventListener('keydown', onKeyDown)
+    document.addEventListener('pointerdown', onPointerDown)
+    return () => {
+      guard.cancel()
+      document.removeEventListener('keydown', onKeyDown)
+      document.removeEventListener('pointerdown', onPointerDown)
+    }
+  }, [screen])
+}
+
+function handleEscape(screen: Screen, event: KeyboardEvent) {
+  if (screen.state.cover) screen.showCover(null)
+  else if (isTextField(event.target)) {
+    ;(event.target as HTMLElement).blur()
+    document.querySelector<HTMLElement>('.options')?.focus()
+  }
+}

@@ -1,0 +1,60 @@
+import { useEffect } from 'preact/hooks'
+import { lazy } from '../ui/lazy.tsx'
+import { useStore } from '../ui/store.ts'
+import '../ui/dialogs.css'
+import { ConversationList } from './list/list.tsx'
+import { useBrowserNotifications } from './notifications/use-browser-notifications.ts'
+import type { Dialog, Screen } from './screen.ts'
+import { Sidebar } from './sidebar/sidebar.tsx'
+import { Tabs } from './sidebar/tabs.tsx'
+import { useHashRoute } from './use-hash-route.ts'
+import { useNotifications } from './use-notifications.ts'
+import { ScreenContext } from './use-screen.ts'
+import { useShortcuts } from './use-shortcuts.ts'
+import { useTitle } from './use-title.ts'
+
+// Imported last, so that the panes' styles come after those of the list and the sidebar.
+
+import { ConversationPane, NoConversation } from './conversation/conversation-pane.tsx'
+import { VisitorPane } from './visitor/visitor-pane.tsx'
+
+const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
+  palette: lazy(() => import('./dialogs/palette.tsx').then(file => file.CommandPalette)),
+  transfer: lazy(() => import('./dialogs/transfer.tsx').then(file => file.Transfer)),
+  snooze: lazy(() => import('./dialogs/snooze.tsx').then(file => file.Snooze)),
+  labels: lazy(() => import('./dialogs/labels.tsx').then(file => file.Labels)),
+  filter: lazy(() => import('./dialogs/filter.tsx').then(file => file.Filter)),
+  view: lazy(() => import('./dialogs/save-view.tsx').then(file => file.SaveView)),
+  you: lazy(() => import('./dialogs/account.tsx').then(file => file.AccountDialog)),
+  keys: lazy(() => import('./dialogs/shortcuts.tsx').then(file => file.ShortcutsDialog)),
+}
+
+/** Where, which, what and who: the four columns, and what covers them. */
+export function Workspace({ screen }: { screen: Screen }) {
+  const { chosen, dialog, cover } = useStore(screen)
+  useShortcuts(screen)
+  useHashRoute(screen)
+  useTitle(screen)
+  useNotifications(screen)
+  useBrowserNotifications(screen)
+  useEffect(() => {
+    // Also without a network a key must open them.
+    for (const each of Object.values(DIALOGS)) void each.preload()
+  }, [])
+  const Opened = dialog && DIALOGS[dialog]
+  return (
+    <ScreenContext.Provider value={screen}>
+      <div class={`workplace ${chosen ? 'has-talk' : ''} ${cover ? `shows-${cover}` : ''}`}>
+        <Sidebar />
+        <ConversationList />
+        {chosen ? <ConversationPane key={chosen} session={chosen} /> : <NoConversation />}
+        {chosen && <VisitorPane key={chosen} session={chosen} />}
+        {cover && (
+          <button type="button" class="cover" tabIndex={-1} aria-hidden="true" onClick={() => screen.showCover(null)} />
+        )}
+        <Tabs />
+      </div>
+      {Opened && <Opened />}
+    </ScreenContext.Provider>
+  )
+}

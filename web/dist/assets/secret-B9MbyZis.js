@@ -1,1 +1,0 @@
-import{t as e}from"./code-j5-KAWdG.js";import{t}from"./sheet-CpO9G6IH.js";import{N as n,l as r}from"./admin-CIiu4mlk.js";function i({title:i,about:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

@@ -1,1 +1,0 @@
-import{I as e}from"./admin-CIiu4mlk.js";var t=()=>e();export{t};

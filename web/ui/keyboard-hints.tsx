@@ -1,0 +1,21 @@
+import type { ComponentChildren } from 'preact'
+import { type ConsoleKey, useWords } from './console-words.ts'
+
+/** How a picker is used with the keyboard. */
+export function KeyboardHints({ enter = 'find.do', children }: { enter?: ConsoleKey; children?: ComponentChildren }) {
+  const say = useWords()
+  return (
+    <p class="keys-line" aria-hidden="true">
+      <span>
+        <kbd>↑</kbd>
+        <kbd>↓</kbd>
+        {say('write.choose')}
+      </span>
+      <span>
+        <kbd>↵</kbd>
+        {say(enter)}
+      </span>
+      {children}
+    </p>
+  )
+}

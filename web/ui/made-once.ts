@@ -1,8 +1,0 @@
-/** Makes something when it is first asked for, and keeps it. Formats of `Intl` take 10 ms and more to make. */
-export function madeOnce<Thing>(make: () => Thing): () => Thing {
-  let made: { thing: Thing } | undefined
-  return () => {
-    made ??= { thing: make() }
-    return made.thing
-  }
-}

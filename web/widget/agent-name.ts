@@ -1,0 +1,9 @@
+import type { Agent, ChatState } from '../protocol/state.ts'
+import { sanitizeName, truncate } from '../ui/text.ts'
+import type { Translator } from '../ui/words.ts'
+
+const NAME_MAX = 60
+
+/** What a visitor calls who answers: by name, or as the site when nodes tell none. */
+export const agentName = (agent: Agent | null, site: ChatState['site'], say: Translator) =>
+  truncate(sanitizeName(agent?.name ?? site.appearance.name ?? ''), NAME_MAX) || say('talk.us')

@@ -1,0 +1,203 @@
+import type { RefObject } from 'preact'
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { type ChatActions, FILES_MAX } from '../../protocol/actions.ts'
+import type { HostState } from '../../protocol/host.ts'
+import type { ChatState, MessageItem } from '../../protocol/state.ts'
+import { camera, clip, file, image, send as sendIcon, smile } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { isSendKey } from '../../ui/keys.ts'
+import { lazy } from '../../ui/lazy.tsx'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { useTranslator } from '../../ui/translator.ts'
+import { agentName } from '../agent-name.ts'
+import './composer.css'
+import type { Files } from '../../ui/use-files.ts'
+import { remainingChars } from './draft.ts'
+import { Uploads } from './uploads.tsx'
+
+const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(module => module.EmojiPicker))
+
+/** A message that is answered or edited. */
+export type Target = { kind: 'reply' | 'edit'; item: MessageItem }
+
+interface ComposerProps {
+  field: RefObject<HTMLTextAreaElement | null>
+  state: ChatState
+  chat: ChatActions
+  page: HostState
+  files: Files
+  target: Target | null
+  onTarget: (target: Target | null) => void
+}
+
+export function Composer({ field, state, chat, page, files, target, onTarget }: ComposerProps) {
+  const say = useTranslator()
+  const edited = target?.kind === 'edit' ? target.item : null
+  const [edit, setEdit] = useState('')
+  const [hasEmoji, setEmoji] = useState(false)
+  const text = edited ? edit : state.draft
+  const setText = edited ? setEdit : (next: string) => chat.typing(next)
+
+  const uploads = edited ? [] : state.uploads.filter(upload => upload.state !== 'failed')
+  const isUploading = uploads.some(upload => upload.state !== 'done')
+  const room = remainingChars(text)
+  const canSend = (text.trim() !== '' || uploads.length > 0) && (room === null || room >= 0)
+  // Sent while a file is still on its way: the text stays in sight and goes with it.
+  const [isHeld, setHeld] = useState(false)
+
+  useEffect(() => {
+    if (edited) setEdit(edited.text)
+    if (target) field.current?.focus()
+  }, [target])
+  useEffect(() => {
+    if (page.view === 'open' && !page.isFullScreen) field.current?.focus()
+  }, [page.view, page.isFullScreen])
+  useLayoutEffect(() => autosize(field.current), [text])
+
+  const finish = () => {
+    setHeld(false)
+    onTarget(null)
+  }
+  const send = () => {
+    if (!canSend) return
+    if (edited) {
+      if (edited.seq !== null && text.trim() !== edited.text) chat.edit(edited.seq, text.trim())
+      finish()
+    } else if (isUploading) setHeld(true)
+    else {
+      const replyTo = target?.item.seq ?? undefined
+      if (chat.send(text.trim(), { files: uploads.map(upload => upload.key), ...(replyTo && { replyTo }) })) finish()
+    }
+  }
+  useEffect(() => {
+    if (!isHeld || isUploading) return
+    // Without the file that failed it may not be what the visitor wants to say.
+    if (state.uploads.some(upload => upload.state === 'failed')) setHeld(false)
+    else send()
+  }, [isHeld, isUploading])
+
+  const insert = (emoji: string) => {
+    const { selectionStart = text.length, selectionEnd = text.length } = field.current ?? {}
+    setText(text.slice(0, selectionStart) + emoji + text.slice(selectionEnd))
+    const caret = selectionStart + emoji.length
+    requestAnimationFrame(() => field.current?.setSelectionRange(caret, caret))
+  }
+
+  return (
+    <form
+      class="composer"
+      onSubmit={event => {
+        event.preventDefault()
+        send()
+      }}
+    >
+      {hasEmoji && (
+        <EmojiPicker
+          onPick={insert}
+          onClose={() => {
+            setEmoji(false)
+            field.current?.focus()
+          }}
+        />
+      )}
+      {target && (
+        <p class="target">
+          <span class="cut">
+            {target.kind === 'edit'
+              ? say('act.editing')
+              : say('act.replying', {
+                  name:
+                    target.item.from === 'visitor' ? say('talk.you') : agentName(target.item.agent, state.site, say),
+                })}
+            {target.kind === 'reply' && <span dir="auto"> {target.item.text.slice(0, 100)}</span>}
+          </span>
+          <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => onTarget(null)}>
+            <Icon path={close} size={14} />
+          </button>
+        </p>
+      )}
+      <Uploads uploads={uploads} chat={chat} previews={files.previews} />
+      {files.isTooMany && uploads.length > 0 && <p class="hint bad">{say('file.many', { n: FILES_MAX })}</p>}
+      <textarea
+        ref={field}
+        rows={1}
+        dir="auto"
+        enterkeyhint="send"
+        aria-label={say('talk.write')}
+        placeholder={say('talk.write')}
+        value={text}
+        onInput={event => setText(event.currentTarget.value)}
+        onPaste={files.paste}
+        onKeyDown={event => {
+          if (isSendKey(event)) {
+            event.preventDefault()
+            send()
+          } else if (event.key === 'Escape' && target) {
+            event.stopPropagation()
+            onTarget(null)
+          }
+        }}
+      />
+      <div class="tools">
+        {!edited && <Attach files={files} />}
+        <button
+          type="button"
+          class={`ib ${hasEmoji ? 'on' : ''}`}
+          aria-label={say('talk.emoji')}
+          aria-expanded={hasEmoji}
+          onClick={() => setEmoji(!hasEmoji)}
+        >
+          <Icon path={smile} />
+        </button>
+        <span class="gap" role="status">
+          {room !== null && (
+            <span class={`hint ${room < 0 ? 'bad' : ''}`}>
+              {say(room < 0 ? 'talk.over' : 'talk.left', { n: Math.abs(room) })}
+            </span>
+          )}
+          {isHeld && <span class="hint">{say('talk.sending')}</span>}
+        </span>
+        <button type="submit" class="ib send" aria-label={say('talk.send')} aria-disabled={!canSend || isHeld}>
+          <Icon path={sendIcon} />
+        </button>
+      </div>
+    </form>
+  )
+}
+
+/** With a mouse the dialog for files; with a finger a choice, because phones have a camera. */
+function Attach({ files }: { files: Files }) {
+  const say = useTranslator()
+  if (!matchMedia('(pointer: coarse)').matches) {
+    return (
+      <button type="button" class="ib" aria-label={say('file.add')} onClick={() => files.pick()}>
+        <Icon path={clip} />
+      </button>
+    )
+  }
+  return (
+    <MenuButton label={say('file.add')} icon={clip}>
+      {() => (
+        <>
+          <MenuItem icon={camera} onPick={() => files.pick('image/*', true)}>
+            {say('file.photo')}
+          </MenuItem>
+          <MenuItem icon={image} onPick={() => files.pick('image/*')}>
+            {say('file.picture')}
+          </MenuItem>
+          <MenuItem icon={file} onPick={() => files.pick()}>
+            {say('file.file')}
+          </MenuItem>
+        </>
+      )}
+    </MenuButton>
+  )
+}
+
+/** As high as its text; the style says up to how many lines. */
+function autosize(field: HTMLTextAreaElement | null) {
+  if (!field) return
+  field.style.height = 'auto'
+  field.style.height = `${field.scrollHeight}px`
+}

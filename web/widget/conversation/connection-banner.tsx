@@ -1,0 +1,30 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { ChatState } from '../../protocol/state.ts'
+import { check, retry } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { useTranslator } from '../../ui/translator.ts'
+
+const BACK_MS = 2500
+
+/** One calm line while there is no network, and for a moment after it is back. */
+export function ConnectionBanner({ connection, isUnavailable }: Pick<ChatState, 'connection' | 'isUnavailable'>) {
+  const say = useTranslator()
+  const [shown, setShown] = useState<'away' | 'back' | null>(connection === 'offline' ? 'away' : null)
+  useEffect(() => {
+    if (connection === 'offline') return setShown('away')
+    if (connection !== 'online') return undefined
+    setShown(before => (before ? 'back' : null))
+    const timer = setTimeout(() => setShown(null), BACK_MS)
+    return () => clearTimeout(timer)
+  }, [connection])
+  return (
+    <div role="status">
+      {shown && (
+        <p class={`network ${shown === 'back' ? 'is-back' : ''}`}>
+          <Icon path={shown === 'back' ? check : retry} size={14} />
+          {say(shown === 'back' ? 'net.back' : isUnavailable ? 'net.unavailable' : 'net.wait')}
+        </p>
+      )}
+    </div>
+  )
+}

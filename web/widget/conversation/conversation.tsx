@@ -1,0 +1,147 @@
+import { useMemo, useRef, useState } from 'preact/hooks'
+import type { ChatActions } from '../../protocol/actions.ts'
+import type { HostState } from '../../protocol/host.ts'
+import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
+import { upload } from '../../ui/action-icons.ts'
+import { Avatar } from '../../ui/avatar.tsx'
+import { Icon } from '../../ui/icon.tsx'
+import { last } from '../../ui/list.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { useTranslator } from '../../ui/translator.ts'
+import { agentName } from '../agent-name.ts'
+import { Header } from '../header.tsx'
+import { lastEnd, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
+import { Composer, type Target } from './composer.tsx'
+import { ConnectionBanner } from './connection-banner.tsx'
+import { ConversationMenu, EndedActions } from './ending.tsx'
+import { Log } from './log.tsx'
+import './conversation.css'
+import { useFiles } from '../../ui/use-files.ts'
+import { useTranscript } from './use-transcript.ts'
+
+/** Which conversation is on the screen. Each new `next` is one that the visitor is about to begin. For `unread`, see `unreadAnchor`. */
+export type ConversationSelection = { next: true } | 'unread' | Exclude<ThreadAnchor, { after: string | null }>
+
+interface ConversationScreenProps {
+  state: ChatState
+  chat: ChatActions
+  page: HostState
+  shown: ConversationSelection
+  /** The e-mail address that was left with the message while the site was closed. */
+  answerTo?: string | undefined
+  onBack: () => void
+  onClose: () => void
+  onNew: () => void
+  onEarlier: () => void
+}
+
+/** One conversation: who answers, what was said, and what to say next. */
+export function ConversationScreen({
+  state,
+  chat,
+  page,
+  shown,
+  answerTo,
+  onBack,
+  onClose,
+  onNew,
+  onEarlier,
+}: ConversationScreenProps) {
+  const say = useTranslator()
+  // "The next one" begins behind what was there when it was asked for.
+  const place = useMemo(() => {
+    if (shown === 'unread') return unreadAnchor(chat.state)
+    return typeof shown === 'object' && 'next' in shown ? lastEnd(chat.state.items) : shown
+  }, [shown])
+  const thread = threadAt(state.items, place)
+  const conversation = conversationOf(state, thread)
+  const isOver = last(thread)?.kind === 'ended'
+  const isNewest = last(thread) === last(state.items)
+  const [target, setTarget] = useState<Target | null>(null)
+  const onTarget = useRef((kind: Target['kind'], item: MessageItem) => setTarget({ kind, item })).current
+  const field = useRef<HTMLTextAreaElement>(null)
+  const files = useFiles(chat, state.uploads)
+  const transcript = useTranscript(chat)
+  const agent = conversation?.agent ?? null
+  const team = state.site.teams.find(each => each.team === conversation?.team)
+  // Where nodes tell no names, the site's would stand there twice.
+  const below = isOver
+    ? say('end.state')
+    : team
+      ? sanitizeName(team.name)
+      : agent?.name && agentName(null, state.site, say)
+
+  return (
+    <main class={`talk ${files.isOver ? 'is-dropping' : ''}`} {...(isOver ? {} : files.drop)}>
+      <Header
+        title={agentName(agent, state.site, say)}
+        below={below}
+        faces={
+          agent ? (
+            <Avatar
+              size={36}
+              id={agent.agent}
+              name={agent.name}
+              picture={agent.picture}
+              isOnline={!isOver && isNewest && state.isAgentOnline === true}
+            />
+          ) : (
+            <span class="faces">
+              {state.site.agents.slice(0, 2).map(each => (
+                <Avatar key={each.agent} id={each.agent} name={each.name} picture={each.picture} />
+              ))}
+            </span>
+          )
+        }
+        menu={
+          conversation && <ConversationMenu chat={chat} transcript={transcript} isOver={isOver} onEarlier={onEarlier} />
+        }
+        onBack={onBack}
+        onClose={onClose}
+        takesFocus={page.view === 'open' && (page.isFullScreen || isOver)}
+      />
+      <ConnectionBanner connection={state.connection} isUnavailable={state.isUnavailable} />
+      <div role="status">{transcript.told && <p class="told">{say(transcript.told)}</p>}</div>
+      <Log
+        state={state}
+        chat={chat}
+        thread={thread}
+        conversation={conversation}
+        isNewest={isNewest}
+        answerTo={answerTo}
+        isOpen={page.view === 'open'}
+        onTarget={onTarget}
+        field={page.isFullScreen ? null : field}
+        onPickFile={files.pick}
+      />
+      {isOver ? (
+        <EndedActions transcript={transcript} onNew={onNew} />
+      ) : (
+        <Composer
+          field={field}
+          state={state}
+          chat={chat}
+          page={page}
+          files={files}
+          target={target}
+          onTarget={setTarget}
+        />
+      )}
+      {files.isOver && (
+        <p class="drop">
+          <Icon path={upload} />
+          {say('file.drop')}
+        </p>
+      )}
+    </main>
+  )
+}
+
+/** The newest may have begun before the first item that is loaded. */
+function conversationOf(state: ChatState, thread: readonly TimelineItem[]): Conversation | null {
+  const keys = new Set(thread.map(item => item.key))
+  const begun = state.conversations.find(each => keys.has(each.key))
+  if (begun) return begun
+  const isNewest = thread.some(item => item.kind !== 'prompt') && last(thread) === last(state.items)
+  return isNewest ? state.conversation : null
+}

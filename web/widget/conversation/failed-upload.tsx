@@ -1,0 +1,48 @@
+import type { ChatActions } from '../../protocol/actions.ts'
+import type { Upload } from '../../protocol/state.ts'
+import { DocumentLines } from '../../ui/file-view.tsx'
+import { fileSize } from '../../ui/sizes.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { useTranslator } from '../../ui/translator.ts'
+import type { Key } from '../../ui/words.ts'
+
+const WHY: Record<NonNullable<Upload['failure']>, Key> = {
+  too_large: 'file.big',
+  quota: 'file.quota',
+  storage_full: 'file.storage_full',
+  empty: 'file.empty',
+  refused: 'file.refused',
+}
+
+/** A file that was not taken stands where it would have been, with what to do. */
+export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: ChatActions; onPick: () => void }) {
+  const say = useTranslator()
+  const forget = () => chat.cancelUpload(upload.key)
+  const name = sanitizeName(upload.name)
+  return (
+    <li class="said me is-first is-last">
+      <div class="said-row">
+        <div class="parts">
+          <span class="document">
+            <DocumentLines name={name} below={fileSize(upload.bytes, say.locale)} />
+          </span>
+        </div>
+      </div>
+      <p class="below is-bad" role="alert">
+        {say(WHY[upload.failure ?? 'refused'])}
+        <button
+          type="button"
+          onClick={() => {
+            forget()
+            onPick()
+          }}
+        >
+          {say('file.other')}
+        </button>
+        <button type="button" aria-label={say('file.remove', { name })} onClick={forget}>
+          {say('discard')}
+        </button>
+      </p>
+    </li>
+  )
+}

@@ -1,0 +1,153 @@
+import type { RefObject } from 'preact'
+import { useMemo, useRef, useState } from 'preact/hooks'
+import type { ChatActions } from '../../protocol/actions.ts'
+import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
+import { last } from '../../ui/list.ts'
+import { MessageLog } from '../../ui/message-log.tsx'
+import { sanitizeName } from '../../ui/text.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { useTranslator } from '../../ui/translator.ts'
+import { agentName } from '../agent-name.ts'
+import { Choices } from './choices.tsx'
+import type { Target } from './composer.tsx'
+import { FailedUpload } from './failed-upload.tsx'
+import './log.css'
+import { useScroll } from '../../ui/use-scroll.ts'
+import { Greeting } from './greeting.tsx'
+import { Message } from './message.tsx'
+import { Notice } from './notice.tsx'
+import { QueuePosition } from './queue-position.tsx'
+import { Rating } from './rating.tsx'
+import { type BubbleItem, openChoices, rowsOf } from './thread.ts'
+import { Typing } from './typing.tsx'
+import { useMarkRead } from './use-mark-read.ts'
+
+interface LogProps {
+  state: ChatState
+  chat: ChatActions
+  thread: readonly TimelineItem[]
+  conversation: Conversation | null
+  isNewest: boolean
+  answerTo: string | undefined
+  isOpen: boolean
+  onTarget: (kind: Target['kind'], item: MessageItem) => void
+  /** Takes the focus when a choice was made and its button is gone. Not on phones: their keyboard would come up. */
+  field: RefObject<HTMLTextAreaElement | null> | null
+  onPickFile: () => void
+}
+
+export function Log(props: LogProps) {
+  const { state, chat, thread, conversation, isNewest } = props
+  const say = useTranslator()
+  const { day } = timeFormats(say.locale)
+  const firstUnread = useMarkRead(state, chat, thread, props.isOpen)
+  const rows = useMemo(() => rowsOf(thread, firstUnread), [thread[0], last(thread), state.items, firstUnread])
+  const bySeq = useMemo(() => new Map(state.items.map(item => [item.seq, item])), [state.items])
+  const isWhole = thread[0] !== state.items[0] || !state.hasEarlier
+  const loadEarlier = useEarlier(chat, !isWhole && state.connection === 'online')
+  const scroll = useScroll(rows[0]?.key, last(rows)?.key, isJustSent(last(thread)), loadEarlier)
+  const choices = isNewest ? openChoices(thread) : null
+  const choose = (choice: string, replyTo: number) => {
+    const { draft } = state
+    if (!chat.send(choice, { replyTo })) return
+    // Whatever was being written is another matter.
+    if (draft) chat.typing(draft)
+    ;(props.field ?? scroll.log).current?.focus()
+  }
+  const isWaiting = isNewest && conversation?.state === 'waiting'
+  const typing = isNewest ? state.typing : null
+  const failed = state.uploads.filter(upload => upload.state === 'failed')
+
+  return (
+    <MessageLog
+      scroll={scroll}
+      isLoading={state.isLoadingEarlier}
+      status={typing && say('talk.typing', { name: agentName(typing, state.site, say) })}
+      jumpLabel={say('talk.new')}
+    >
+      {!isWhole && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
+      {rows.length === 0 && <Greeting site={state.site} />}
+      {rows.map(row => {
+        if (row.kind === 'day') {
+          return (
+            <li key={row.key} class="between day">
+              {day(row.at)}
+            </li>
+          )
+        }
+        if (row.kind === 'new') {
+          return (
+            <li key={row.key} class="new-line">
+              {say('talk.new')}
+            </li>
+          )
+        }
+        if (row.kind === 'notice') return <Notice key={row.key} item={row.item} name={nameFor(row.item, state, say)} />
+        const quoted = quotedBy(row.item, bySeq)
+        return (
+          <Message
+            key={row.key}
+            item={row.item}
+            isFirst={row.isFirst}
+            isLast={row.isLast}
+            hasTime={row.hasTime && !(typing && row === last(rows))}
+            hasState={row.hasState}
+            name={nameFor(row.item, state, say)}
+            quoted={quoted}
+            picked={row.picked}
+            isAsking={choices !== null && choices.seq === row.item.seq}
+            isOffline={state.connection === 'offline'}
+            isUnavailable={state.isUnavailable}
+            chat={chat}
+            onTarget={props.onTarget}
+          />
+        )
+      })}
+      {failed.map(upload => (
+        <FailedUpload key={upload.key} upload={upload} chat={chat} onPick={props.onPickFile} />
+      ))}
+      {typing && <Typing agent={typing} />}
+      {isWaiting && <QueuePosition queue={state.queue} answerTo={props.answerTo} />}
+      {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
+        <Rating chat={chat} given={conversation.rating} />
+      )}
+      {choices && (
+        <li class="choices-now">
+          <Choices choices={choices.choices} onPick={choice => choose(choice, choices.seq)} />
+        </li>
+      )}
+    </MessageLog>
+  )
+}
+
+/** The text that it answers. A chosen answer is marked there, and needs no quote. */
+function quotedBy(item: BubbleItem, bySeq: Map<number | null, TimelineItem>): string | undefined {
+  const quoted = item.kind === 'message' && item.replyTo ? bySeq.get(item.replyTo) : undefined
+  return quoted?.kind === 'message' && !quoted.choices.includes(item.text) ? quoted.text : undefined
+}
+
+/** The visitor has just sent it: then they want to see it. */
+const isJustSent = (item: TimelineItem | undefined) => item?.kind === 'message' && item.delivery === 'sending'
+
+function nameFor(item: TimelineItem, state: ChatState, say: ReturnType<typeof useTranslator>): string {
+  if (item.kind === 'message' && item.from === 'visitor') return say('talk.you')
+  if (item.kind === 'prompt' && item.name) return sanitizeName(item.name)
+  return agentName('agent' in item ? item.agent : null, state.site, say)
+}
+
+const RETRY_MS = 3000
+
+/** Loads what was said before, one page at a time. */
+function useEarlier(chat: ChatActions, isWanted: boolean) {
+  const isLoading = useRef(false)
+  const [, tryAgain] = useState(0)
+  return () => {
+    if (!isWanted || isLoading.current) return
+    isLoading.current = true
+    const free = () => {
+      isLoading.current = false
+      tryAgain(count => count + 1)
+    }
+    chat.loadEarlier().then(free, () => setTimeout(free, RETRY_MS))
+  }
+}

@@ -1,0 +1,60 @@
+import { type ChatActions, canEdit, canRecall } from '../../protocol/actions.ts'
+import type { MessageItem } from '../../protocol/state.ts'
+import { more, pen, reply, undo } from '../../ui/action-icons.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { useTranslator } from '../../ui/translator.ts'
+import type { Target } from './composer.tsx'
+
+const REACTIONS = ['👍', '❤️', '😂', '🎉', '😮', '😢']
+
+interface MessageMenuProps {
+  item: MessageItem
+  chat: ChatActions
+  onTarget: (kind: Target['kind'], item: MessageItem) => void
+}
+
+/** What can be done with a message. It shows on hover, with the focus, and after a tap on the message. */
+export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
+  const say = useTranslator()
+  const { seq } = item
+  if (seq === null) return null
+  const mine = (emoji: string) => item.reactions.some(each => each.emoji === emoji && each.isMine)
+  return (
+    <MenuButton label={say('act.more')} icon={more} class="message-menu">
+      {() => (
+        <>
+          {item.from !== 'visitor' && (
+            <div class="menu-emoji" role="presentation">
+              {REACTIONS.map(emoji => (
+                <button
+                  type="button"
+                  key={emoji}
+                  role="menuitemcheckbox"
+                  aria-checked={mine(emoji)}
+                  aria-label={say('act.react', { emoji })}
+                  tabIndex={-1}
+                  onClick={() => chat.react(seq, emoji, !mine(emoji))}
+                >
+                  {emoji}
+                </button>
+              ))}
+            </div>
+          )}
+          <MenuItem icon={reply} onPick={() => onTarget('reply', item)}>
+            {say('act.reply')}
+          </MenuItem>
+          {item.text && canEdit(item) && (
+            <MenuItem icon={pen} onPick={() => onTarget('edit', item)}>
+              {say('act.edit')}
+            </MenuItem>
+          )}
+          {canRecall(item) && (
+            <MenuItem icon={undo} onPick={() => chat.recall(seq)}>
+              {say('act.recall')}
+            </MenuItem>
+          )}
+        </>
+      )}
+    </MenuButton>
+  )
+}

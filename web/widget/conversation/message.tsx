@@ -1,0 +1,153 @@
+import type { ChatActions } from '../../protocol/actions.ts'
+import type { MessageItem } from '../../protocol/state.ts'
+import { check, checks, clock } from '../../ui/action-icons.ts'
+import { Avatar } from '../../ui/avatar.tsx'
+import { FileView } from '../../ui/file-view.tsx'
+import { Icon } from '../../ui/icon.tsx'
+import { isEmojiOnly } from '../../ui/links.ts'
+import { memo } from '../../ui/memo.ts'
+import { openMenuByTap } from '../../ui/menu.tsx'
+import { RichText } from '../../ui/rich-text.tsx'
+import { SendFailure } from '../../ui/send-failure.tsx'
+import { sanitizeName } from '../../ui/text.ts'
+import { timeFormats } from '../../ui/times.ts'
+import { useTranslator } from '../../ui/translator.ts'
+import { Choices } from './choices.tsx'
+import type { Target } from './composer.tsx'
+import { MessageMenu } from './message-menu.tsx'
+import type { BubbleItem } from './thread.ts'
+
+interface MessageProps {
+  item: BubbleItem
+  isFirst: boolean
+  isLast: boolean
+  hasTime: boolean
+  hasState: boolean
+  /** Who said it. */
+  name: string
+  /** The text that it answers. */
+  quoted: string | undefined
+  /** What was chosen of its choices. */
+  picked: string | null
+  /** Its choices stand above the composer. */
+  isAsking: boolean
+  isOffline: boolean
+  isUnavailable: boolean
+  chat: ChatActions
+  onTarget: (kind: Target['kind'], item: MessageItem) => void
+}
+
+export const Message = memo((props: MessageProps) => {
+  const { item, name, isLast } = props
+  const say = useTranslator()
+  const isMine = item.from === 'visitor'
+  const side = `${isMine ? 'me' : 'they'}${props.isFirst ? ' is-first' : ''}${isLast ? ' is-last' : ''}`
+  const at = timeFormats(say.locale).clock(item.at)
+  return (
+    <li class={`said ${side}`}>
+      <span class="sr">{`${sanitizeName(name)}, ${at}: `}</span>
+      <div class="said-row">
+        {!isMine && isLast && (
+          <Avatar size={28} id={item.agent?.agent} name={avatarName(item, name)} picture={item.agent?.picture} />
+        )}
+        {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
+        <div class="parts" title={at} onClick={openMenuByTap}>
+          {item.kind === 'message' && <MessageBody item={item} quoted={props.quoted} />}
+          {item.kind === 'prompt' && (
+            <p class="bubble">
+              <RichText text={item.text} />
+            </p>
+          )}
+          {item.kind === 'message' && <Reactions item={item} chat={props.chat} />}
+          {item.kind === 'message' && item.seq !== null && !item.isRecalled && (
+            <MessageMenu item={item} chat={props.chat} onTarget={props.onTarget} />
+          )}
+        </div>
+      </div>
+      {item.kind === 'message' && item.choices.length > 0 && !item.isRecalled && !props.isAsking && (
+        <Choices choices={item.choices} picked={props.picked} />
+      )}
+      <MessageFooter {...props} />
+    </li>
+  )
+})
+
+const avatarName = (item: BubbleItem, name: string) =>
+  item.kind === 'prompt' ? name : item.from === 'agent' ? (item.agent?.name ?? null) : name
+
+function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
+  const say = useTranslator()
+  if (item.isRecalled) return <p class="bubble is-recalled">{say('talk.recalled')}</p>
+  // A picture with words is one thing: a product, say.
+  const isCard = item.files.length === 1 && Boolean(item.files[0]?.image && item.text)
+  const files = item.files.map(file => <FileView key={file.id} file={file} isCard={isCard} />)
+  const text = item.text && (
+    <div class={isEmojiOnly(item.text) && !quoted && !isCard ? 'large-emoji' : 'bubble'}>
+      {quoted && (
+        <blockquote class="quote" dir="auto">
+          {quoted.slice(0, 200)}
+        </blockquote>
+      )}
+      <RichText text={item.text} />
+      {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
+    </div>
+  )
+  return isCard ? (
+    <div class="picture-card">
+      {files}
+      {text}
+    </div>
+  ) : (
+    <>
+      {files}
+      {text}
+    </>
+  )
+}
+
+function Reactions({ item, chat }: { item: MessageItem; chat: ChatActions }) {
+  const say = useTranslator()
+  if (item.reactions.length === 0) return null
+  return (
+    <p class="reactions">
+      {item.reactions.map(({ emoji, isMine, isTheirs }) => (
+        <button
+          type="button"
+          key={emoji}
+          aria-pressed={isMine}
+          aria-label={say('act.react', { emoji })}
+          onClick={() => item.seq !== null && chat.react(item.seq, emoji, !isMine)}
+        >
+          {emoji}
+          {isMine && isTheirs && <span class="num">{' 2'}</span>}
+        </button>
+      ))}
+    </p>
+  )
+}
+
+/** Below a message stands its time, and for the visitor's newest one what has become of it. */
+function MessageFooter({ item, hasState, hasTime, isOffline, isUnavailable, chat }: MessageProps) {
+  const say = useTranslator()
+  const at = timeFormats(say.locale).clock(item.at)
+  if (item.kind === 'message' && item.delivery === 'failed') {
+    return <SendFailure class="below" item={item} outbox={chat} />
+  }
+  if (item.kind === 'message' && hasState && item.delivery) {
+    const isSending = item.delivery === 'sending'
+    const pending = isUnavailable ? 'net.unsent' : isOffline ? 'net.queued' : 'talk.sending'
+    const word = isSending ? pending : item.delivery === 'read' ? 'talk.read' : 'talk.delivered'
+    return (
+      <p class={`below ${isSending && !isOffline ? 'comes-late' : ''}`}>
+        <Icon path={isSending ? clock : item.delivery === 'read' ? checks : check} size={14} />
+        {say(word)}
+        {!isSending && <time>{at}</time>}
+      </p>
+    )
+  }
+  return hasTime ? (
+    <p class="below">
+      <time>{at}</time>
+    </p>
+  ) : null
+}

@@ -1,0 +1,89 @@
+import { useState } from 'preact/hooks'
+import type { ChatActions } from '../../protocol/actions.ts'
+import type { Conversation } from '../../protocol/state.ts'
+import { useTranslator } from '../../ui/translator.ts'
+import type { Key } from '../../ui/words.ts'
+import './rating.css'
+
+const COMMENT_MAX = 600
+const EYES = 'M13 15v.5M23 15v.5'
+const FACES: readonly { score: number; word: Key; path: string }[] = [
+  { score: 1, word: 'rate.1', path: `${EYES}M12 25c1.6-3 3.6-4.5 6-4.5s4.4 1.5 6 4.5` },
+  { score: 2, word: 'rate.2', path: `${EYES}M13 24c1.4-1.6 3-2.3 5-2.3s3.6.7 5 2.3` },
+  { score: 3, word: 'rate.3', path: `${EYES}M13 22.8h10` },
+  { score: 4, word: 'rate.4', path: `${EYES}M12.5 21.5c1.4 1.9 3.2 2.8 5.5 2.8s4.1-.9 5.5-2.8` },
+  { score: 5, word: 'rate.5', path: `${EYES}M11 20h14c-.6 3.6-3.3 5.8-7 5.8s-6.4-2.2-7-5.8Z` },
+]
+
+/** How good the conversation was: five faces and a comment. It can be said again, the last one counts. */
+export function Rating({ chat, given }: { chat: ChatActions; given: Conversation['rating'] }) {
+  const say = useTranslator()
+  const [score, setScore] = useState(given?.score ?? 0)
+  const [comment, setComment] = useState(given?.comment ?? '')
+  const [isChanging, setChanging] = useState(false)
+  if (given && !isChanging) {
+    return (
+      <li class="rating is-given">
+        <Face path={FACES[given.score - 1]?.path ?? ''} />
+        <strong role="status">{say('rate.done')}</strong>
+        <button type="button" class="btn bare" onClick={() => setChanging(true)}>
+          {say('rate.change')}
+        </button>
+      </li>
+    )
+  }
+  return (
+    <li class="rating">
+      <form
+        onSubmit={event => {
+          event.preventDefault()
+          if (score) chat.rate(score, comment.trim() || undefined)
+          setChanging(false)
+        }}
+      >
+        <fieldset>
+          <legend>{say('rate.ask')}</legend>
+          <div class="rating-faces">
+            {FACES.map(face => (
+              <label key={face.score} class={face.score === score ? 'on' : ''}>
+                <input
+                  type="radio"
+                  name="score"
+                  value={face.score}
+                  checked={face.score === score}
+                  onChange={() => setScore(face.score)}
+                />
+                <Face path={face.path} />
+                {say(face.word)}
+              </label>
+            ))}
+          </div>
+        </fieldset>
+        {score > 0 && (
+          <>
+            <textarea
+              class="in"
+              rows={2}
+              dir="auto"
+              maxLength={COMMENT_MAX}
+              aria-label={say('rate.more')}
+              placeholder={say('rate.more')}
+              value={comment}
+              onInput={event => setComment(event.currentTarget.value)}
+            />
+            <button type="submit" class="btn main">
+              {say('talk.send')}
+            </button>
+          </>
+        )}
+      </form>
+    </li>
+  )
+}
+
+const Face = ({ path }: { path: string }) => (
+  <svg viewBox="0 0 36 36" aria-hidden="true">
+    <circle cx="18" cy="18" r="14" />
+    <path d={path} />
+  </svg>
+)

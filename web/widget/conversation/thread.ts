@@ -1,0 +1,81 @@
+// What is drawn of a conversation: its messages, who belongs together, and which lines stand between them.
+import type { MessageItem, PromptItem, TimelineItem } from '../../protocol/state.ts'
+import { findLast } from '../../ui/list.ts'
+import { dayNumber } from '../../ui/times.ts'
+
+const PAUSE_MS = 5 * 60_000
+
+export type BubbleItem = MessageItem | PromptItem
+export type Row =
+  | { kind: 'day'; key: string; at: number }
+  | { kind: 'new'; key: string }
+  | { kind: 'notice'; key: string; item: Exclude<TimelineItem, BubbleItem> }
+  | {
+      kind: 'said'
+      key: string
+      item: BubbleItem
+      /** The first and the last of what one person said in a row: they have other corners, the last has the face. */
+      isFirst: boolean
+      isLast: boolean
+      /** Its time stands below it: a pause follows, or nothing. */
+      hasTime: boolean
+      /** The visitor's newest: whether it was delivered or read stands below it. */
+      hasState: boolean
+      /** What the visitor chose of its `choices`. */
+      picked: string | null
+    }
+
+const isBubble = (item: TimelineItem | undefined): item is BubbleItem =>
+  item?.kind === 'message' || item?.kind === 'prompt'
+const authorOf = (item: BubbleItem) => (item.from === 'agent' ? `agent ${item.agent?.agent}` : item.from)
+
+function isSameGroup(one: TimelineItem | undefined, next: TimelineItem | undefined): boolean {
+  return (
+    isBubble(one) &&
+    isBubble(next) &&
+    authorOf(one) === authorOf(next) &&
+    next.at - one.at < PAUSE_MS &&
+    dayNumber(one.at) === dayNumber(next.at)
+  )
+}
+
+export function rowsOf(thread: readonly TimelineItem[], firstUnread: number | null): Row[] {
+  const rows: Row[] = []
+  const newestOwn = findLast(
+    thread,
+    item => item.kind === 'message' && item.from === 'visitor' && item.delivery !== 'failed' && !item.isRecalled,
+  )
+  const answers = new Map<number, string>()
+  for (const item of thread) if (item.kind === 'message' && item.replyTo) answers.set(item.replyTo, item.text)
+  for (const [at, item] of thread.entries()) {
+    const [before, after] = [thread[at - 1], thread[at + 1]]
+    if (!before || dayNumber(before.at) !== dayNumber(item.at)) {
+      rows.push({ kind: 'day', key: `day ${item.key}`, at: item.at })
+    }
+    const isNew = firstUnread !== null && item.seq === firstUnread
+    if (isNew && before) rows.push({ kind: 'new', key: 'new' })
+    if (!isBubble(item)) {
+      rows.push({ kind: 'notice', key: item.key, item })
+      continue
+    }
+    const isLast = !isSameGroup(item, after) || (firstUnread !== null && after?.seq === firstUnread)
+    rows.push({
+      kind: 'said',
+      key: item.key,
+      item,
+      isFirst: !isSameGroup(before, item) || isNew,
+      isLast,
+      hasTime: isLast && (!after || after.at - item.at >= PAUSE_MS),
+      hasState: item === newestOwn,
+      picked: answers.get(item.seq ?? -1) ?? null,
+    })
+  }
+  return rows
+}
+
+/** Answers to choose from, until the visitor says something. */
+export function openChoices(thread: readonly TimelineItem[]): { seq: number; choices: readonly string[] } | null {
+  const said = findLast(thread, item => item.kind === 'message' || item.kind === 'ended')
+  if (said?.kind !== 'message' || said.from === 'visitor' || said.isRecalled || said.seq === null) return null
+  return said.choices.length ? { seq: said.seq, choices: said.choices } : null
+}

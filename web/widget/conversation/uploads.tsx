@@ -1,0 +1,61 @@
+import type { ChatActions } from '../../protocol/actions.ts'
+import type { Upload } from '../../protocol/state.ts'
+import { file, image } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { fileSize } from '../../ui/sizes.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { useTranslator } from '../../ui/translator.ts'
+
+const IMAGE = /\.(png|jpe?g|gif|webp|heic|avif)$/i
+
+interface UploadsProps {
+  uploads: readonly Upload[]
+  chat: ChatActions
+  /** Addresses of pictures, by key. */
+  previews: ReadonlyMap<string, string>
+}
+
+/** The files that go with the next message. */
+export function Uploads({ uploads, chat, previews }: UploadsProps) {
+  const say = useTranslator()
+  const percent = new Intl.NumberFormat(say.locale, { style: 'percent' })
+  if (uploads.length === 0) return null
+  return (
+    <ul class="uploads">
+      {uploads.map(upload => {
+        const name = sanitizeName(upload.name)
+        const isDone = upload.state === 'done'
+        return (
+          <li key={upload.key}>
+            {previews.has(upload.key) ? (
+              <img src={previews.get(upload.key)} alt="" />
+            ) : (
+              <Icon path={IMAGE.test(name) ? image : file} size={16} />
+            )}
+            <span class="upload-lines">
+              <span class="cut">{name}</span>
+              {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
+              {upload.state === 'waiting' && (
+                <span class="quiet">{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</span>
+              )}
+            </span>
+            <span class="quiet num">
+              {isDone
+                ? fileSize(upload.bytes, say.locale)
+                : upload.state === 'uploading' && percent.format(upload.progress)}
+            </span>
+            <button
+              type="button"
+              class="ib small"
+              aria-label={say(isDone ? 'file.remove' : 'file.cancel', { name })}
+              onClick={() => chat.cancelUpload(upload.key)}
+            >
+              <Icon path={close} size={14} />
+            </button>
+          </li>
+        )
+      })}
+    </ul>
+  )
+}
