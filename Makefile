@@ -69,16 +69,23 @@ build: setup-build ## build the release binaries; with PGO=1 a faster one, which
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
 
+# Only the server, without the benchmark and the chaos tools. `--workspace` keeps the features, and so the cache, of the other targets.
+.PHONY: build-server
+build-server: setup-build
+	@$(if $(filter 1,$(PGO)),$(MAKE) build,$(CARGO) build $(CARGO_FLAGS) --bin everdesk)
+	@install -D -m 755 '$(CARGO_TARGET_DIR)/release/everdesk' '$(EVERDESK_BIN)'
+	@echo 'built: $(EVERDESK_BIN)' >&2
+
 .PHONY: run
-run: build ## set up, build and start one node on 127.0.0.1:8080 with its data in ./data (ARGS goes to `everdesk start`)
+run: build-server ## set up, build and start one node on 127.0.0.1:8080 with its data in ./data (ARGS goes to `everdesk start`)
 	@exec '$(EVERDESK_BIN)' start $(ARGS)
 
 .PHONY: run3
-run3: build ## start three nodes on 127.0.0.1:8081-8083 with their data in ./data/1..3; Ctrl-C stops all
+run3: build-server ## start three nodes on 127.0.0.1:8081-8083 with their data in ./data/1..3; Ctrl-C stops all
 	@exec scripts/run3.sh all
 
 .PHONY: node
-node: build ## bring node N of run3 back: make node N=2
+node: build-server ## bring node N of run3 back: make node N=2
 	@exec scripts/run3.sh node '$(N)'
 
 .PHONY: clean-data
