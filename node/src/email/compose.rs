@@ -189,8 +189,9 @@ fn file_label(name: &str) -> String {
 
 /// Everything that an email about these events can contain, in any language, so that it can be recognised in a reply.
 pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, events: &[Event]) -> SentText {
-    let (name, mut paragraphs) = (site.sender(), Vec::new());
+    let (name, mut paragraphs, mut subjects) = (site.sender(), Vec::new(), Vec::new());
     for texts in [EmailLanguage::English, EmailLanguage::Chinese].map(texts::of) {
+        subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
         paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
         paragraphs.extend(lines(events, false, names(&name, texts.visitor)).iter().map(|line| {
             let (time, body) = (site.clock.written(&line.at, texts.time_form), line.text.as_deref());
@@ -199,7 +200,7 @@ pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, ev
         }));
     }
     let address = from.map(|from| from.to_string().to_ascii_lowercase()).unwrap_or_default();
-    SentText { address, name, session: session.to_string(), paragraphs }
+    SentText { address, name, session: session.to_string(), paragraphs, subjects }
 }
 
 fn paragraph(text: &str) -> String {

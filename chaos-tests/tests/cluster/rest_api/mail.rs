@@ -55,11 +55,15 @@ impl Post {
     }
 
     async fn with_nodes(nodes: usize) -> anyhow::Result<Post> {
+        Post::with_flags(nodes, &[]).await
+    }
+
+    async fn with_flags(nodes: usize, flags: &[&str]) -> anyhow::Result<Post> {
         let server = SmtpServer::start().await?;
         let url = server.url();
         let (from, replies_to) = ("chat@everdesk.example", "reply@everdesk.example");
         let args = ["--smtp-url", url.as_str(), "--mail-from", from, "--mail-replies-to", replies_to];
-        let cluster = Cluster::start_with(nodes, &args).await?;
+        let cluster = Cluster::start_with(nodes, &[&args, flags].concat()).await?;
         let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
         person(&cluster, SITE, "ann", "agent").await?;
         let (_, ann) = Person::agent(&cluster, "ann", PASSWORD, 1).await?;

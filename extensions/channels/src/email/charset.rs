@@ -22,6 +22,10 @@ pub fn decode(bytes: &[u8], label: Option<&str>) -> (String, bool) {
     {
         return (text.to_owned(), false);
     }
+    // Western European text has no such run of accented letters, but Chinese and Cyrillic text does.
+    let is_mislabeled =
+        DEFAULT_LABELS.contains(&label.as_str()) && bytes.windows(4).any(|run| run.iter().all(|byte| !byte.is_ascii()));
+    let declared = declared.filter(|_| !is_mislabeled);
     if let Some(text) = declared.map(|decode| decode(bytes)).filter(|text| !text.contains(char::REPLACEMENT_CHARACTER))
     {
         return (text, false);

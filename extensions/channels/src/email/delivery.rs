@@ -100,7 +100,7 @@ fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: 
 /// Stores what fits as the visitor's message, and lists what was left out in a note.
 async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Content) -> Result<Stored, Error> {
     let names: String = content.files.iter().map(|file| format!("\n{}", file.name)).collect();
-    host.moderate(to.session, &format!("{}{names}", content.text)).await?;
+    host.moderate(to.session, &format!("{}{}{names}", content.text, content.overflow)).await?;
     // The original is stored first, so that it still fits when the files exhaust a quota.
     let original =
         content.original.take().map(|bytes| ("original".to_owned(), File { name: ORIGINAL_NAME.into(), bytes }));
@@ -122,6 +122,15 @@ async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Conte
     }
     attachments.rotate_left(usize::from(has_original));
     let stored = send(host, to.session, id, content.text, &attachments).await?;
+    if !has_original && !content.overflow.is_empty() {
+        let mut rest = content.overflow.as_str();
+        while !rest.is_empty() {
+            let (text, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));
+            send(host, to.session, &format!("{id}\nrest {}", rest.len()), text.to_owned(), &[]).await?;
+            rest = after;
+        }
+        content.omissions.push("The rest of the text was stored as further messages.".to_owned());
+    }
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));

@@ -9,14 +9,17 @@ const WITH_FILE: &str = "Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\
     --b\r\nContent-Disposition: attachment; filename=order.txt\r\n\r\n42\r\n--b--\r\n";
 
 fn deliver_from(host: &FakeHost, sender: &str) -> Result<Stored, Error> {
+    deliver_body(host, sender, WITH_FILE)
+}
+
+fn deliver_body(host: &FakeHost, sender: &str, body: &str) -> Result<Stored, Error> {
     let zero = "a".repeat(26);
-    let raw =
-        format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{WITH_FILE}");
+    let raw = format!("From: {sender}\r\nTo: r+{zero}.{zero}@shop.example\r\nMessage-ID: <1@example.org>\r\n{body}");
     let Ok(Received::Reply(reply)) = read(raw.into(), &Wrapping::None) else { panic!("not a reply") };
     let (site, session) = (SiteId(1), reply.to.session);
     let to = Conversation { site, session, merged_into: None, address: address("ada@example.org") };
     let (address, name) = ("desk@shop.example".into(), "Shop".into());
-    let sent = SentText { address, name, session: session.to_string(), paragraphs: Vec::new() };
+    let sent = SentText { address, name, session: session.to_string(), ..SentText::default() };
     deliver(host, &to, reply, async { Ok(sent) }).now_or_never().unwrap()
 }
 
@@ -82,4 +85,17 @@ fn a_blocked_visitor_s_files_are_not_stored() {
     host.state().moderation_error = Some(Error::new(403, "blocked"));
     assert_eq!(deliver_from(&host, "ada@example.org").unwrap_err().detail, "blocked");
     assert!(host.state().files.is_empty());
+}
+
+#[test]
+fn a_long_text_is_split_into_messages_when_the_original_is_over_the_quota() {
+    let host = FakeHost::default();
+    host.state().storage_error = Some(Error::new(507, "the quota is full"));
+    let body = format!("\r\n{}the end", "好".repeat(12_000));
+    for _ in 0..2 {
+        deliver_body(&host, "ada@example.org", &body).unwrap();
+    }
+    let events = events(&host);
+    assert_eq!((events.len(), events.concat().matches('好').count()), (4, 12_000));
+    assert!(events[2].contains("好the end") && events[3].contains("further messages"), "{}", events[3]);
 }

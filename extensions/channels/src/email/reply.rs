@@ -151,6 +151,7 @@ pub fn fuzz(bytes: &[u8]) {
         name: "Shop".into(),
         session: proto::ids::SessionId(0).to_string(),
         paragraphs: vec!["Shop, 3 November 2025, 09:04\nRed or blue?".into()],
+        subjects: vec!["New messages from Shop".into()],
     };
     for wrapping in [Wrapping::None, Wrapping::UrlEncoded, Wrapping::Multipart { boundary: "form".into() }] {
         let Ok(Received::Reply(reply)) = read(Bytes::copy_from_slice(bytes), &wrapping) else { continue };

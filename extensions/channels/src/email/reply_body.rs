@@ -5,7 +5,7 @@ use super::headers::one_line;
 use super::html_text::text_of_html;
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
-use super::reply_text::{LINES_MAX, OwnText, SentText, own_text, unflowed};
+use super::reply_text::{LINES_MAX, OwnText, SentText, is_own_subject, own_text, unflowed};
 use super::{charset, reply_address};
 use host::File;
 use mail_parser::MimeHeaders;
@@ -18,6 +18,8 @@ const READ_BYTES_MAX: usize = 512 << 10;
 pub const FILES_MAX: usize = 64;
 /// Bytes of left-out text that are shown to the agent.
 const EXCERPT_BYTES_MAX: usize = 2_000;
+/// Words of the HTML version that are looked up in the plain text.
+const COMPARED_WORDS_MAX: usize = 200;
 /// Subtypes of parts that only mail clients use.
 const SIGNATURES: [&str; 4] = ["pkcs7-signature", "x-pkcs7-signature", "pgp-signature", "pgp-keys"];
 /// Headers that the original keeps. The others contain the reply address, which is a credential.
@@ -31,6 +33,8 @@ const ENTITIES: [(&str, &str); 5] = [("&nbsp;", " "), ("&lt;", "<"), ("&gt;", ">
 #[derive(Debug, Default)]
 pub struct Content {
     pub text: String,
+    /// The rest of a text that is too long for one message.
+    pub overflow: String,
     pub files: Vec<File>,
     /// The e-mail with all its text but without its files, if `text` may be incomplete.
     pub original: Option<Vec<u8>>,
@@ -53,6 +57,10 @@ impl Reply {
         let kept = email.fields().filter(|(name, _)| KEPT_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
         let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
         let (mut content, mut texts) = (Content::default(), Vec::new());
+        if let Some(subject) = email.headers.subject().filter(|subject| is_own_subject(subject, sent)) {
+            let excerpt = &subject[..subject.floor_char_boundary(EXCERPT_BYTES_MAX)];
+            content.omissions.push(format!("The subject is: {}", one_line(excerpt)));
+        }
         for part in email.leaves()? {
             if part.is_text() {
                 let mut bytes = part.decoded().into_owned();
@@ -66,14 +74,17 @@ impl Reply {
         let (mut own, mut omissions) = read_text(&texts, false, is_from_qq, sent);
         // Some clients make a poor plain text from their HTML, in which our e-mail cannot be recognised.
         let is_poor = is_from_qq || own.text.is_empty() || own.text.contains(&sent.session);
-        if is_poor && texts.iter().any(|text| text.part.is_alternative) {
+        if texts.iter().any(|text| text.part.is_alternative) {
             let from_html = read_text(&texts, true, false, sent);
-            if !from_html.0.text.is_empty() {
+            if is_poor && !from_html.0.text.is_empty() {
                 (own, omissions) = from_html;
+            } else if is_mostly_missing(&from_html.0.text, &own) {
+                (own, omissions) = from_html;
+                omissions.push("The email also has a plain-text version with different text.".to_owned());
             }
         }
         if own.text.len() > TEXT_BYTES_MAX {
-            own.text.truncate(own.text.floor_char_boundary(TEXT_BYTES_MAX));
+            content.overflow = own.text.split_off(own.text.floor_char_boundary(TEXT_BYTES_MAX));
             omissions.push(format!("The text was cut after {} KiB.", TEXT_BYTES_MAX >> 10));
         }
         if own.text.is_empty() && content.files.is_empty() {
@@ -94,12 +105,14 @@ impl Reply {
 impl Content {
     fn add_file(&mut self, part: &Part<'_>) {
         let bytes = part.decoded();
-        if bytes.is_empty() || SIGNATURES.contains(&part.media_type().1) {
+        if bytes.is_empty() && part.headers.attachment_name().is_none() || SIGNATURES.contains(&part.media_type().1) {
             return;
         }
         let default = if part.media_type().0 == "message" { "message.eml" } else { "file" };
         let name = part.headers.attachment_name().unwrap_or(default);
-        if bytes.len() > ATTACHMENT_BYTES_MAX {
+        if bytes.is_empty() {
+            self.omit_file(name, "it is empty");
+        } else if bytes.len() > ATTACHMENT_BYTES_MAX {
             self.omit_file(name, &format!("it is larger than {} MiB", ATTACHMENT_BYTES_MAX >> 20));
         } else if self.files.len() == FILES_MAX {
             self.omit_file(name, &format!("the e-mail has more than {FILES_MAX} files"));
@@ -112,6 +125,16 @@ impl Content {
     pub fn omit_file(&mut self, name: &str, reason: &str) {
         self.omissions.push(format!("The file \"{}\" was not stored: {reason}.", one_line(name)));
     }
+}
+
+/// Whether the plain text lacks most words of the HTML version, as "This message needs an HTML viewer" does.
+fn is_mostly_missing(html: &str, plain: &OwnText) -> bool {
+    let plain: String = plain.text.chars().chain(plain.left_out.chars()).filter(|c| c.is_alphanumeric()).collect();
+    let without_links = html.split_whitespace().filter(|word| !word.contains("://"));
+    let words = without_links.flat_map(|word| word.split(|c: char| !c.is_alphanumeric()));
+    let (found, missing): (Vec<&str>, Vec<&str>) =
+        words.filter(|word| !word.is_empty()).take(COMPARED_WORDS_MAX).partition(|word| plain.contains(word));
+    missing.concat().len() > found.concat().len()
 }
 
 /// Returns the visitor's text, and the reasons why it may be incomplete.

@@ -47,6 +47,7 @@ fn try_content(rest: impl AsRef<[u8]>) -> Result<Content, LimitExceeded> {
         name: "Shop".into(),
         session: SESSION.into(),
         paragraphs,
+        subjects: vec!["New messages from Shop".into()],
     })
 }
 
@@ -98,11 +99,61 @@ fn forwarded_and_pasted_emails_of_others_are_kept() {
         "On Monday, Bo <bo@example.org> wrote:\n> It is broken",
         "Two sizes\n--\nXL and S\nSent from my warehouse",
         "Green or blue?",
+        "Begin forwarded message:\n\n> From: Bank <no@bank.example>\n\n> Green or blue?\n> Order 2",
+        "I wrote to desk@shop.example on 3 May about this:\nThe lid is cracked",
         "https://drive.example/v1/files/report",
     ] {
         assert_eq!(plain(text).text, text);
         assert_eq!(plain(&format!("{text}\n\n{ATTRIBUTION}\n{}", marked(&ours()))).text, text);
     }
+}
+
+#[test]
+fn a_last_line_with_our_address_is_kept() {
+    let text = "Hi\nEmails to desk@shop.example bounce, call 555-1234";
+    assert_eq!(plain(&format!("{text}\n{ATTRIBUTION}\n{}", marked(&ours()))).text, text);
+}
+
+#[test]
+fn a_changed_subject_is_shown() {
+    let notes = |subject: &str| content(format!("Subject: {subject}\r\n\r\nHello")).omissions;
+    for prefix in ["Re: ", "AW: Re[2]: ", "回复：", "[EXTERNAL] RE : ", "【外部邮件】答复: "] {
+        assert_eq!(notes(&format!("{prefix}New messages from Shop")), [""; 0], "{prefix}");
+    }
+    for subject in ["Cancel order 88", "Re: New messages from Shop - urgent", "退款"] {
+        assert_eq!(notes(subject), [format!("The subject is: {subject}")]);
+    }
+}
+
+#[test]
+fn html_is_used_when_the_plain_text_is_a_placeholder() {
+    let both = |plain: &str| {
+        content(format!(
+            "Content-Type: multipart/alternative; boundary=b\n\n--b\n\n{plain}\n\
+             --b\nContent-Type: text/html\n\n<p>Cancel <b>order</b> 88</p>\n--b--\n"
+        ))
+    };
+    let found = both("This message needs an HTML viewer.");
+    assert_eq!((found.text.as_str(), found.original.is_some()), ("Cancel order 88", true));
+    let found = both("Cancel *order*\n88");
+    assert_eq!((found.text.as_str(), found.omissions), ("Cancel *order*\n88", vec![]));
+}
+
+#[test]
+fn chinese_text_labeled_as_latin_1_is_decoded() {
+    let latin_1 = |body: &[u8]| content([b"Content-Type: text/plain; charset=iso-8859-1\n\n", body].concat());
+    let found = latin_1(b"\xc4\xe3\xba\xc3\xa3\xac\xce\xd2\xd2\xaa\xcd\xcb\xbf\xee\xa3\xac\xd0\xbb\xd0\xbb");
+    assert_eq!((found.text.as_str(), found.original.is_some()), ("你好，我要退款，谢谢", true));
+    let found = latin_1(b"Gr\xfc\xdfe");
+    assert_eq!((found.text.as_str(), found.omissions), ("Grüße", vec![]));
+}
+
+#[test]
+fn an_empty_file_is_named() {
+    let found = content(
+        "Content-Type: multipart/mixed; boundary=b\n\n--b\n\nHere\n--b\nContent-Type: application/pdf; name=bill.pdf\n\n\n--b--\n",
+    );
+    assert_eq!(found.omissions, ["The file \"bill.pdf\" was not stored: it is empty."]);
 }
 
 #[test]

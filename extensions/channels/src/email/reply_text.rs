@@ -41,6 +41,8 @@ pub struct SentText {
     pub session: String,
     /// The fixed sentences, and each message with its heading.
     pub paragraphs: Vec<String>,
+    /// The subjects that our e-mails can have.
+    pub subjects: Vec<String>,
 }
 
 /// The text of a reply without our e-mail.
@@ -82,6 +84,7 @@ pub fn own_text(text: &str, sent: &SentText) -> OwnText {
             .filter(|line| line.kind == Kind::Visitor)
             .for_each(|line| line.kind = Kind::Attribution);
     }
+    keep_above_quotation(&mut lines, sent);
     mark_left_out(&mut lines, sent);
     let (text, left_out) = (joined(&lines, Kind::Visitor), joined(&lines, Kind::LeftOut));
     if text.is_empty() { OwnText { text: left_out, left_out: text } } else { OwnText { text, left_out } }
@@ -138,6 +141,14 @@ fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     }
 }
 
+/// Keeps the lines above our e-mail that only resemble it. A second forwarded receipt repeats lines of the first, which our e-mails may contain.
+fn keep_above_quotation(lines: &mut [Line<'_>], sent: &SentText) {
+    let has_link = || lines.iter().any(|line| is_own_link(line.text, &sent.session));
+    let attribution = lines.iter().position(|line| line.kind == Kind::Attribution);
+    let start = attribution.unwrap_or_else(|| if has_link() { 0 } else { lines.len() });
+    lines[..start].iter_mut().filter(|line| line.kind == Kind::Sent).for_each(|line| line.kind = Kind::Visitor);
+}
+
 /// Whether the text has one of our links, which may be wrapped inside the session id.
 fn is_own_link(text: &str, session: &str) -> bool {
     text.contains(session)
@@ -167,10 +178,14 @@ fn normalized(text: &str, session: &str) -> String {
 /// The lines that introduce our e-mail, if the line at `at` names us as its sender: a header, or a sentence like `On Monday, Shop <...> wrote:`.
 fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<usize>> {
     let line = &lines[at];
-    let has_address = !sent.address.is_empty() && line.text.to_ascii_lowercase().contains(&sent.address);
-    if line.kind != Kind::Visitor || !has_address && (sent.name.is_empty() || !line.text.contains(&sent.name)) {
+    let has_address =
+        |line: &Line<'_>| !sent.address.is_empty() && line.text.to_ascii_lowercase().contains(&sent.address);
+    let names_us = |line: &Line<'_>| has_address(line) || !sent.name.is_empty() && line.text.contains(&sent.name);
+    if line.kind != Kind::Visitor || !names_us(line) {
         return None;
     }
+    let has_address = has_address(line);
+    let next = |end: usize| lines[end..].iter().find(|line| line.kind != Kind::Blank);
     let headers_below = lines[at..].iter().take(HEADER_LINES_MAX).take_while(|line| line.is_header()).count();
     let (mut start, end) = if headers_below > 1 {
         let above = || lines[..at].iter().rev().take(HEADER_LINES_MAX).take_while(|line| line.is_header());
@@ -184,19 +199,24 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
     } else {
         let is_end = |line: &Line<'_>| line.text.ends_with([':', '：']) || line.is_separator();
         let last = (at..lines.len().min(at + 2)).find(|at| lines[*at].kind == Kind::Visitor && is_end(&lines[*at]))?;
+        // The next line is the attribution, so this one is the visitor's last sentence.
+        if last > at && names_us(&lines[last]) {
+            return None;
+        }
         let is_wrapped = at > 0
             && lines[at - 1].kind == Kind::Visitor
             && (lines[at - 1].text.ends_with(['<', '(']) || line.text.starts_with(['<', '(']));
         let start = at - usize::from(is_wrapped);
         let has_date = lines[start..=last].iter().any(|line| line.text.contains(char::is_numeric));
         let has_mailbox = has_address && lines[start..=last].iter().any(|line| line.text.contains('<'));
-        if !has_date && !has_mailbox {
+        let is_above_quotation = next(last + 1).is_some_and(|line| line.is_marked || line.kind == Kind::Sent);
+        if !(has_mailbox || has_date && is_above_quotation) {
             return None;
         }
         (start, last + 1)
     };
     // The name alone is common in the visitor's own sentences, and in other e-mails of the same shop.
-    if !has_address && lines[end..].iter().find(|line| line.kind != Kind::Blank)?.kind != Kind::Sent {
+    if !has_address && next(end)?.kind != Kind::Sent {
         return None;
     }
     if let Some(above) = lines[..start].iter().rposition(|line| line.kind != Kind::Blank)
@@ -253,4 +273,11 @@ pub fn unflowed(text: &str, deletes_space: bool) -> String {
         out.push_str(if continues && deletes_space { &line[..line.len() - 1] } else { line });
     }
     out
+}
+
+/// Whether the visitor added words to our subject, or replaced it. Mail clients and servers add only prefixes such as `Re:` and `[EXTERNAL]`.
+pub fn is_own_subject(subject: &str, sent: &SentText) -> bool {
+    let rest = sent.subjects.iter().fold(subject.to_owned(), |rest, ours| rest.replace(ours, ""));
+    let is_prefix = |piece: &str| piece.ends_with([':', '：', ']', '】']) && piece.split_whitespace().count() <= 2;
+    rest.split_inclusive([':', '：', ']', '】']).any(|piece| !is_prefix(piece) && piece.contains(char::is_alphanumeric))
 }

@@ -16,7 +16,10 @@ struct Mailbox {
 
 impl Mailbox {
     async fn start() -> anyhow::Result<Mailbox> {
-        let post = Post::with_nodes(1).await?;
+        Mailbox::of(Post::with_nodes(1).await?).await
+    }
+
+    async fn of(post: Post) -> anyhow::Result<Mailbox> {
         let (session, token, _) = post.visitor("noa+shop@home.example").await?;
         let ann = http::login(&post.cluster.node(1).client, SITE, "ann", PASSWORD).await?.token;
         let (path, bearer) = (format!("/v1/conversations/{session}"), format!("Bearer {ann}"));
@@ -123,6 +126,21 @@ async fn a_reply_is_stored_as_far_as_it_fits_and_erased_with_its_original() -> a
         .await?;
     ensure!(mailbox.download(original).await?.status == 401, "the original outlives the erasure");
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn retention_deletes_the_original_of_a_reply() -> anyhow::Result<()> {
+    let mailbox = Mailbox::of(Post::with_flags(1, &["--retention-day-s", "3"]).await?).await?;
+    json_of(&mailbox.reply("noa@home.example", &mailbox.reply_to, "\r\nYes\r\n-- \r\nNoa").await?)?;
+    let events = mailbox.events(mailbox.session).await?;
+    let original = url_in(&events, "/v1/files/")?;
+    ensure!(mailbox.download(original).await?.text().contains("From: noa@home.example"));
+    mailbox.post.ann.client.close(mailbox.session).await?;
+    mailbox.post.done("PUT", "/v1/settings", Some(json!({ "retention_days": 1 }))).await?;
+    let deleted = wait::until("the original is deleted", 3 * SOON, async || {
+        mailbox.download(original).await.ok().filter(|answer| matches!(answer.status, 404 | 410))
+    });
+    deleted.await.map(drop)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
