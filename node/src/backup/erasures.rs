@@ -20,8 +20,10 @@ use std::time::Duration;
 const PLACES_FILE: &str = "backup-places";
 /// The most places that are remembered. The oldest is dropped first.
 const PLACES_MAX: usize = 16;
-/// Time between two checks for new erasures.
+/// Longest time between two checks for new erasures, and the time before a failed write is retried.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
+/// Shortest time between two checks. Each one copies the erasures and roles, and every login changes the meta state.
+const CHECK_PAUSE: Duration = Duration::from_millis(200);
 /// Longest list, in bytes. This is enough for half a million people.
 const BYTES_MAX: u64 = 64 << 20;
 /// The format that this build writes, and the newest that it can read. Older builds ignore the fields that they do not know.
@@ -127,6 +129,9 @@ pub async fn since(place: &Place, name: ClusterId, backup_ms: u64) -> Result<Cha
 
 /// Updates this node's list at a place.
 async fn write(node: &ClusterNode, place: &Place, now: &CurrentState) -> Result<(), BackupError> {
+    // The last update before a stop must not overlap with another, or the older state could be written last.
+    static WRITER: tokio::sync::Semaphore = tokio::sync::Semaphore::const_new(1);
+    let _turn = WRITER.acquire().await;
     let Some(name) = node.with_meta(|state| state.name()).flatten() else { return Ok(()) };
     let path = folder_path(name, &node.me.to_string());
     let Erasures { mut sessions, mut erased_ms, agents, .. } = read(place, &path).await?;
@@ -172,29 +177,49 @@ pub fn remember(node: &ClusterNode, place: &str) {
     }
 }
 
-/// Keeps the lists at all places of this node up to date, until the node stops.
+/// The state and the places of the last successful update.
+type Written = (CurrentState, Vec<String>);
+
+/// Updates the lists at all places of this node, unless nothing changed since `written`. Returns false if a write failed.
+async fn update(node: &ClusterNode, written: &mut Option<Written>) -> bool {
+    let places = places(node);
+    let Some(now) = (!places.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else { return true };
+    if written.as_ref().is_some_and(|(known, there)| *known == now && *there == places) {
+        return true;
+    }
+    let mut is_done = true;
+    for text in &places {
+        if let Err(error) = async { write(node, &Place::open(text, true)?, &now).await }.await {
+            is_done = false;
+            tracing::warn!(place = text, %error, "cannot write the erasure list to the backup location");
+        }
+    }
+    *written = is_done.then_some((now, places));
+    is_done
+}
+
+/// Updates the lists once more before the node stops.
+pub async fn flush(node: &ClusterNode) {
+    update(node, &mut None).await;
+}
+
+/// Updates the lists after every change, until the node stops.
 pub async fn watch(node: Weak<ClusterNode>) {
-    let mut written: Option<(CurrentState, Vec<String>)> = None;
-    loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let Some(node) = node.upgrade() else { return };
-        let places = places(&node);
-        let Some(now) = (!places.is_empty()).then(|| node.with_meta(CurrentState::of)).flatten() else { continue };
-        if written.as_ref().is_some_and(|(known, there)| *known == now && *there == places) {
-            continue;
+    let mut written = None;
+    while let Some(node) = node.upgrade() {
+        let mut changes = node.watch_meta();
+        if let Some(changes) = &mut changes {
+            changes.mark_unchanged();
         }
-        let mut all_well = true;
-        for text in &places {
-            let told = match Place::open(text, true) {
-                Ok(place) => write(&node, &place, &now).await,
-                Err(error) => Err(error),
-            };
-            if let Err(error) = told {
-                all_well = false;
-                tracing::warn!(place = text, %error, "cannot write the erasure list to the backup location; will retry");
+        let is_done = update(&node, &mut written).await;
+        drop(node);
+        match changes.filter(|_| is_done) {
+            Some(mut changes) => {
+                tokio::time::sleep(CHECK_PAUSE).await;
+                let _ = tokio::time::timeout(POLL_INTERVAL, changes.changed()).await;
             }
+            None => tokio::time::sleep(POLL_INTERVAL).await,
         }
-        written = all_well.then_some((now, places));
     }
 }
 

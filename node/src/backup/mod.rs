@@ -17,7 +17,7 @@ mod verify;
 mod work;
 
 pub use create::{BackupOptions, create};
-pub use erasures::{remember, since, watch};
+pub use erasures::{flush, remember, since, watch};
 pub use manifest::{Group, Manifest, ids, new_id};
 pub use place::Place;
 pub use prune::{Pruned, prune};

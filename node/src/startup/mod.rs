@@ -45,6 +45,8 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 const SHUTDOWN_DRAIN_PERIOD: Duration = Duration::from_secs(1);
 /// Longest time for moving the shard leaders to other nodes.
 const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longest time for writing the last erasures to the backup locations.
+const ERASURE_LIST_TIMEOUT: Duration = Duration::from_secs(2);
 /// An idle thread of the blocking pool ends after this time. The pool wakes its threads in turn, so with tokio's 10 s the periodic work would keep
 /// hundreds alive after a peak, each with a stack and the allocators' caches.
 const IDLE_THREAD_TIMEOUT: Duration = Duration::from_secs(1);
@@ -275,6 +277,11 @@ fn serve(
             app.hub.drain(drain_retry(&app), SHUTDOWN_DRAIN_PERIOD).await;
             stop_clients.stop(true).await;
             stop_admin.stop(true).await;
+            let cluster = app.cluster.clone();
+            app.on_raft(
+                async move { tokio::time::timeout(ERASURE_LIST_TIMEOUT, crate::backup::flush(&cluster)).await },
+            )
+            .await;
             let cluster = app.cluster.clone();
             let stopped =
                 app.on_raft(async move { tokio::time::timeout_at(deadline, cluster.stop()).await.is_ok() }).await;

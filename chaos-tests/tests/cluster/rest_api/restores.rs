@@ -89,6 +89,22 @@ async fn a_restore_keeps_what_was_written_after_an_erasure() -> anyhow::Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_repeats_an_erasure_from_just_before_a_stop() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start(1).await?;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "first-text").await?;
+    cluster.command(&["backup", "create", &place(&cluster)], "").await?;
+    done_by_any(&cluster, &owner, "DELETE", &format!("/v1/visitors/{}", new.visitor), None).await?;
+    cluster.process(1).context("not running")?.terminate(SOON).await?;
+    let (restored, printed) = restore(&cluster, &["--keep-credentials"]).await?;
+    let path = format!("/v1/conversations/{}/events", new.session);
+    let events = done_by_any(&restored, &owner, "GET", &path, None).await?.to_string();
+    ensure!(!events.contains("first-text") && printed.contains("erased again"), "{printed} {events}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_ends_links_and_keeps_lowered_roles() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
