@@ -116,6 +116,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let causes: Vec<WarningView> =
         of_nodes.chain(of_links).chain(founder).map(|(node, what)| WarningView::new(node, what)).collect();
     texts.extend(causes.iter().map(|cause| cause.text.clone()));
+    texts.extend(crate::site::storage_quota::warnings(&app));
     let mut health = Verdict { causes, ..assess(&nodes, &shards, texts) };
     if let Some(advice) = crate::rate_limits::advice(&app.cluster) {
         health.summary = format!("{} {advice}", health.summary);

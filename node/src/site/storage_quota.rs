@@ -47,8 +47,9 @@ impl StorageQuotas {
         self.measured.lock().clone()
     }
 
-    fn used_bytes(&self, site: SiteId) -> u64 {
-        self.shards.lock().values().filter_map(|sites| sites.get(&site)).sum()
+    /// `None`: the site has not been measured yet.
+    fn used_bytes(&self, site: SiteId) -> Option<u64> {
+        self.shards.lock().values().filter_map(|sites| sites.get(&site).copied()).reduce(|sum, bytes| sum + bytes)
     }
 }
 
@@ -61,12 +62,35 @@ pub fn check_room(app: &App, site: SiteId) -> Result<(), Problem> {
         let counted = app.hub.rate_limits.exceeded(crate::health::disk_watch::FREE_PERCENT_MIN, RETRY_AFTER);
         counted.map_err(|_| full("the server's disk is almost full: try again later"))?;
     }
-    match quota_bytes(&app.cluster, site) {
-        Some(quota) if app.hub.storage_quotas.used_bytes(site) >= quota => {
-            Err(full("the site has used up its storage quota: erase conversations, or ask the operator to raise it"))
-        }
-        _ => Ok(()),
+    if is_full(app, site) {
+        return Err(full(
+            "the site has used up its storage quota: erase conversations, or ask the operator to raise it",
+        ));
     }
+    Ok(())
+}
+
+fn is_full(app: &App, site: SiteId) -> bool {
+    quota_bytes(&app.cluster, site).is_some_and(|quota| app.hub.storage_quotas.used_bytes(site) >= Some(quota))
+}
+
+/// Returns a warning for `everdesk status` about each site that has used up its quota.
+pub fn warnings(app: &App) -> Vec<String> {
+    let full = sites_with_quota(&app.cluster).into_iter().filter(|site| is_full(app, *site));
+    let names = full.filter_map(|site| app.cluster.with_meta(|state| Some(state.sites.get(&site)?.name.clone()))?);
+    let warning = |name| {
+        format!(
+            "the site {name} has used up its storage quota and refuses new visitors: raise it with `everdesk admin sites set-quota`"
+        )
+    };
+    names.map(warning).collect()
+}
+
+fn sites_with_quota(node: &ClusterNode) -> Vec<SiteId> {
+    let sites = node.with_meta(|state| {
+        state.settings.keys().filter_map(|name| name.strip_prefix(SETTING_PREFIX)?.parse().ok()).collect()
+    });
+    sites.unwrap_or_default()
 }
 
 fn setting(site: SiteId) -> String {
@@ -83,11 +107,10 @@ pub async fn watch(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(MEASURE_EVERY).await;
         let Some((hub, node)) = hub.upgrade().and_then(|hub| hub.node().map(|node| (hub, node))) else { return };
-        let sites = node.with_meta(|state| {
-            let ids = state.settings.keys().filter_map(|name| name.strip_prefix(SETTING_PREFIX)?.parse().ok());
-            ids.collect::<Vec<SiteId>>()
-        });
-        let Some(sites) = sites.filter(|sites| !sites.is_empty()) else { continue };
+        let sites = sites_with_quota(&node);
+        if sites.is_empty() {
+            continue;
+        }
         let mut measured = Usage::new();
         for shard in node.router.locals() {
             measured.extend(measure(&shard, &sites).await.map(|sums| (shard.id, sums)));
@@ -123,7 +146,7 @@ async fn measure(shard: &Arc<Shard>, sites: &[SiteId]) -> Option<Vec<(SiteId, u6
 
 #[derive(Debug, Serialize, ToSchema)]
 pub struct StorageView {
-    /// The size of the site's messages and files in bytes, as last measured. Null if the site has no quota.
+    /// The size of the site's messages and files in bytes, as last measured. Null if the site has no quota or has not been measured yet.
     pub used_bytes: Option<u64>,
     /// Null when the site has no quota.
     pub quota_bytes: Option<u64>,
@@ -138,7 +161,7 @@ pub struct QuotaBody {
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<StorageView> {
     let quota_bytes = quota_bytes(&app.cluster, site);
-    Ok(Json(StorageView { used_bytes: quota_bytes.map(|_| app.hub.storage_quotas.used_bytes(site)), quota_bytes }))
+    Ok(Json(StorageView { used_bytes: quota_bytes.and_then(|_| app.hub.storage_quotas.used_bytes(site)), quota_bytes }))
 }
 
 pub async fn set(app: Data<App>, tenant: Tenant, body: Json<QuotaBody>) -> Answer<StorageView> {

@@ -22,6 +22,8 @@ async fn a_site_above_its_quota_takes_no_new_visitors_or_files() -> anyhow::Resu
     ensure!(used.await? < 1_400 << 10);
     let refusal = new_visitor_gets(&cluster, 503).await?;
     ensure!(refusal["detail"].as_str().is_some_and(|text| text.contains("quota")), "{refusal}");
+    let status = operate(&cluster, "GET", "/admin/v1/cluster", &json!({})).await?.to_string();
+    ensure!(status.contains("the site demo has used up its storage quota"), "{status}");
     ensure!(upload(&cluster, &new.token, 10).await?.status == 507);
     visitor.client.send(new.session, "still here").await?;
     http::create_visitor(addr, "other").await?;
