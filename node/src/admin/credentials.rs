@@ -46,7 +46,7 @@ pub async fn renew(app: Data<App>, name: Path<String>, body: Json<NewCredential>
 async fn renew_password(app: &Data<App>, given: Option<String>) -> Result<Secret, Problem> {
     let secret = given.map_or_else(secrets::mint_password, |text| Ok(Secret::new(text)));
     let secret = secret.map_err(|_| Problem::fault("cannot generate random numbers"))?;
-    let password = passwords::hash_new(app, Queue::Operators, secret.expose().to_owned()).await?;
+    let password = passwords::hash_new(app, Queue::Operators, "admin", secret.expose().to_owned()).await?;
     propose(app, MetaCommand::SetOperatorPassword { password }).await?;
     Ok(secret)
 }

@@ -126,7 +126,8 @@ pub async fn set_password(
         return Err(Problem::refused("old: the current password is incorrect"));
     }
     app.logins.passed(&attempt, Instant::now());
-    let new = passwords::hash_new(&app, Queue::Site(caller.site), new).await?;
+    let name = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.name.clone()))?.unwrap_or_default();
+    let new = passwords::hash_new(&app, Queue::Site(caller.site), &name, new).await?;
     change(&app, agent, ChangedBy::Agent(agent), AccountChange::Password(new)).await?;
     log_in(&app, agent, &request).await
 }
@@ -330,7 +331,7 @@ pub async fn add(
     role: AgentRole,
 ) -> Answer<MadeAgent> {
     let password = match password {
-        Some(password) => passwords::hash_new(app, Queue::Site(caller.site), password).await?,
+        Some(password) => passwords::hash_new(app, Queue::Site(caller.site), &name, password).await?,
         None => String::new(),
     };
     let by = changed_by(caller);

@@ -129,8 +129,8 @@ pub struct LinkBody {
 pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Answer<LoggedIn> {
     let LinkBody { link, password } = body.into_inner();
     // Hashing takes much time and memory, so it is done only for a valid link. The link can end while the hash waits for its turn.
-    let site = check(&app, &link).await?;
-    let password = passwords::hash_new(&app, Queue::Site(site), password).await?;
+    let (site, name) = check(&app, &link).await?;
+    let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
     check(&app, &link).await?;
     let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
     let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected()) };
@@ -142,14 +142,14 @@ pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>
 }
 
 /// Checks a link against the newest state of the meta group, and returns its site.
-async fn check(app: &App, link: &str) -> Result<SiteId, Problem> {
+async fn check(app: &App, link: &str) -> Result<(SiteId, String), Problem> {
     let node = app.cluster.clone();
     if app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
     }
-    read_meta(app, |state| account_of(state, now_ms(), link).map(|row| row.site))?.ok_or_else(|| {
-        Problem::refused("this link has already been used, has expired or was revoked: ask for a new one")
-    })
+    read_meta(app, |state| account_of(state, now_ms(), link).map(|row| (row.site, row.name.clone())))?.ok_or_else(
+        || Problem::refused("this link has already been used, has expired or was revoked: ask for a new one"),
+    )
 }
 
 /// The account whose password this link can set.

@@ -12,12 +12,16 @@ const CHARS_MIN: usize = 8;
 const BYTES_MAX: usize = 1024;
 /// Common passwords in lowercase, one per line. See `common.LICENSE` for their source.
 const COMMON: &str = include_str!("common.txt");
+/// Common words that the list lacks or has only with digits in the middle.
+const MORE_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
+/// A common word with up to this many digits and symbols around it is still easy to guess.
+const AFFIX_CHARS_MAX: usize = 6;
 
-/// Returns the hash to store for a new password.
+/// Returns the hash to store for a new password of the account `name`.
 /// # Errors
 /// 422: the password is not allowed. 503: too many passwords are waiting.
-pub async fn hash_new(app: &App, queue: Queue, password: String) -> Result<String, Problem> {
-    check(&password).map_err(Problem::refused)?;
+pub async fn hash_new(app: &App, queue: Queue, name: &str, password: String) -> Result<String, Problem> {
+    check(&password, name).map_err(Problem::refused)?;
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
     let hash = turn.run(move || secrets::hash_password(&password)).await;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
@@ -28,7 +32,7 @@ pub fn busy() -> Problem {
     Problem::unavailable("too many concurrent password checks: try again")
 }
 
-fn check(password: &str) -> Result<(), &'static str> {
+fn check(password: &str, name: &str) -> Result<(), &'static str> {
     if password.len() > BYTES_MAX || password.chars().count() < CHARS_MIN {
         return Err("a password must have at least 8 characters and at most 1024 bytes");
     }
@@ -37,15 +41,38 @@ fn check(password: &str) -> Result<(), &'static str> {
     // The list lacks most repetitions such as `abababab`, and runs such as `23456789`.
     let repeats = (1..=chars.len() / 2).take(CHARS_MIN).any(|period| chars[period..] == chars[..chars.len() - period]);
     let is_run = chars.windows(2).all(|pair| u32::from(pair[0]).abs_diff(u32::from(pair[1])) <= 1);
-    if repeats || is_run || COMMON.lines().any(|common| common == lowercase) {
+    let word = without_affixes(&lowercase);
+    let is_decorated_word = !word.is_empty()
+        && chars.len() - word.chars().count() <= AFFIX_CHARS_MAX
+        && COMMON.lines().chain(MORE_WORDS).chain([&*name.to_lowercase()]).any(|known| without_affixes(known) == word);
+    if repeats
+        || is_run
+        || is_decorated_word
+        || lowercase == name.to_lowercase()
+        || COMMON.lines().any(|common| common == lowercase)
+    {
         return Err("this password is too easy to guess: choose a less common one");
     }
     Ok(())
 }
 
+fn without_affixes(text: &str) -> &str {
+    text.trim_matches(|c: char| !c.is_alphabetic())
+}
+
 #[cfg(test)]
 mod tests {
-    use super::*;
+    fn check(password: &str) -> Result<(), &'static str> {
+        super::check(password, "Lin.Wang")
+    }
+
+    #[test]
+    fn a_common_word_or_the_username_with_digits_is_refused() {
+        for weak in ["admin1234", "letmein123", "Password123!", "woaini1314", "everdesk", "lin.wang", "Lin.Wang2026"] {
+            assert!(check(weak).is_err_and(|reason| reason.contains("easy to guess")), "{weak}");
+        }
+        assert_eq!(check("admin-73#90/512"), Ok(()));
+    }
 
     #[test]
     fn short_and_common_passwords_are_refused() {
