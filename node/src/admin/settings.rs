@@ -96,7 +96,8 @@ const SETTINGS: &[Setting] = &[
     },
 ];
 
-fn known() -> impl Iterator<Item = &'static Setting> {
+/// All settings, including those of the rate limits.
+pub(crate) fn known() -> impl Iterator<Item = &'static Setting> {
     SETTINGS.iter().chain(crate::rate_limits::SETTINGS)
 }
 

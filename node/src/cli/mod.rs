@@ -5,6 +5,8 @@ mod audit;
 mod backup;
 mod call;
 #[cfg(test)]
+mod configuration_tests;
+#[cfg(test)]
 mod docs_tests;
 mod health;
 mod new_directory;

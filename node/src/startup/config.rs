@@ -18,87 +18,106 @@ const THREADS_MAX: usize = 256;
 #[derive(Debug, Clone, clap::Args)]
 pub struct Config {
     /// Directory for this node's data and for the admin token that the other commands use.
-    #[arg(long, env = "EVERDESK_DATA_DIR", default_value = "./data")]
+    #[arg(long, env = "EVERDESK_DATA_DIR", help_heading = "Data", default_value = "./data")]
     pub data_dir: PathBuf,
     /// Address for clients: HTTP and WebSocket. Port 0 picks a free port.
-    #[arg(long, env = "EVERDESK_LISTEN", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:8080")]
+    #[arg(long, env = "EVERDESK_LISTEN", help_heading = "Network", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:8080")]
     pub listen: SocketAddr,
     /// Address for connections from the other nodes.
-    #[arg(long, env = "EVERDESK_PEER_LISTEN", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:7080")]
+    #[arg(long, env = "EVERDESK_PEER_LISTEN", help_heading = "Network", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:7080")]
     pub peer_listen: SocketAddr,
     /// Address for the admin API.
-    #[arg(long, env = "EVERDESK_ADMIN_LISTEN", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:9080")]
+    #[arg(long, env = "EVERDESK_ADMIN_LISTEN", help_heading = "Network", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:9080")]
     pub admin_listen: SocketAddr,
     /// Peer address of any node in the cluster to join. Ignored if the data directory already belongs to a cluster.
-    #[arg(long, env = "EVERDESK_JOIN", value_name = "HOST:PEERPORT", requires = "token")]
+    #[arg(long, env = "EVERDESK_JOIN", help_heading = "Cluster", value_name = "HOST:PEERPORT", requires = "token")]
     pub join: Option<String>,
     /// Join token, from `everdesk token create`.
-    #[arg(long, env = "EVERDESK_TOKEN", hide_env_values = true)]
+    #[arg(long, env = "EVERDESK_TOKEN", help_heading = "Cluster", hide_env_values = true)]
     pub token: Option<Secret>,
     /// Number of data shards in a new cluster. It cannot be changed later.
-    #[arg(long, env = "EVERDESK_SHARDS", default_value_t = 6)]
+    #[arg(long, env = "EVERDESK_SHARDS", help_heading = "Cluster", default_value_t = 6)]
     pub shards: u32,
     /// Whether a new cluster enforces its rate limits. To change this later, use the setting `rate_limits`.
-    #[arg(long, env = "EVERDESK_RATE_LIMITS", value_name = "MODE", value_enum, default_value = "enforce")]
+    #[arg(
+        long,
+        env = "EVERDESK_RATE_LIMITS",
+        help_heading = "Security",
+        value_name = "MODE",
+        value_enum,
+        default_value = "enforce"
+    )]
     pub rate_limits: crate::rate_limits::Mode,
     /// Interval between leader heartbeats, in milliseconds.
-    #[arg(long, env = "EVERDESK_HEARTBEAT_MS", default_value_t = 100)]
+    #[arg(long, env = "EVERDESK_HEARTBEAT_MS", help_heading = "Tuning", default_value_t = 100)]
     pub heartbeat_ms: u64,
     /// Minimum election timeout, in milliseconds: how long followers wait for a heartbeat before they elect a new leader.
-    #[arg(long, env = "EVERDESK_ELECTION_MIN_MS", default_value_t = 300)]
+    #[arg(long, env = "EVERDESK_ELECTION_MIN_MS", help_heading = "Tuning", default_value_t = 300)]
     pub election_min_ms: u64,
     /// Maximum election timeout, in milliseconds.
-    #[arg(long, env = "EVERDESK_ELECTION_MAX_MS", default_value_t = 600)]
+    #[arg(long, env = "EVERDESK_ELECTION_MAX_MS", help_heading = "Tuning", default_value_t = 600)]
     pub election_max_ms: u64,
     /// Seconds until an unreachable node is considered dead and its replicas move to other nodes.
-    #[arg(long, env = "EVERDESK_DEAD_AFTER_S", default_value_t = 300)]
+    #[arg(long, env = "EVERDESK_DEAD_AFTER_S", help_heading = "Cluster", default_value_t = 300)]
     pub dead_after_s: u64,
     /// Failure zone of this machine, e.g. its rack or data center. A shard's replicas are spread across zones.
-    #[arg(long, env = "EVERDESK_ZONE", default_value = "")]
+    #[arg(long, env = "EVERDESK_ZONE", help_heading = "Cluster", default_value = "")]
     pub zone: String,
     /// Number of threads that serve clients. Default: one for every two cores.
-    #[arg(long, env = "EVERDESK_HTTP_WORKERS")]
+    #[arg(long, env = "EVERDESK_HTTP_WORKERS", help_heading = "Tuning")]
     pub http_workers: Option<usize>,
     /// Number of threads that run the replicas. Default: one for every two cores.
-    #[arg(long, env = "EVERDESK_RAFT_THREADS")]
+    #[arg(long, env = "EVERDESK_RAFT_THREADS", help_heading = "Tuning")]
     pub raft_threads: Option<usize>,
     /// Host name or IP address to advertise to other nodes and clients when this node listens on all interfaces (0.0.0.0).
-    #[arg(long, env = "EVERDESK_ADVERTISE_HOST", value_name = "HOST")]
+    #[arg(long, env = "EVERDESK_ADVERTISE_HOST", help_heading = "Network", value_name = "HOST")]
     pub advertise_host: Option<String>,
     /// File that contains this node's admin API token. Read only on first start. Default: a random token. The first node's token is
     /// valid on every node, so you can choose it before you deploy a cluster.
-    #[arg(long, env = "EVERDESK_ADMIN_TOKEN_FILE", value_name = "FILE")]
+    #[arg(long, env = "EVERDESK_ADMIN_TOKEN_FILE", help_heading = "Security", value_name = "FILE")]
     pub admin_token_file: Option<PathBuf>,
     /// Allow drills, which inject temporary faults to test failover. Do not use this in production.
-    #[arg(long, env = "EVERDESK_ALLOW_DRILLS")]
+    #[arg(long, env = "EVERDESK_ALLOW_DRILLS", help_heading = "Security")]
     pub allow_drills: bool,
     /// Private networks that webhooks may call, e.g. 10.1.0.0/16 for all sites, or shop=10.1.0.0/16 for the site `shop` only. By default, webhooks
     /// can reach only public addresses.
-    #[arg(long, env = "EVERDESK_WEBHOOK_ALLOW", value_name = "NETWORK", value_delimiter = ',')]
+    #[arg(
+        long,
+        env = "EVERDESK_WEBHOOK_ALLOW",
+        help_heading = "Security",
+        value_name = "NETWORK",
+        value_delimiter = ','
+    )]
     pub webhook_allow: Vec<AllowedNet>,
     /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
-    #[arg(long, env = "EVERDESK_TRUSTED_PROXY", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
+    #[arg(long, env = "EVERDESK_TRUSTED_PROXY", help_heading = "Network", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub trusted_proxy: Vec<ipnet::IpNet>,
     /// Networks that may read /metrics on the client address, e.g. 10.0.0.0/8. Default: all networks. On the admin address, any valid token can
     /// read it.
-    #[arg(long, env = "EVERDESK_METRICS_ALLOW", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
+    #[arg(long, env = "EVERDESK_METRICS_ALLOW", help_heading = "Security", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub metrics_allow: Vec<ipnet::IpNet>,
     /// Maximum number of chat connections from one client address to this node. Set --trusted-proxy, or all visitors behind a proxy count as one address.
-    #[arg(long, env = "EVERDESK_SOCKETS_PER_ADDRESS", value_name = "COUNT", default_value_t = 2_000)]
+    #[arg(
+        long,
+        env = "EVERDESK_SOCKETS_PER_ADDRESS",
+        help_heading = "Security",
+        value_name = "COUNT",
+        default_value_t = 2_000
+    )]
     pub sockets_per_address: usize,
     /// MaxMind DB file (.mmdb) for looking up the country and city of an IP address. Reloaded when it changes.
-    #[arg(long, env = "EVERDESK_GEO_FILE", value_name = "FILE")]
+    #[arg(long, env = "EVERDESK_GEO_FILE", help_heading = "Data", value_name = "FILE")]
     pub geo_file: Option<PathBuf>,
     /// Archive location for old conversations: a directory shared by all nodes, or s3://BUCKET/PREFIX with the standard AWS_ variables. Use the same
     /// location on every node. By default, old conversations stay on the nodes. See docs/ARCHIVE.md.
-    #[arg(long, env = "EVERDESK_ARCHIVE", value_name = "PLACE")]
+    #[arg(long, env = "EVERDESK_ARCHIVE", help_heading = "Data", value_name = "PLACE")]
     pub archive: Option<String>,
     /// Length of a day for retention and the archive, in seconds. For tests.
     #[arg(long, env = "EVERDESK_RETENTION_DAY_S", hide = true, default_value_t = crate::archive::retention::DAY.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
     pub retention_day_s: u64,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "Email")]
     pub smtp: SmtpSettings,
-    #[command(flatten)]
+    #[command(flatten, next_help_heading = "Logging")]
     pub log: LogConfig,
 }
 

@@ -82,7 +82,8 @@ async fn commands(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
                     open.push(words.iter().cloned().chain([word.to_owned()]).collect());
                     out.insert(format!("{name} {word}").trim().to_owned());
                 }
-                "Options" if word.starts_with("--") => drop(out.insert(format!("{name} {word}").trim().to_owned())),
+                // Flags are listed under "Options" or under a help heading.
+                _ if word.starts_with("--") => drop(out.insert(format!("{name} {word}").trim().to_owned())),
                 _ => {}
             }
         }
