@@ -68,9 +68,10 @@ fn document() -> Value {
 }
 
 fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command {
-    let mut command = Command::new(verb).about(route.about);
+    let mut command = Command::new(verb);
     for (at, name) in route.path_parameters().enumerate() {
-        command = command.arg(Arg::new(name).required(true).index(at + 1).help(format!("The {name}")));
+        let arg = Arg::new(name).value_name(name.to_uppercase()).required(true).index(at + 1);
+        command = command.arg(arg.help(format!("The {name}")));
     }
     for field in fields(route, document) {
         let flag = field.name.replace('_', "-");
@@ -79,7 +80,7 @@ fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command
             // Other users of the machine can see arguments, so secrets come from standard input.
             arg = arg.long(format!("{flag}-stdin")).action(ArgAction::SetTrue).required(field.is_required);
         } else {
-            arg = arg.long(flag).required(field.is_required);
+            arg = arg.long(flag).value_name(field.name.to_uppercase()).required(field.is_required);
             arg = match field.kind {
                 Kind::Names => arg.value_name("NAME,..."),
                 Kind::Json => arg.value_name("JSON"),
@@ -117,7 +118,8 @@ fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command
                 .value_parser(clap::value_parser!(PathBuf))
                 .help("Write the response to this file"),
         );
-    Target::augment_args(command)
+    // `augment_args` sets the description to the doc comment of `Target`, so the summary must come after it.
+    Target::augment_args(command).about(route.about)
 }
 
 /// The schema that a `$ref` points to, or the schema itself.
@@ -322,6 +324,14 @@ mod tests {
         let route = table().into_iter().find(|route| route.words == "seats set").unwrap();
         let told = Value::Object(values(&fields(&route, &document()), set).unwrap());
         assert_eq!(told, serde_json::json!({ "capacity": 5, "teams": ["t1", "t2"], "channels": [] }));
+    }
+
+    #[test]
+    fn help_shows_the_summary_and_uppercase_placeholders() {
+        let route = table().into_iter().find(|route| route.words == "seats set").unwrap();
+        let help = route_command(&route, "set", &document()).render_long_help().to_string();
+        assert!(help.starts_with(route.about), "{help}");
+        assert!(help.contains("--capacity <CAPACITY>") && help.contains("<SITE> <AGENT>"), "{help}");
     }
 
     #[test]
