@@ -9,6 +9,7 @@ use crate::audit::verify::{Broken, EntryView, PointView, Verifier};
 use crate::util::saved_text::Lines;
 use anyhow::{Context, anyhow, bail};
 use serde::{Deserialize, Serialize};
+use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
@@ -88,9 +89,8 @@ pub fn main(command: AuditCommand) -> anyhow::Result<()> {
         AuditCommand::List { which, after, last } => list(&which, after, last),
         AuditCommand::Export { which, output: None } => export(&which, &mut BufWriter::new(Output)),
         AuditCommand::Export { which, output: Some(path) } => {
-            let shown = path.display();
-            let file = std::fs::File::create(&path).with_context(|| format!("cannot write {shown}"))?;
-            export(&which, &mut BufWriter::new(file)).with_context(|| format!("cannot write {shown}"))
+            write_atomically(&path, |file| export(&which, &mut BufWriter::new(file)))
+                .with_context(|| format!("cannot export to {}", path.display()))
         }
     }
 }
@@ -160,7 +160,7 @@ fn print_result(entries: u64, head: PointView, is_kept: bool) -> anyhow::Result<
 }
 
 fn verify_file(path: &Path, kept: Option<PointView>) -> anyhow::Result<()> {
-    let file = std::fs::File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
+    let file = File::open(path).with_context(|| format!("cannot read {}", path.display()))?;
     // PowerShell saves what a command prints as UTF-16.
     let mut lines = Lines::new(BufReader::new(file), LINE_BYTES_MAX);
     // Editors add blank lines.
@@ -208,6 +208,32 @@ fn export(which: &LogSelector, out: &mut impl Write) -> anyhow::Result<()> {
     let head = read(which, begin, |entry| put(serde_json::to_string(&entry)))?;
     put(serde_json::to_string(&ExportFooter { head }))?;
     Ok(out.into_inner().flush()?)
+}
+
+/// Creates or replaces the file at `path` only if `write` succeeds.
+fn write_atomically(path: &Path, write: impl FnOnce(&File) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    let existing = std::fs::symlink_metadata(path).ok();
+    // A rename would replace a pipe, device or link, such as /dev/stdout, instead of writing to it.
+    if existing.as_ref().is_some_and(|existing| !existing.is_file()) {
+        return write(&File::create(path)?);
+    }
+    let mut partial = path.as_os_str().to_owned();
+    partial.push(format!(".{:08x}.partial", super::random_u128()? as u32));
+    let file = File::create_new(&partial)?;
+    let finish = || -> anyhow::Result<()> {
+        if let Some(existing) = &existing {
+            file.set_permissions(existing.permissions())?;
+        }
+        write(&file)?;
+        file.sync_all()?;
+        Ok(std::fs::rename(&partial, path)?)
+    };
+    let finished = finish();
+    if finished.is_err() {
+        // The first error is the one to report.
+        let _ = std::fs::remove_file(&partial);
+    }
+    finished
 }
 
 fn list(which: &LogSelector, after: u64, last: Option<u64>) -> anyhow::Result<()> {
@@ -276,6 +302,27 @@ mod tests {
         let file = written(lines);
         let checked = verify_file(file.path(), kept.cloned());
         checked.err().map(|error| error.downcast::<Broken>().expect("it is broken, and no other error").seq)
+    }
+
+    #[test]
+    fn a_failed_export_leaves_no_file_and_keeps_an_older_one() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("audit.jsonl");
+        let attempt = |text: &str, succeeds: bool| {
+            write_atomically(&path, |mut file| {
+                file.write_all(text.as_bytes())?;
+                anyhow::ensure!(succeeds, "the node stopped");
+                Ok(())
+            })
+        };
+        let files = || std::fs::read_dir(dir.path()).unwrap().count();
+        assert!(attempt("partial", false).is_err());
+        assert_eq!(files(), 0);
+        attempt("first", true).unwrap();
+        attempt("second", true).unwrap();
+        assert!(attempt("partial", false).is_err());
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "second");
+        assert_eq!(files(), 1);
     }
 
     #[test]
