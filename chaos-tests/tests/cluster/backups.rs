@@ -201,6 +201,10 @@ async fn a_second_backup_stores_little_and_a_damaged_chunk_is_named_refused_and_
 
     let third = create(&cluster, &place, &["--full"]).await?;
     cluster.offline(&["backup", "verify", &place, &third.id], "").await.context("--full did not heal the place")?;
+    // The damaged chunk remains if only an older backup needs it.
+    if let Err(error) = cluster.offline(&["backup", "verify", &place], "").await {
+        ensure!(format!("{error:#}").contains("the newest backup is intact"), "{error:#}");
+    }
     let again = cluster.offline(&["backup", "restore", &place, &third.id, "--data-dir", &target], "").await?;
     ensure!(again.contains("restored"), "the directory of the failed one is good for the next: {again}");
     let listed = cluster.offline(&["backup", "list", &place], "").await?;

@@ -19,6 +19,8 @@ pub struct Verified {
     pub bytes: u64,
     /// One line per damaged object.
     pub damage: Vec<String>,
+    /// Whether the damage affects the newest of the checked backups.
+    pub is_newest_damaged: bool,
 }
 
 /// What a chunk must contain, and which backups need it.
@@ -26,6 +28,7 @@ struct Needed {
     rows: u64,
     bytes: u64,
     by: Vec<String>,
+    is_in_newest: bool,
 }
 
 /// Checks one backup, or all of them.
@@ -41,17 +44,27 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
     }
     let mut verified = Verified { backups: ids.len(), ..Verified::default() };
     let mut needed: BTreeMap<String, Needed> = BTreeMap::new();
-    for id in ids {
+    for (at, id) in ids.into_iter().enumerate() {
+        let is_newest = at + 1 == verified.backups;
         match Manifest::read(place, &id).await {
             Ok(manifest) => {
                 for (shard, chunk) in manifest.chunks() {
                     let entry = needed.entry(chunk.name.clone());
-                    let needed = entry.or_insert(Needed { rows: chunk.rows, bytes: chunk.bytes, by: Vec::new() });
+                    let needed = entry.or_insert(Needed {
+                        rows: chunk.rows,
+                        bytes: chunk.bytes,
+                        by: Vec::new(),
+                        is_in_newest: false,
+                    });
                     needed.by.push(format!("{shard} of {id}"));
+                    needed.is_in_newest |= is_newest;
                 }
             }
             Err(error @ BackupError::Place { .. }) => return Err(error),
-            Err(error) => verified.damage.push(error.to_string()),
+            Err(error) => {
+                verified.damage.push(error.to_string());
+                verified.is_newest_damaged |= is_newest;
+            }
         }
     }
     verified.chunks = needed.len();
@@ -73,6 +86,7 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
             }
         };
         verified.damage.push(format!("{why}; needed by {}", needed.by.join(", ")));
+        verified.is_newest_damaged |= needed.is_in_newest;
     }
     verified.damage.sort_unstable();
     Ok(verified)

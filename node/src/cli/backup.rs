@@ -145,10 +145,12 @@ async fn verify(place: &str, id: Option<&str>) -> anyhow::Result<()> {
     verified.damage.iter().for_each(|line| println!("{line}"));
     let (backups, chunks) = (verified.backups, verified.chunks);
     if !verified.damage.is_empty() {
-        bail!(
-            "found {} damaged parts in {backups} backups ({chunks} chunks): create a new backup with `everdesk backup create --full`",
-            verified.damage.len()
-        );
+        let advice = if verified.is_newest_damaged {
+            "create a new backup with `everdesk backup create PLACE --full`"
+        } else {
+            "the newest backup is intact; delete the older ones with `everdesk backup prune` when you no longer need them"
+        };
+        bail!("found {} damaged parts in {backups} backups ({chunks} chunks): {advice}", verified.damage.len());
     }
     println!("{backups} backups, {chunks} chunks, {:.1} MiB of rows: no damage", verified.bytes as f64 / MIB);
     Ok(())
