@@ -38,7 +38,7 @@ pub struct App {
     pub(crate) bodies: BodyBudget,
     pub uploads: crate::attachments::Uploads,
     pub geo: Arc<Geo>,
-    /// `None` when this node sends no e-mails.
+    /// `None` when this node sends no email.
     pub mailer: Option<Arc<Mailer>>,
     pub downloads: crate::email::Downloads,
     pub archive: Arc<Archive>,

@@ -56,10 +56,28 @@ pub fn commands() -> Vec<Command> {
     nouns.into_iter().map(with_verbs).collect()
 }
 
-/// Lists a noun's commands in its help text, so that the parent's help shows them all.
+/// Describes a noun, and lists its commands so that the parent's help shows them all.
 fn with_verbs(noun: Command) -> Command {
     let verbs: Vec<&str> = noun.get_subcommands().map(Command::get_name).collect();
-    let about = format!("Commands: {}", verbs.join(", "));
+    let subject = match noun.get_name() {
+        "cluster" => "Cluster status",
+        "history" => "Leadership history",
+        "me" => "Your identity and role",
+        "join-tokens" => "Join tokens for new nodes",
+        "setup-links" => "Links for the first setup",
+        "api-tokens" => "Admin API tokens",
+        "credentials" => "The admin password and the founder token",
+        "sessions" => "Visitor sessions",
+        "desks" => "A site's queue and routing rules",
+        "events" => "A site's event stream",
+        "seats" => "Agents' teams, skills and capacity",
+        "profiles" => "CPU and heap profiles",
+        "drills" => "Failure drills",
+        "upgrade" => "Rolling upgrades",
+        "audit" => "Audit logs",
+        name => &format!("Manage {name}"),
+    };
+    let about = format!("{subject} ({})", verbs.join(", "));
     noun.about(about)
 }
 

@@ -21,13 +21,13 @@ pub fn open_routes() -> Vec<Route<Open>> {
 /// The routes by which agents get their tokens.
 pub(super) fn login_routes() -> Vec<Route<Open>> {
     vec![
-        Route::post(login::PATH, Open::Everybody, "agents login", "Log in with a username and password", || {
+        Route::post(login::PATH, Open::Everybody, "agents login", "Sign in with a username and password", || {
             web::post().to(login)
         })
         .takes::<Login>()
         .answers::<LoggedIn>(200)
         .refuses(&[400, 401, 403, 413, 415, 429, 503]),
-        Route::post(LINK_PATH, Open::Everybody, "agents use-link", "Set a password with a link and log in", || {
+        Route::post(LINK_PATH, Open::Everybody, "agents use-link", "Set a password with a link and sign in", || {
             web::post().to(use_link)
         })
         .takes::<LinkBody>()
@@ -68,9 +68,13 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         )
         .answers::<WidgetView>(200)
         .refuses(&[403, 404, 503]),
-        Route::get("/v1/sites/{site}", Open::Everybody, "sites show", "Check whether a site is open", || {
-            web::get().to(visitors::site)
-        })
+        Route::get(
+            "/v1/sites/{site}",
+            Open::Everybody,
+            "sites show",
+            "Check whether a site is within business hours",
+            || web::get().to(visitors::site),
+        )
         .answers::<SiteState>(200)
         .refuses(&[403, 404, 503]),
         Route::post("/v1/visitors/logout", Open::Visitors, "visitors logout", "Revoke the visitor's token", || {

@@ -20,7 +20,7 @@ pub struct Config {
     /// Directory for this node's data and for the admin token that the other commands use.
     #[arg(long, env = "EVERDESK_DATA_DIR", help_heading = "Data", default_value = "./data")]
     pub data_dir: PathBuf,
-    /// Address for clients: HTTP and WebSocket. Port 0 picks a free port.
+    /// Address to listen on for HTTP and WebSocket clients. Port 0 picks a free port.
     #[arg(long, env = "EVERDESK_LISTEN", help_heading = "Network", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:8080")]
     pub listen: SocketAddr,
     /// Address for connections from the other nodes.

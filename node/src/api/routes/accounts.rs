@@ -32,11 +32,11 @@ pub fn account_routes() -> Vec<Route<Access>> {
             "/v1/me/logins/{login}",
             own,
             "me log-out",
-            "Revoke one of your logins (use current for this one)",
+            "Revoke one of your logins (use `current` for the login that makes the request)",
             || web::delete().to(accounts::end_login),
         )
         .daily(),
-        Route::put("/v1/agents/{agent}/suspended", people, "agents suspend", "Suspend or reinstate an agent", || {
+        Route::put("/v1/agents/{agent}/suspended", people, "agents suspend", "Suspend or reactivate an agent", || {
             web::put().to(accounts::suspend)
         })
         .audited()
@@ -46,7 +46,7 @@ pub fn account_routes() -> Vec<Route<Access>> {
             "/v1/agents/{agent}",
             people,
             "agents remove",
-            "Remove an agent (conversations keep their name)",
+            "Remove an agent (past conversations still show the agent's name)",
             || web::delete().to(accounts::remove),
         )
         .audited(),

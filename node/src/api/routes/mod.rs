@@ -51,7 +51,7 @@ fn list_routes() -> Vec<Route<Access>> {
         })
         .query::<conversations::ConversationsQuery>()
         .answers::<conversations::Conversations>(200),
-        Route::get("/v1/inbox", read, "inbox list", "List inbox rows, sorted and filtered", || {
+        Route::get("/v1/inbox", read, "inbox list", "List inbox entries, sorted and filtered", || {
             web::get().to(inbox::list)
         })
         .query::<inbox::InboxQuery>()
@@ -64,7 +64,7 @@ fn list_routes() -> Vec<Route<Access>> {
             "/v1/inbox/lines",
             read,
             "inbox lines",
-            "Get inbox rows by session, including visitors with no messages",
+            "Get inbox entries by session, including visitors with no messages",
             || web::get().to(inbox::lines),
         )
         .query::<inbox::LinesQuery>()
@@ -169,7 +169,7 @@ fn search_routes() -> Vec<Route<Access>> {
             "/v1/views/{name}",
             write,
             "views set",
-            "Create or update a saved view (shared views require a supervisor)",
+            "Create or update a saved view (shared views require the supervisor role)",
             || web::put().to(views::set),
         )
         .audited()
@@ -256,7 +256,7 @@ fn resource_routes() -> Vec<Route<Access>> {
             "/v1/canned/{shortcut}",
             write,
             "canned set",
-            "Create or update a canned reply (shared replies require a supervisor)",
+            "Create or update a canned reply (shared replies require the supervisor role)",
             || web::put().to(canned::set),
         )
         .audited()
@@ -299,7 +299,7 @@ fn resource_routes() -> Vec<Route<Access>> {
 fn people_routes() -> Vec<Route<Access>> {
     let me = Access::new(Viewer, Scope::ReadConversations);
     vec![
-        Route::get("/v1/me", me, "me show", "Get the current agent or API key", || web::get().to(people::me))
+        Route::get("/v1/me", me, "me show", "Get the authenticated agent or API key", || web::get().to(people::me))
             .answers::<people::Me>(200),
         Route::get("/v1/agents", Access::new(Viewer, Scope::ReadPeople), "agents list", "List agents", || {
             web::get().to(people::agents)
