@@ -99,6 +99,11 @@ impl Router {
         self.local.read().values().cloned().collect()
     }
 
+    /// The shards that this node leads. Each is checked when the iterator reaches it.
+    pub fn led(&self) -> impl Iterator<Item = Arc<Shard>> + use<> {
+        self.locals().into_iter().filter(|shard| shard.serving().is_some())
+    }
+
     fn lane(&self, shard: ShardId) -> Option<&Arc<Lane>> {
         self.lanes.get((shard.0 as usize).checked_sub(1)?)
     }

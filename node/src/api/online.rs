@@ -135,10 +135,10 @@ async fn hide_visits_of_blocked(app: &App, visitors: &mut [Online]) {
 
 /// Those of the sessions whose visitor is blocked, in the shards that this node leads.
 pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<SessionId> {
-    let (shards, now_ms) = (node.router.locals(), cluster::shard::now_ms());
+    let (shards, now_ms) = (node.router.led().collect::<Vec<_>>(), cluster::shard::now_ms());
     sessions.retain(|session| {
         let id = node.router.shard_of(Target::Session(*session));
-        let shard = shards.iter().find(|shard| shard.id == id && shard.serving().is_some());
+        let shard = shards.iter().find(|shard| shard.id == id);
         let view = shard.and_then(|shard| shard.peek(|state, rows| state.session(rows, *session)).ok()?);
         view.and_then(|view| view.blocked_ms).is_some_and(|until_ms| now_ms < until_ms)
     });

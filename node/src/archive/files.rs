@@ -1,7 +1,7 @@
 //! Moves the bytes of attachments to archive objects of their own, and reads them back.
 //! Invariant: one file at a time is in memory here, and every part that is read is checked against its SHA-256.
 
-use super::mover::{CHECK_INTERVAL, MoveError, Rules, Turn, attempt, discard_objects, led, log, rules};
+use super::mover::{CHECK_INTERVAL, MoveError, Rules, Turn, attempt, discard_objects, log, rules};
 use super::{Archive, ArchiveError};
 use crate::backup::Place;
 use crate::push::Hub;
@@ -65,7 +65,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let rules = rules(&node, day);
-        let led = led(&node);
+        let led: Vec<_> = node.router.led().collect();
         courses.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         let turn = Turn::new(&archive, &node, day);
         for shard in led {

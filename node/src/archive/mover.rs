@@ -71,7 +71,7 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let rules = rules(&node, day);
-        let led = led(&node);
+        let led: Vec<_> = node.router.led().collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         let turn = Turn::new(&archive, &node, day);
         for shard in &led {
@@ -97,11 +97,6 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
             }
         }
     }
-}
-
-/// The shards that this node leads.
-pub(super) fn led(node: &ClusterNode) -> Vec<Arc<Shard>> {
-    node.router.locals().into_iter().filter(|shard| shard.serving().is_some()).collect()
 }
 
 /// The settings of the sites that archive or delete old events or files.

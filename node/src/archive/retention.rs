@@ -60,8 +60,7 @@ pub async fn watch(hub: Weak<Hub>, day: Duration) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let kept = kept(&node, day);
-        let led: Vec<Arc<Shard>> =
-            node.router.locals().into_iter().filter(|shard| shard.serving().is_some() && !kept.is_empty()).collect();
+        let led: Vec<_> = node.router.led().filter(|_| !kept.is_empty()).collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));
         for shard in led {
             let round = rounds.entry(shard.id).or_default();

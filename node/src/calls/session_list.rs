@@ -98,7 +98,7 @@ pub async fn find_in_shard(app: &App, asked: SessionsRequest) -> Sessions {
 /// Rows of a shard cannot be read.
 pub fn find(node: &ClusterNode, ask: &SessionsRequest) -> Result<SessionsResponse, Problem> {
     let mut found = SessionsResponse { shards: Vec::new(), lines: Vec::new(), next: None };
-    for shard in node.router.locals().into_iter().filter(|shard| shard.serving().is_some()) {
+    for shard in node.router.led() {
         let wanted = |brief: &SessionBrief| {
             ask.site.is_none_or(|site| brief.site == site)
                 && ask.state.is_none_or(|state| SessionState::from(brief.standing) == state)

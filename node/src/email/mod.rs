@@ -54,7 +54,7 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
         let mut led: BTreeMap<ShardId, (Arc<Shard>, Epoch)> = BTreeMap::new();
-        for shard in node.router.locals() {
+        for shard in node.router.led() {
             if let Some(epoch) = shard.serving() {
                 led.insert(shard.id, (shard, epoch));
             }

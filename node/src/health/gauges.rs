@@ -67,7 +67,7 @@ fn set_cluster_gauges(status: &ClusterStatus) {
 fn desks(node: &ClusterNode) -> Desks {
     let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
     let mut sum = Desks::default();
-    for shard in node.router.locals().iter().filter(|shard| shard.serving().is_some()) {
+    for shard in node.router.led() {
         let here = sites.iter().filter(|site| Target::Desk(**site).shard(node.shards) == shard.id);
         for site in here {
             // Reads one site at a time, so that the shard can do its own work in between.

@@ -15,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
-use std::sync::Arc;
 use utoipa::ToSchema;
 
 /// Lines in one answer.
@@ -155,7 +154,7 @@ pub struct Counts {
 /// As for `local_list`.
 pub fn local_lines(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<Lines, Problem> {
     let mut found = Lines::default();
-    for shard in led(node) {
+    for shard in node.router.led() {
         found.shards.push(shard.id);
         for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
             found.lines.extend(peek(&shard, |state, rows| state.line_of(rows, site, *session))?);
@@ -187,10 +186,6 @@ pub struct Changes {
     pub gone: Vec<SessionId>,
 }
 
-fn led(node: &ClusterNode) -> impl Iterator<Item = Arc<Shard>> {
-    node.router.locals().into_iter().filter(|shard| shard.serving().is_some())
-}
-
 fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T, ApplyError>) -> Result<T, Problem> {
     shard
         .peek(|state, rows| if state.has_inbox() { read(state, rows).map(Some) } else { Ok(None) })
@@ -212,7 +207,7 @@ pub fn local_list(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart, P
     };
     let mut found = InboxPart { shards: Vec::new(), lines: Vec::new(), next: None, open: 0 };
     let mut places = Vec::new();
-    for shard in led(node) {
+    for shard in node.router.led() {
         // Closed conversations may take many slices. The others are read once.
         for filter in [&open, &closed].into_iter().flatten() {
             let mut after = ask.after.map(|Place(after)| after);
@@ -256,7 +251,7 @@ pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
 /// As for `local_list`.
 pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> {
     let mut counts = Counts { shards: Vec::new(), counts: Vec::new() };
-    for shard in led(node) {
+    for shard in node.router.led() {
         let found = peek(&shard, |state, rows| state.inbox_counts(rows, site))?;
         counts.shards.push(shard.id);
         counts.counts.extend(found.into_iter().map(|found| Count {
@@ -274,7 +269,7 @@ pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem>
 /// As for `local_list`.
 pub fn local_changes(node: &ClusterNode, ask: &ChangesRequest) -> Result<Changes, Problem> {
     let mut changes = Changes::default();
-    for shard in led(node) {
+    for shard in node.router.led() {
         let after = ask.after.get(&shard.id).copied();
         let (changed, next) = peek(&shard, |state, rows| match after {
             None => Ok((Vec::new(), state.feed_head())),

@@ -145,7 +145,7 @@ type Standing = (BTreeSet<WebhookId>, BTreeMap<ShardId, Epoch>);
 
 fn led(node: &ClusterNode) -> Led {
     let serving = |shard: Arc<Shard>| Some((shard.id, (shard.clone(), shard.serving()?)));
-    node.router.locals().into_iter().filter_map(serving).collect()
+    node.router.led().filter_map(serving).collect()
 }
 
 /// Removes the state of deleted webhooks from the shards. True when there was nothing to remove.
