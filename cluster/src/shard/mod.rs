@@ -118,6 +118,13 @@ impl Shard {
         self.proposer.push(epoch, command, reply);
     }
 
+    /// Like [`Shard::propose`], but the future returns the reply. `Unknown`: the command may or may not have been applied.
+    pub fn propose_and_wait(self: &Arc<Self>, command: &Command) -> impl Future<Output = ShardReply> + Send + use<> {
+        let (tx, rx) = tokio::sync::oneshot::channel();
+        self.propose(command, ReplyTo::Once(tx));
+        async move { rx.await.unwrap_or(ShardReply::Unknown) }
+    }
+
     /// Logs that the shard has the cluster's version, before a command that needs it. The reconciler does this too, but in a new cluster its rounds take
     /// seconds. If the command must not follow, returns the answer for it.
     fn raise_version(&self, epoch: Epoch, needed: u16) -> Option<ShardReply> {
@@ -154,6 +161,19 @@ impl Shard {
             return Err(self.not_leader());
         }
         Ok(self.peek(read))
+    }
+
+    /// Answers a call with a [`Shard::read`], or with [`Shard::halt`] if a row is unreadable. `reply` runs after the state is unlocked.
+    pub async fn read_or_halt<T>(
+        &self,
+        read: impl FnOnce(&mut chat::Shard, &dyn chat::Rows) -> Result<T, ApplyError>,
+        reply: impl FnOnce(T) -> ShardReply,
+    ) -> ShardReply {
+        match self.read(read).await {
+            Ok(Ok(found)) => reply(found),
+            Ok(Err(error)) => self.halt(&error.to_string()),
+            Err(not_leader) => not_leader,
+        }
     }
 
     /// Runs `read` on this replica's current state, which may be behind the leader's. Never call it on an HTTP thread: it may read from the disk.

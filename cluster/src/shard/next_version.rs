@@ -2,13 +2,12 @@
 //! Invariant: none of its messages is sent before version 5 is in force for the shard.
 
 use super::Shard;
-use crate::router::{ReplyTo, Router};
+use crate::router::Router;
 use crate::transport::{Lane, MessageKind};
 use proto::log::command::Command;
 use proto::peer::ShardReply;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::sync::oneshot;
 
 const EVERY: Duration = Duration::from_millis(300);
 const SESSIONS_MAX: usize = 20;
@@ -19,9 +18,8 @@ pub(super) async fn run(shard: Weak<Shard>, router: Weak<Router>) {
         let (Some(shard), Some(router)) = (shard.upgrade(), router.upgrade()) else { return };
         let mut told = 0;
         for session in shard.peek(|state, _| state.to_tally(SESSIONS_MAX)) {
-            let (reply, counted) = oneshot::channel();
-            shard.propose(&Command::Tally { session }, ReplyTo::Once(reply));
-            told += u64::from(matches!(counted.await, Ok(ShardReply::Done)));
+            let reply = shard.propose_and_wait(&Command::Tally { session }).await;
+            told += u64::from(matches!(reply, ShardReply::Done));
         }
         if told > 0 {
             tell(&shard, &router, told);

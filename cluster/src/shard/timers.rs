@@ -2,11 +2,9 @@
 //! Invariant: apply decides what is due by the time in the log, so an extra tick does nothing.
 
 use super::{Shard, now_ms};
-use crate::router::ReplyTo;
 use proto::log::command::Command;
 use std::sync::Weak;
 use std::time::Duration;
-use tokio::sync::oneshot;
 
 /// How often the leader checks. Due work may start late by this time.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
@@ -24,9 +22,7 @@ pub(super) async fn run(shard: Weak<Shard>) {
         if shard.serving().is_none() || !is_due() {
             continue;
         }
-        let (reply, done) = oneshot::channel();
-        shard.propose(&Command::Tick, ReplyTo::Once(reply));
         // One tick at a time. The next check shows whether it was applied.
-        let _ = done.await;
+        let _ = shard.propose_and_wait(&Command::Tick).await;
     }
 }

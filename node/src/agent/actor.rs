@@ -162,12 +162,9 @@ async fn attach(here: &AgentArguments, agent: AgentId, token: Option<TokenHash>,
     here.subscribers.add_agent(here.shard.id, agent, caller);
     // This may be repeated: apply changes only what is different.
     let command = Command::AgentPresence { agent, online: true };
-    let (tx, rx) = tokio::sync::oneshot::channel();
-    here.shard.propose(&command, ReplyTo::Once(tx));
-    match rx.await {
-        Ok(ShardReply::Done) => {}
-        Ok(other) => return other,
-        Err(_) => return ShardReply::Unknown,
+    match here.shard.propose_and_wait(&command).await {
+        ShardReply::Done => {}
+        other => return other,
     }
     // Read the row again: conversations assigned before the subscription must be in the answer.
     match here.shard.peek(|state, rows| state.agent(rows, agent)) {

@@ -44,15 +44,14 @@ pub fn record_use(shard: &Arc<Shard>, agent: AgentId, view: &AgentView, token: T
 
 /// Answers whether the token is a valid login of the agent.
 pub async fn has_token(shard: &Arc<Shard>, node: &ClusterNode, agent: AgentId, token: TokenHash) -> ShardReply {
-    match shard.read(|state, rows| state.agent(rows, agent)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok(Some(view))) if is_valid(node, &view, &token) => {
+    let reply = |view| match view {
+        Some(view) if is_valid(node, &view, &token) => {
             record_use(shard, agent, &view, token);
             ShardReply::Done
         }
-        Ok(Ok(_)) => ShardReply::Refused(Refused::BadToken),
-    }
+        _ => ShardReply::Refused(Refused::BadToken),
+    };
+    shard.read_or_halt(|state, rows| state.agent(rows, agent), reply).await
 }
 
 #[cfg(test)]

@@ -9,7 +9,6 @@ use crate::archive::marker::MarkerCheck;
 use crate::push::Hub;
 use chat::{ApplyError, Movable, SessionBrief};
 use cluster::node::ClusterNode;
-use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
 use futures_util::StreamExt;
 use proto::ids::{SessionId, ShardId, SiteId};
@@ -19,7 +18,6 @@ use proto::peer::ShardReply;
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use tokio::sync::oneshot;
 
 /// Time between two slices of a shard.
 pub(super) const CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -298,7 +296,6 @@ pub(super) async fn discard_objects(shard: &Arc<Shard>, session: SessionId, obje
 
 /// Proposes a change. Returns whether it was applied.
 pub(super) async fn log(shard: &Arc<Shard>, session: SessionId, change: ArchiveChange) -> bool {
-    let (tell, told) = oneshot::channel();
-    shard.propose(&Command::Archive { session, change: Box::new(change) }, ReplyTo::Once(tell));
-    matches!(told.await, Ok(ShardReply::Done))
+    let reply = shard.propose_and_wait(&Command::Archive { session, change: Box::new(change) });
+    matches!(reply.await, ShardReply::Done)
 }

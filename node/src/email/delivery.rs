@@ -12,7 +12,6 @@ use crate::util::circuit_breaker::State;
 use chat::{EmailKey, EmailProgress, SessionView};
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
-use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
 use proto::ids::{Epoch, SiteId};
 use proto::log::command::{Command, Event, EventBody, Party, SecretBytes, Target};
@@ -25,7 +24,6 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use tokio::sync::oneshot;
 
 /// Time between two checks when there was nothing to do.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -412,9 +410,8 @@ impl EmailWorker {
 
     /// Logs a change. False when it was refused, or when the result is not known.
     async fn log(&self, change: EmailChange) -> bool {
-        let (log_results, told) = oneshot::channel();
-        self.shard.propose(&Command::Email { change }, ReplyTo::Once(log_results));
-        matches!(tokio::time::timeout(LOGGED_WITHIN, told).await, Ok(Ok(ShardReply::Done)))
+        let reply = self.shard.propose_and_wait(&Command::Email { change });
+        matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
     }
 }
 

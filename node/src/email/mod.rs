@@ -86,9 +86,6 @@ pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
 /// A site's waiting emails in the shard, with everything acknowledged before.
 pub async fn waiting(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(LIST_MAX);
-    match shard.read(|state, rows| state.emails(rows, site, limit)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok((emails, total))) => ShardReply::Emails { emails, total },
-    }
+    let reply = |(emails, total)| ShardReply::Emails { emails, total };
+    shard.read_or_halt(|state, rows| state.emails(rows, site, limit), reply).await
 }

@@ -166,53 +166,40 @@ async fn history(here: &SessionArguments, page: Page, limit: usize, site: Option
 
 async fn attach(here: &SessionArguments, caller: NodeId, token: Option<TokenHash>, after: Option<u64>) -> ShardReply {
     let session = here.session;
-    let read = here
-        .shard
-        .read(|state, rows| -> Result<ShardReply, chat::ApplyError> {
-            let Some(view) = state.session(rows, session)? else {
-                return Ok(ShardReply::Refused(Refused::UnknownSession));
-            };
-            if token
-                .is_some_and(|token| !view.tokens.iter().any(|known| crate::util::secrets::same_hash(known, &token)))
-            {
-                return Ok(ShardReply::Refused(Refused::BadToken));
-            }
-            // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node may follow the session.
-            // The state is locked here. Later events are pushed, earlier ones are in the answer, and the cursor drops what comes twice.
-            if !here.subscribers.add_session(here.shard.id, session, caller) {
-                return Ok(ShardReply::Overloaded { retry_after_ms: 1_000 });
-            }
-            let open_from = view.open.map_or(view.head + 1, |open| open.first_seq);
-            let after = after.unwrap_or(open_from - 1).min(view.head);
-            let range = chat::HistoryRange::After(after);
-            // Live messages never wait for the archive: a client that lacks archived events asks for them.
-            let page = match state.history(rows, session, range, ATTACH_EVENTS_MAX, ATTACH_BYTES_MAX) {
-                Err(chat::ApplyError::Archived(_)) => None,
-                page => page?,
-            };
-            Ok(ShardReply::Attached(SessionState {
-                site: view.site,
-                visitor: view.visitor,
-                head: view.head,
-                open_from,
-                agent: view.open.and_then(|open| open.agent),
-                conversation: view.conversations,
-                part: view.open.map_or(0, |open| open.part),
-                visitor_cursor: (view.visitor_cursor.received, view.visitor_cursor.read),
-                agent_cursor: (view.agent_cursor.received, view.agent_cursor.read),
-                is_identified: view.is_identified,
-                tokens: view.tokens,
-                events: page
-                    .map(|page| page.events)
-                    .unwrap_or_default()
-                    .iter()
-                    .map(|event| (**event).clone())
-                    .collect(),
-            }))
-        })
-        .await;
-    match read {
-        Ok(Ok(reply)) | Err(reply) => reply,
-        Ok(Err(error)) => here.shard.halt(&error.to_string()),
-    }
+    let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
+        let Some(view) = state.session(rows, session)? else {
+            return Ok(ShardReply::Refused(Refused::UnknownSession));
+        };
+        if token.is_some_and(|token| !view.tokens.iter().any(|known| crate::util::secrets::same_hash(known, &token))) {
+            return Ok(ShardReply::Refused(Refused::BadToken));
+        }
+        // Subscribe the node only after the checks: a refused attach must change nothing, as other sockets of that node may follow the session.
+        // The state is locked here. Later events are pushed, earlier ones are in the answer, and the cursor drops what comes twice.
+        if !here.subscribers.add_session(here.shard.id, session, caller) {
+            return Ok(ShardReply::Overloaded { retry_after_ms: 1_000 });
+        }
+        let open_from = view.open.map_or(view.head + 1, |open| open.first_seq);
+        let after = after.unwrap_or(open_from - 1).min(view.head);
+        let range = chat::HistoryRange::After(after);
+        // Live messages never wait for the archive: a client that lacks archived events asks for them.
+        let page = match state.history(rows, session, range, ATTACH_EVENTS_MAX, ATTACH_BYTES_MAX) {
+            Err(chat::ApplyError::Archived(_)) => None,
+            page => page?,
+        };
+        Ok(ShardReply::Attached(SessionState {
+            site: view.site,
+            visitor: view.visitor,
+            head: view.head,
+            open_from,
+            agent: view.open.and_then(|open| open.agent),
+            conversation: view.conversations,
+            part: view.open.map_or(0, |open| open.part),
+            visitor_cursor: (view.visitor_cursor.received, view.visitor_cursor.read),
+            agent_cursor: (view.agent_cursor.received, view.agent_cursor.read),
+            is_identified: view.is_identified,
+            tokens: view.tokens,
+            events: page.map(|page| page.events).unwrap_or_default().iter().map(|event| (**event).clone()).collect(),
+        }))
+    };
+    here.shard.read_or_halt(read, |reply| reply).await
 }

@@ -16,7 +16,7 @@ pub async fn attachment(
     id: AttachmentId,
     token: Option<TokenHash>,
 ) -> ShardReply {
-    let read = shard.read(|state, rows| -> Result<ShardReply, chat::ApplyError> {
+    let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| {
         let Some(view) = state.session(rows, session)? else {
             return Ok(ShardReply::Refused(Refused::UnknownSession));
         };
@@ -26,11 +26,8 @@ pub async fn attachment(
         let found = state.attachment(rows, session, id)?;
         Ok(found
             .map_or(ShardReply::Refused(Refused::AttachmentInvalid), |found| ShardReply::Attachment(Box::new(found))))
-    });
-    match read.await {
-        Ok(Ok(reply)) | Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-    }
+    };
+    shard.read_or_halt(read, |reply| reply).await
 }
 
 /// One piece of a finished attachment.
@@ -40,10 +37,9 @@ pub async fn attachment_chunk(
     id: AttachmentId,
     (variant, number): (Variant, u32),
 ) -> ShardReply {
-    match shard.read(|state, rows| state.attachment_piece(rows, session, id, variant, number)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok(None)) => ShardReply::Refused(Refused::AttachmentInvalid),
-        Ok(Ok(Some(bytes))) => ShardReply::AttachmentChunk(SecretBytes(bytes)),
-    }
+    let reply = |piece| match piece {
+        Some(bytes) => ShardReply::AttachmentChunk(SecretBytes(bytes)),
+        None => ShardReply::Refused(Refused::AttachmentInvalid),
+    };
+    shard.read_or_halt(|state, rows| state.attachment_piece(rows, session, id, variant, number), reply).await
 }

@@ -22,11 +22,8 @@ pub const PLACES_MAX: usize = 1_000;
 /// The conversations at the head of the queue, with everything acknowledged before.
 pub async fn queue(shard: &Arc<Shard>, site: SiteId, limit: u32) -> ShardReply {
     let limit = (limit as usize).min(QUEUE_LIMIT_MAX as usize);
-    match shard.read(|state, rows| state.waiting(rows, site, limit)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok((waiting, total))) => ShardReply::Queue { waiting, total },
-    }
+    let reply = |(waiting, total)| ShardReply::Queue { waiting, total };
+    shard.read_or_halt(|state, rows| state.waiting(rows, site, limit), reply).await
 }
 
 /// The places of these sessions in the queue, as this leader knows them. They may be slightly old, because callers ask again soon.
@@ -54,21 +51,13 @@ pub fn hours(shard: &Arc<Shard>, site: SiteId) -> ShardReply {
 
 /// A site's resources of one kind, with everything acknowledged before.
 pub async fn resources(shard: &Arc<Shard>, site: SiteId, kind: ItemKind) -> ShardReply {
-    match shard.read(|state, rows| state.items(rows, site, kind)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok(items)) => ShardReply::Resources(items),
-    }
+    shard.read_or_halt(|state, rows| state.items(rows, site, kind), ShardReply::Resources).await
 }
 
 /// A page of a site's audit chain, with everything acknowledged before.
 pub async fn audit(shard: &Arc<Shard>, site: SiteId, after: u64, limit: u32) -> ShardReply {
     let limit = limit.min(AUDIT_ENTRIES_MAX) as usize;
-    match shard.read(|state, rows| state.audit(rows, site, after, limit, AUDIT_BYTES_MAX)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok(page)) => ShardReply::Audit(page),
-    }
+    shard.read_or_halt(|state, rows| state.audit(rows, site, after, limit, AUDIT_BYTES_MAX), ShardReply::Audit).await
 }
 
 /// The events of a site in this shard after number `after`. They come from applied state, so they are committed, whoever leads now.

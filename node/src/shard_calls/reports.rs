@@ -16,13 +16,9 @@ pub async fn report(shard: &Arc<Shard>, ask: &ReportRequest, by_quarters: bool) 
     if ask.starts.len() > STRETCHES_MAX || !ask.starts.is_sorted() {
         return ShardReply::Unknown;
     }
-    let page = shard.read(|state, rows| match by_quarters {
+    let read = |state: &mut chat::Shard, rows: &dyn chat::Rows| match by_quarters {
         true => state.report_by_quarters(rows, ask, ROLLUPS_MAX),
         false => state.report(rows, ask, ROLLUPS_MAX),
-    });
-    match page.await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok(page)) => ShardReply::Report(page),
-    }
+    };
+    shard.read_or_halt(read, ShardReply::Report).await
 }

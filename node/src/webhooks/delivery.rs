@@ -8,7 +8,6 @@ use crate::connection::client_event;
 use crate::util::circuit_breaker::State;
 use chat::delivery::webhook_delivery::{BatchSource, DeliveryQueue, DeliveryResult, EventBatch};
 use cluster::meta::WebhookRow;
-use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
 use proto::client;
 use proto::ids::{Epoch, SessionId, VisitorId};
@@ -19,7 +18,6 @@ use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
 use serde::Serialize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::oneshot;
 
 /// Time between two checks for new events when there were none.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
@@ -201,9 +199,8 @@ async fn deliver(target: &Target, batch: EventBatch, until: Instant, is_trial: b
 
 /// Logs a change. False when it was refused, or when the result is not known.
 async fn log(shard: &Arc<Shard>, target: &Target, change: WebhookChange) -> bool {
-    let (record_result, told) = oneshot::channel();
-    shard.propose(&Command::Webhook { webhook: target.id, change }, ReplyTo::Once(record_result));
-    matches!(tokio::time::timeout(LOGGED_WITHIN, told).await, Ok(Ok(ShardReply::Done)))
+    let reply = shard.propose_and_wait(&Command::Webhook { webhook: target.id, change });
+    matches!(tokio::time::timeout(LOGGED_WITHIN, reply).await, Ok(ShardReply::Done))
 }
 
 /// The body of a delivery.

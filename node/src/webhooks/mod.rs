@@ -102,11 +102,8 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
 
 /// How far a shard has delivered its events to a webhook, with everything acknowledged before.
 pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
-    match shard.read(|state, rows| state.webhook(rows, webhook)).await {
-        Err(reply) => reply,
-        Ok(Err(error)) => shard.halt(&error.to_string()),
-        Ok(Ok((state, head))) => ShardReply::Webhook { state, head },
-    }
+    let reply = |(state, head)| ShardReply::Webhook { state, head };
+    shard.read_or_halt(|state, rows| state.webhook(rows, webhook), reply).await
 }
 
 /// Ends delivery tasks that are no longer needed here, and starts missing ones.
