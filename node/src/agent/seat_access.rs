@@ -2,7 +2,7 @@
 //! they are, and the leader of each agent's shard carries it out.
 //! Invariant: whichever node dies in between, the next leader of the shard does it.
 
-use crate::push::Hub;
+use crate::node_handle::NodeHandle;
 use cluster::node::ClusterNode;
 use proto::ids::{AgentId, Epoch};
 use proto::log::command::{Command, Target};
@@ -19,10 +19,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 type Applied = BTreeMap<AgentId, (Epoch, bool)>;
 
 /// Checks the accounts whenever the meta group's state changes, for as long as the node runs.
-pub async fn follow(hub: Weak<Hub>) {
+pub async fn follow(handle: Weak<NodeHandle>) {
     let mut told = Applied::new();
     loop {
-        let Some(created) = hub.upgrade().map(|hub| hub.node()) else { return };
+        let Some(created) = handle.upgrade().map(|handle| handle.node()) else { return };
         let Some(here) = created else {
             // This begins while the node is being created.
             tokio::time::sleep(CHECK_INTERVAL).await;

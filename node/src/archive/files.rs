@@ -4,7 +4,7 @@
 use super::mover::{CHECK_INTERVAL, MoveError, Rules, Turn, attempt, discard_objects, log, rules};
 use super::{Archive, ArchiveError};
 use crate::backup::Place;
-use crate::push::Hub;
+use crate::node_handle::NodeHandle;
 use actix_web::web::Bytes;
 use chat::LocalFile;
 use cluster::shard::{Shard, now_ms};
@@ -52,7 +52,7 @@ impl FileMoves {
 
 /// Moves files to the archive that are old enough, in the shards that this node leads, until the node stops. `day`: the length of a day,
 /// which tests shorten.
-pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
+pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duration) {
     if archive.place.is_none() {
         return;
     }
@@ -62,8 +62,8 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
         if std::mem::replace(&mut is_done, true) {
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
-        let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node() else { continue };
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else { continue };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         courses.retain(|id, _| led.iter().any(|shard| shard.id == *id));

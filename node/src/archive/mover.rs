@@ -6,7 +6,7 @@ use super::pack::{self, Packed};
 use super::{Archive, ArchiveError};
 use crate::archive::cleanup;
 use crate::archive::marker::MarkerCheck;
-use crate::push::Hub;
+use crate::node_handle::NodeHandle;
 use chat::{ApplyError, Movable, SessionBrief};
 use cluster::node::ClusterNode;
 use cluster::shard::{Shard, now_ms};
@@ -58,7 +58,7 @@ struct Round {
 }
 
 /// Archives what is old enough in the shards that this node leads, until the node stops. `day`: the length of a day, which tests shorten.
-pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
+pub async fn watch(handle: Weak<NodeHandle>, archive: Arc<Archive>, day: Duration) {
     if archive.place.is_none() {
         return;
     }
@@ -66,8 +66,8 @@ pub async fn watch(hub: Weak<Hub>, archive: Arc<Archive>, day: Duration) {
     let mut asked_at = Instant::now();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node() else { continue };
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else { continue };
         let rules = rules(&node, day);
         let led: Vec<_> = node.router.led().collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));

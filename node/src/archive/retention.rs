@@ -2,7 +2,7 @@
 //! Invariant: a shard is searched in slices of limited size, and a shard without a quorum delays no other.
 
 use crate::archive::Archive;
-use crate::push::Hub;
+use crate::node_handle::NodeHandle;
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
@@ -53,12 +53,12 @@ struct Round {
 }
 
 /// Erases events that are too old in the shards that this node leads, until the node is gone. `day`: the length of a day.
-pub async fn watch(hub: Weak<Hub>, day: Duration) {
+pub async fn watch(handle: Weak<NodeHandle>, day: Duration) {
     let mut rounds: HashMap<ShardId, Round> = HashMap::new();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node() else { continue };
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else { continue };
         let kept = kept(&node, day);
         let led: Vec<_> = node.router.led().filter(|_| !kept.is_empty()).collect();
         rounds.retain(|id, _| led.iter().any(|shard| shard.id == *id));

@@ -7,6 +7,7 @@ use crate::gateway::PublicSites;
 use crate::gateway::embedding_pages::EmbeddingPages;
 use crate::health::leader_history::LeaderHistory;
 use crate::health::recent_figures::RecentMetrics;
+use crate::node_handle::NodeHandle;
 use crate::notices::Notices;
 use crate::push::inbox::InboxFollowers;
 use crate::push::queue_position::Places;
@@ -20,20 +21,18 @@ use crate::telemetry::metrics::StageMetrics;
 use crate::triggers::Triggers;
 use crate::util::sparse_map::shrink_if_sparse;
 use crate::webhooks::DeliveryLog;
-use cluster::node::ClusterNode;
-use cluster::router::{ReplyTo, Router};
+use cluster::router::ReplyTo;
 use parking_lot::{Mutex, RwLock};
 use proto::client::{CloseCode, ErrorCode, ErrorInfo, Presence, Reply, Seat, ServerFrame};
 use proto::ids::{AgentId, NodeId, SessionId, ShardId};
 use proto::log::command::{Party, Target, TokenHash};
 use proto::peer::{Push, Pushes, ShardCall};
 use std::collections::{BTreeMap, HashMap};
-use std::ops::Bound;
+use std::ops::{Bound, Deref};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
-use tokio_util::task::TaskTracker;
 
 /// Pause before a call is repeated that found no leader.
 pub(super) const RETRY_AFTER: Duration = Duration::from_millis(100);
@@ -62,6 +61,7 @@ pub(super) struct AgentSockets {
 
 /// The sockets of this node.
 pub struct Hub {
+    pub handle: Arc<NodeHandle>,
     pub metrics: StageMetrics,
     pub trace: Trace,
     pub(crate) leaders: LeaderHistory,
@@ -85,15 +85,21 @@ pub struct Hub {
     last_socket: AtomicU64,
     admission: Mutex<Admission>,
     limits: RwLock<SocketLimits>,
-    node: RwLock<Weak<ClusterNode>>,
-    runtime: Handle,
     me: Weak<Hub>,
-    pub(crate) tasks: TaskTracker,
+}
+
+impl Deref for Hub {
+    type Target = NodeHandle;
+
+    fn deref(&self) -> &NodeHandle {
+        &self.handle
+    }
 }
 
 impl Hub {
     pub fn new(runtime: Handle) -> Arc<Hub> {
         Arc::new_cyclic(|me| Hub {
+            handle: NodeHandle::new(runtime),
             metrics: StageMetrics::new(),
             trace: Trace::default(),
             leaders: LeaderHistory::default(),
@@ -115,29 +121,8 @@ impl Hub {
             last_socket: AtomicU64::new(0),
             admission: Mutex::default(),
             limits: RwLock::new(SocketLimits { all: SOCKETS_MAX, of_address: SOCKETS_MAX }),
-            node: RwLock::new(Weak::new()),
-            runtime,
             me: me.clone(),
-            tasks: TaskTracker::new(),
         })
-    }
-
-    /// Sets the node, once it has started. Calls to shards are possible from then on.
-    pub fn attach(&self, node: &Arc<ClusterNode>) {
-        *self.node.write() = Arc::downgrade(node);
-    }
-
-    pub fn node(&self) -> Option<Arc<ClusterNode>> {
-        self.node.read().upgrade()
-    }
-
-    pub fn router(&self) -> Option<Arc<Router>> {
-        self.node().map(|node| node.router.clone())
-    }
-
-    /// Runs a task on the cluster's runtime.
-    pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.tasks.spawn_on(task, &self.runtime);
     }
 
     /// A number that no other socket of this process has had.

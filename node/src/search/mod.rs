@@ -36,7 +36,7 @@ pub use index::{Index, Progress, Search, Writer};
 pub use query::{ParsedQuery, QueryError};
 pub use schema::IndexedMessage;
 
-use crate::push::Hub;
+use crate::node_handle::NodeHandle;
 use background_thread::BackgroundThread;
 use cluster::shard::Shard;
 use indexer::{Follower, Turn};
@@ -85,7 +85,7 @@ impl Indexes {
 }
 
 /// Updates the indexes of this node's replicas one after the other, until the node stops.
-pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
+pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
     let Some(dir) = indexes.dir.clone() else { return };
     let aside = BackgroundThread::start();
     let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
@@ -97,8 +97,8 @@ pub async fn watch(hub: Weak<Hub>, indexes: Arc<Indexes>) {
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
         is_busy = false;
-        let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node() else {
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else {
             // The node is stopping, and its replicas with it.
             followers.clear();
             continue;

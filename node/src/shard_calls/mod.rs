@@ -63,20 +63,20 @@ impl NodeHooks {
         let missed = Missed::start(node.clone(), &hub);
         hub.watch_positions();
         hub.watch_inboxes();
-        hub.spawn(crate::agent::follow_accounts(Arc::downgrade(&hub)));
+        hub.spawn(crate::agent::follow_accounts(Arc::downgrade(&hub.handle)));
         hub.spawn(crate::push::watch_accounts(Arc::downgrade(&hub)));
-        hub.spawn(crate::site::business_hours::watch(Arc::downgrade(&hub)));
+        hub.spawn(crate::site::business_hours::watch(Arc::downgrade(&hub.handle)));
         hub.spawn(crate::site::site_lists::watch(Arc::downgrade(&hub)));
         hub.spawn(crate::triggers::watch(Arc::downgrade(&hub)));
         let ExternalServices { allowed, mailer, aging: Aging { day, archive } } = outside;
-        hub.spawn(crate::archive::retention::watch(Arc::downgrade(&hub), day));
-        hub.spawn(crate::archive::watch(Arc::downgrade(&hub), archive.clone(), day));
-        hub.spawn(crate::archive::watch_files(Arc::downgrade(&hub), archive.clone(), day));
+        hub.spawn(crate::archive::retention::watch(Arc::downgrade(&hub.handle), day));
+        hub.spawn(crate::archive::watch(Arc::downgrade(&hub.handle), archive.clone(), day));
+        hub.spawn(crate::archive::watch_files(Arc::downgrade(&hub.handle), archive.clone(), day));
         hub.spawn(crate::webhooks::watch(Arc::downgrade(&hub), allowed.clone()));
         hub.spawn(crate::notices::learn(Arc::downgrade(&hub)));
         hub.spawn(crate::notices::watch(Arc::downgrade(&hub), allowed, contact(mailer.as_deref())));
         hub.spawn(crate::email::watch(Arc::downgrade(&hub), mailer));
-        hub.spawn(crate::search::watch(Arc::downgrade(&hub), indexes.clone()));
+        hub.spawn(crate::search::watch(Arc::downgrade(&hub.handle), indexes.clone()));
         Arc::new(NodeHooks {
             node,
             hub,

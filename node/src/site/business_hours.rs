@@ -2,7 +2,7 @@
 //! for a time zone.
 //! Invariant: a time of day is what the clocks in the site's time zone show, also when they change that day.
 
-use crate::push::Hub;
+use crate::node_handle::NodeHandle;
 use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
 use jiff::civil::{Date, Time};
@@ -67,11 +67,11 @@ fn open_on(hours: &Hours, date: Date) -> impl Iterator<Item = Stretch> {
 }
 
 /// Tells the desks that this node leads whether their sites are open, until the node is gone.
-pub async fn watch(hub: Weak<Hub>) {
+pub async fn watch(handle: Weak<NodeHandle>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
-        let Some(hub) = hub.upgrade() else { return };
-        let Some(node) = hub.node() else { continue };
+        let Some(handle) = handle.upgrade() else { return };
+        let Some(node) = handle.node() else { continue };
         let sites: Vec<SiteId> = node.with_meta(|state| state.sites.keys().copied().collect()).unwrap_or_default();
         for site in sites {
             let Some(shard) = node.router.local(node.router.shard_of(Target::Desk(site))) else { continue };
