@@ -18,6 +18,7 @@ mod extensions;
 pub mod gateway;
 pub mod health;
 pub mod http;
+mod leader_tasks;
 pub mod node_handle;
 mod notices;
 mod passwords;

@@ -31,14 +31,13 @@ pub use presence::on_this_node;
 pub use sender::{Mailer, SmtpSettings};
 pub use visitors::{Downloads, TranscriptRange, address_of, configure, open_routes, order, site_of};
 
+use crate::leader_tasks::LeaderTasks;
 use crate::push::Hub;
 use cluster::shard::Shard;
-use proto::ids::{Epoch, ShardId, SiteId};
+use proto::ids::SiteId;
 use proto::peer::ShardReply;
-use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Time between two checks of which shards this node leads.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -48,35 +47,17 @@ const LIST_MAX: usize = 1_000;
 /// Keeps a delivery task running for every shard that this node leads, until the node stops. Without a `mailer`, this node sends nothing.
 pub async fn watch(hub: Weak<Hub>, mailer: Option<Arc<Mailer>>) {
     let Some(mailer) = mailer else { return };
-    let mut running: BTreeMap<ShardId, (Epoch, DropGuard)> = BTreeMap::new();
+    let mut tasks = LeaderTasks::default();
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
-        let mut led: BTreeMap<ShardId, (Arc<Shard>, Epoch)> = BTreeMap::new();
-        for shard in node.router.led() {
-            if let Some(epoch) = shard.serving() {
-                led.insert(shard.id, (shard, epoch));
-            }
-        }
-        running.retain(|shard, (epoch, _)| led.get(shard).is_some_and(|(_, now)| now == epoch));
+        tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone()));
         let (mut waiting, mut dead) = (0, 0);
-        for (shard, epoch) in led.into_values() {
+        for shard in node.router.led() {
             if let Ok((more, gone)) = shard.peek(|state, rows| state.emails_count(rows)) {
                 (waiting, dead) = (waiting + more, dead + gone);
             }
-            running.entry(shard.id).or_insert_with(|| {
-                let end = CancellationToken::new();
-                let ends = end.clone();
-                let postman = delivery::run(shard, epoch, Arc::downgrade(&hub), mailer.clone());
-                hub.spawn(async move {
-                    tokio::select! {
-                        () = ends.cancelled() => {}
-                        () = postman => {}
-                    }
-                });
-                (epoch, end.drop_guard())
-            });
         }
         metrics::gauge!("chat_email_waiting").set(waiting as f64);
         metrics::gauge!("chat_email_dead").set(dead as f64);

@@ -11,6 +11,7 @@ pub(crate) use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
 pub use signature::{SECRET_BYTES, secret_text};
 
+use crate::leader_tasks::LeaderTasks;
 use crate::push::Hub;
 use crate::util::circuit_breaker::Breaker;
 use crate::util::egress::{Allowed, Egress, Senders};
@@ -27,7 +28,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Semaphore;
-use tokio_util::sync::{CancellationToken, DropGuard};
 
 /// Time between two checks of the webhooks and of the shards that this node leads.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -49,17 +49,9 @@ struct Target {
     log: Arc<DeliveryLog>,
 }
 
-/// A running delivery task. Dropping this ends it.
-struct Running {
-    epoch: Epoch,
-    target: Arc<Target>,
-    _end: DropGuard,
-}
-
 /// Starts and ends the delivery tasks of all webhooks, until the node stops.
 pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
-    let mut targets: BTreeMap<WebhookId, Arc<Target>> = BTreeMap::new();
-    let mut running: BTreeMap<(ShardId, WebhookId), Running> = BTreeMap::new();
+    let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
     let mut senders = Senders::default();
     let mut forgotten = None;
     loop {
@@ -75,17 +67,13 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
         });
         let Some(known) = known else { continue };
         hub.deliveries.keep(|id| known.contains_key(id));
-        let led = led(&node);
         // Reading what the shards know of webhooks is expensive, so it is done only after a change.
-        let now: Standing =
-            (known.keys().copied().collect(), led.iter().map(|(id, (_, epoch))| (*id, *epoch)).collect());
+        let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
+        let now: Standing = (known.keys().copied().collect(), epochs);
         if forgotten.as_ref() != Some(&now) {
-            forgotten = forget_removed(&node, &led, &now.0).await.then_some(now);
+            forgotten = forget_removed(&node, &now.0).await.then_some(now);
         }
-        if known.is_empty() && running.is_empty() {
-            continue;
-        }
-        targets.retain(|id, target| {
+        targets.retain(|id, (target, _)| {
             known.get(id).is_some_and(|(row, _, has_secret)| *row == target.row && row.rules.on && *has_secret)
         });
         for (id, (row, site, has_secret)) in known {
@@ -93,10 +81,13 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
                 let (breaker, in_flight) = (Mutex::default(), Semaphore::new(IN_FLIGHT_MAX));
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
                 let (node, log) = (Arc::downgrade(&node), hub.deliveries.clone());
-                targets.insert(id, Arc::new(Target { id, row, site, node, breaker, in_flight, egress, log }));
+                let target = Target { id, row, site, node, breaker, in_flight, egress, log };
+                targets.insert(id, (Arc::new(target), LeaderTasks::default()));
             }
         }
-        run(&hub, &led, &targets, &mut running);
+        for (target, tasks) in targets.values_mut() {
+            tasks.update(&hub, |shard, epoch| delivery::run(shard, epoch, target.clone()));
+        }
     }
 }
 
@@ -106,49 +97,13 @@ pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
     shard.read_or_halt(|state, rows| state.webhook(rows, webhook), reply).await
 }
 
-/// Ends delivery tasks that are no longer needed here, and starts missing ones.
-fn run(
-    hub: &Hub,
-    led: &Led,
-    targets: &BTreeMap<WebhookId, Arc<Target>>,
-    running: &mut BTreeMap<(ShardId, WebhookId), Running>,
-) {
-    running.retain(|(shard, id), queue| {
-        led.get(shard).is_some_and(|(_, epoch)| *epoch == queue.epoch)
-            && targets.get(id).is_some_and(|target| Arc::ptr_eq(target, &queue.target))
-    });
-    for (shard, epoch) in led.values() {
-        for (id, target) in targets {
-            running.entry((shard.id, *id)).or_insert_with(|| {
-                let end = CancellationToken::new();
-                let ends = end.clone();
-                let queue = delivery::run(shard.clone(), *epoch, target.clone());
-                hub.spawn(async move {
-                    tokio::select! {
-                        () = ends.cancelled() => {}
-                        () = queue => {}
-                    }
-                });
-                Running { epoch: *epoch, target: target.clone(), _end: end.drop_guard() }
-            });
-        }
-    }
-}
-
-/// The shards that this node leads.
-type Led = BTreeMap<ShardId, (Arc<Shard>, Epoch)>;
 /// The existing webhooks, and the epochs of the shards that this node leads.
-type Standing = (BTreeSet<WebhookId>, BTreeMap<ShardId, Epoch>);
-
-fn led(node: &ClusterNode) -> Led {
-    let serving = |shard: Arc<Shard>| Some((shard.id, (shard.clone(), shard.serving()?)));
-    node.router.led().filter_map(serving).collect()
-}
+type Standing = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
 
 /// Removes the state of deleted webhooks from the shards. True when there was nothing to remove.
-async fn forget_removed(node: &ClusterNode, led: &Led, known: &BTreeSet<WebhookId>) -> bool {
+async fn forget_removed(node: &ClusterNode, known: &BTreeSet<WebhookId>) -> bool {
     let (mut gone, mut is_clear) = (Vec::new(), true);
-    for (shard, _) in led.values() {
+    for shard in node.router.led() {
         match shard.peek(|state, rows| state.webhooks(rows)) {
             Ok(held) => gone.extend(held.into_iter().filter(|id| !known.contains(id)).map(|id| (shard.clone(), id))),
             Err(_) => is_clear = false,
