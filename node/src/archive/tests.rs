@@ -4,7 +4,7 @@ use super::files::FileMoves;
 use super::mover::{Rules, Turn};
 use super::retention::Aging;
 use super::{Archive, MARKER};
-use crate::shard_calls::ExternalServices;
+use crate::startup::tasks::ExternalServices;
 use crate::testing::test_node;
 use chat::HistoryRange;
 use cluster::node::ClusterNode;

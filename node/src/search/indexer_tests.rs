@@ -6,7 +6,7 @@ use crate::archive::MARKER;
 use crate::archive::retention::Aging;
 use crate::search::background_thread::BackgroundThread;
 use crate::search::indexer::{Follower, Turn};
-use crate::shard_calls::ExternalServices;
+use crate::startup::tasks::ExternalServices;
 use crate::testing::test_node;
 use chat::{HistoryRange, archived_range};
 use cluster::node::ClusterNode;

@@ -10,13 +10,10 @@ pub(crate) mod reports;
 
 use crate::agent::Agents;
 use crate::archive::Archive;
-use crate::archive::retention::Aging;
-use crate::email::Mailer;
 use crate::push::{Hub, Missed, Subscribers};
 use crate::search::Indexes;
 use crate::session::Sessions;
 use crate::telemetry::message_trace::Step;
-use crate::util::egress::Allowed;
 use bytes::Bytes;
 use chat::{Archived, Effect};
 use cluster::hooks::Hooks;
@@ -54,29 +51,13 @@ impl NodeHooks {
         hub: Arc<Hub>,
         runtime: Handle,
         allow_drills: bool,
-        outside: ExternalServices,
+        archive: Arc<Archive>,
         indexes: Arc<Indexes>,
     ) -> Arc<NodeHooks> {
         let subscribers = Arc::new(Subscribers::default());
         let sessions = Sessions::start(subscribers.clone(), node.clone(), &runtime);
         let agents = Agents::start(subscribers.clone(), node.clone(), &runtime);
         let missed = Missed::start(node.clone(), &hub);
-        hub.watch_positions();
-        hub.watch_inboxes();
-        hub.spawn(crate::agent::follow_accounts(Arc::downgrade(&hub.handle)));
-        hub.spawn(crate::push::watch_accounts(Arc::downgrade(&hub)));
-        hub.spawn(crate::site::business_hours::watch(Arc::downgrade(&hub.handle)));
-        hub.spawn(crate::site::site_lists::watch(Arc::downgrade(&hub)));
-        hub.spawn(crate::triggers::watch(Arc::downgrade(&hub)));
-        let ExternalServices { allowed, mailer, aging: Aging { day, archive } } = outside;
-        hub.spawn(crate::archive::retention::watch(Arc::downgrade(&hub.handle), day));
-        hub.spawn(crate::archive::watch(Arc::downgrade(&hub.handle), archive.clone(), day));
-        hub.spawn(crate::archive::watch_files(Arc::downgrade(&hub.handle), archive.clone(), day));
-        hub.spawn(crate::webhooks::watch(Arc::downgrade(&hub), allowed.clone()));
-        hub.spawn(crate::notices::learn(Arc::downgrade(&hub)));
-        hub.spawn(crate::notices::watch(Arc::downgrade(&hub), allowed, contact(mailer.as_deref())));
-        hub.spawn(crate::email::watch(Arc::downgrade(&hub), mailer));
-        hub.spawn(crate::search::watch(Arc::downgrade(&hub.handle), indexes.clone()));
         Arc::new(NodeHooks {
             node,
             hub,
@@ -90,28 +71,6 @@ impl NodeHooks {
             allow_drills,
         })
     }
-}
-
-/// Connections to services outside the cluster.
-pub struct ExternalServices {
-    /// The addresses to which webhooks and notices may be sent.
-    pub allowed: Arc<Allowed>,
-    /// `None`: no emails are sent.
-    pub mailer: Option<Arc<Mailer>>,
-    pub aging: Aging,
-}
-
-impl ExternalServices {
-    /// For tests: nothing is sent anywhere.
-    #[cfg(any(test, feature = "sim"))]
-    pub fn nowhere() -> ExternalServices {
-        ExternalServices { allowed: Default::default(), mailer: None, aging: Aging::nowhere() }
-    }
-}
-
-/// Whom the operators of push services may write to: the sender of this cluster's emails. Some refuse a notice that names nobody.
-fn contact(mailer: Option<&Mailer>) -> String {
-    mailer.map_or_else(|| "mailto:everdesk@example.com".to_owned(), |mailer| format!("mailto:{}", mailer.from()))
 }
 
 /// The parts of this node that administrators may inspect.

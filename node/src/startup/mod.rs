@@ -5,6 +5,7 @@ pub mod config;
 pub mod data_dir;
 pub(crate) mod founding;
 pub(crate) mod setup_link;
+pub(crate) mod tasks;
 
 use crate::admin::settings;
 use crate::app::App;
@@ -17,9 +18,8 @@ use crate::http::listener::{Capacity, KEEP_ALIVE, protect};
 use crate::push::{Hub, SocketLimits};
 use crate::rate_limits;
 use crate::search::Indexes;
-use crate::shard_calls::{ExternalServices, NodeHooks};
 use crate::util::egress::Allowed;
-use crate::util::geo::{self, Geo};
+use crate::util::geo::Geo;
 use crate::util::secrets::{self, Secret};
 use actix_web::middleware::from_fn;
 use actix_web::web::Data;
@@ -35,6 +35,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use tasks::ExternalServices;
 use tokio::runtime::{Builder, Handle};
 
 /// Open files that a process may have when the system does not say.
@@ -123,21 +124,11 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         downloads: Default::default(),
         archive,
     });
-    spawn_watchers(&app);
+    tasks::start_watchers(&app);
     serve(&config, app.clone(), &address, clients, admin, capacity)?;
     let reason = app.cluster.watch_end().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
-}
-
-/// Starts the tasks that watch the cluster, on its runtime.
-fn spawn_watchers(app: &App) {
-    app.runtime.spawn(crate::backup::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(crate::health::peer_watch::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(crate::health::disk_watch::watch(Arc::downgrade(&app.cluster)));
-    app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
-    app.runtime.spawn(crate::site::storage_quota::watch(Arc::downgrade(&app.hub)));
-    app.runtime.spawn(crate::health::leader_history::watch_meta(Arc::downgrade(&app.hub)));
 }
 
 /// Raises the limit of open files as far as the system allows, and computes how many clients that allows.
@@ -191,11 +182,10 @@ fn start_cluster(
         admin_token: token.hash(),
     };
     peers.set_nonblocking(true)?;
-    let (runtime, allow_drills) = (handle.clone(), config.allow_drills);
     let indexes = Indexes::new(Some(config.data_dir.clone()));
+    let make_hooks = tasks::start_with_hooks(hub, config.allow_drills, outside, indexes);
     let started = handle.block_on(async move {
         let listener = tokio::net::TcpListener::from_std(peers)?;
-        let make_hooks = move |weak| NodeHooks::new(weak, hub, runtime, allow_drills, outside, indexes) as Arc<_>;
         let password = move || secrets::hash_password(founding.expose()).map_err(|error| error.to_string());
         anyhow::Ok(ClusterNode::start(node_config, None, listener.into(), make_hooks, password).await?)
     });
@@ -253,12 +243,7 @@ fn serve(
         let admin = admin_server(app.clone(), admin)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));
-        actix_web::rt::spawn(settings::watch_log_filter(app.clone()));
-        actix_web::rt::spawn(crate::startup::setup_link::revoke_after_first_owner(app.clone(), data_dir.clone()));
-        actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));
-        actix_web::rt::spawn(geo::watch(Arc::downgrade(&app.geo)));
-        // Not on the cluster's runtime: each look makes some hundred system calls, for which messages would wait.
-        actix_web::rt::spawn(crate::health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
+        tasks::start_on_main_thread(&app, data_dir);
         let stopping = async {
             tokio::select! {
                 () = signalled => tracing::info!("stopping"),
@@ -289,21 +274,11 @@ fn serve(
                 tracing::warn!("the replicas did not stop in time; the next start replays their logs");
             }
         };
-        actix_web::rt::spawn(report_repeated_lines());
-        actix_web::rt::spawn(crate::health::recent_figures::follow(app.clone()));
         let (clients, admin, ()) = futures_util::future::join3(server, admin, stopping).await;
         clients?;
         admin?;
         anyhow::Ok(())
     })
-}
-
-/// Tells of log lines that were held back.
-async fn report_repeated_lines() {
-    loop {
-        actix_web::rt::time::sleep(Duration::from_secs(5)).await;
-        crate::telemetry::repeated_lines::report();
-    }
 }
 
 /// How long sockets are told to wait before they connect elsewhere.

@@ -5,7 +5,7 @@ use crate::connection::{Socket, take};
 use crate::gateway::{NewLogin, new_token, new_visitor};
 use crate::push::Hub;
 use crate::search::Indexes;
-use crate::shard_calls::{ExternalServices, NodeHooks};
+use crate::startup::tasks::{ExternalServices, start_with_hooks};
 use crate::util::secrets;
 use anyhow::Context;
 use cluster::node::{ClusterNode, NodeConfig, Storage};
@@ -96,11 +96,7 @@ impl SimNode {
     /// Those of `ClusterNode::start`.
     pub async fn start(config: NodeConfig, storage: Storage, peers: Listener) -> anyhow::Result<Arc<SimNode>> {
         let hub = Hub::new(Handle::current());
-        let for_hooks = hub.clone();
-        let no_indexes = Indexes::new(None);
-        let make_hooks = move |weak| {
-            NodeHooks::new(weak, for_hooks, Handle::current(), false, ExternalServices::nowhere(), no_indexes) as Arc<_>
-        };
+        let make_hooks = start_with_hooks(hub.clone(), false, ExternalServices::nowhere(), Indexes::new(None));
         let no_password = || Ok(NO_PASSWORD.to_owned());
         let cluster = ClusterNode::start(config, Some(storage), peers, make_hooks, no_password).await?;
         hub.attach(&cluster);

@@ -2,7 +2,7 @@
 
 use crate::push::Hub;
 use crate::search::Indexes;
-use crate::shard_calls::{ExternalServices, NodeHooks};
+use crate::startup::tasks::{ExternalServices, start_with_hooks};
 use cluster::config::RaftTimings;
 use cluster::node::{ClusterNode, NodeConfig};
 use proto::log::command::NodeAddress;
@@ -32,9 +32,7 @@ pub(crate) async fn alone_with(outside: ExternalServices) -> (Arc<ClusterNode>, 
         admin_token: [0; 32],
     };
     let hub = Hub::new(Handle::current());
-    let for_hooks = hub.clone();
-    let indexes = Indexes::new(None);
-    let make_hooks = |weak| NodeHooks::new(weak, for_hooks, Handle::current(), false, outside, indexes) as Arc<_>;
+    let make_hooks = start_with_hooks(hub.clone(), false, outside, Indexes::new(None));
     let cluster = ClusterNode::start(config, None, listener.into(), make_hooks, || Ok(String::new())).await.unwrap();
     hub.attach(&cluster);
     (cluster, data)

@@ -1,0 +1,103 @@
+//! Lists the background tasks of a node, in the order in which they start.
+//! Invariant: a task that starts with the hooks waits for the node, which is attached to the hub only after the cluster has started.
+
+use super::{founding, setup_link};
+use crate::app::App;
+use crate::archive::retention::{self, Aging};
+use crate::email::{self, Mailer};
+use crate::push::{self, Hub};
+use crate::search::{self, Indexes};
+use crate::shard_calls::NodeHooks;
+use crate::util::egress::Allowed;
+use crate::{admin, agent, archive, backup, health, notices, rate_limits, site, telemetry, triggers, util, webhooks};
+use actix_web::web::Data;
+use cluster::hooks::Hooks;
+use cluster::node::ClusterNode;
+use std::path::PathBuf;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio::runtime::Handle;
+
+/// Connections to services outside the cluster.
+pub struct ExternalServices {
+    /// The addresses to which webhooks and notices may be sent.
+    pub allowed: Arc<Allowed>,
+    /// `None`: no emails are sent.
+    pub mailer: Option<Arc<Mailer>>,
+    pub aging: Aging,
+}
+
+impl ExternalServices {
+    /// For tests: nothing is sent anywhere.
+    #[cfg(any(test, feature = "sim"))]
+    pub fn nowhere() -> ExternalServices {
+        ExternalServices { allowed: Default::default(), mailer: None, aging: Aging::nowhere() }
+    }
+}
+
+/// Returns the function that `ClusterNode::start` calls on the cluster's runtime, before any replica runs.
+/// It creates the hooks and starts the tasks that every node has, including simulated nodes and test nodes.
+pub fn start_with_hooks(
+    hub: Arc<Hub>,
+    allow_drills: bool,
+    outside: ExternalServices,
+    indexes: Arc<Indexes>,
+) -> impl FnOnce(Weak<ClusterNode>) -> Arc<dyn Hooks> {
+    move |node| {
+        let ExternalServices { allowed, mailer, aging: Aging { day, archive } } = outside;
+        let hooks =
+            NodeHooks::new(node, hub.clone(), Handle::current(), allow_drills, archive.clone(), indexes.clone());
+        let (weak_hub, handle) = (|| Arc::downgrade(&hub), || Arc::downgrade(&hub.handle));
+        hub.watch_positions();
+        hub.watch_inboxes();
+        hub.spawn(agent::follow_accounts(handle()));
+        hub.spawn(push::watch_accounts(weak_hub()));
+        hub.spawn(site::business_hours::watch(handle()));
+        hub.spawn(site::site_lists::watch(weak_hub()));
+        hub.spawn(triggers::watch(weak_hub()));
+        hub.spawn(retention::watch(handle(), day));
+        hub.spawn(archive::watch(handle(), archive.clone(), day));
+        hub.spawn(archive::watch_files(handle(), archive, day));
+        hub.spawn(webhooks::watch(weak_hub(), allowed.clone()));
+        hub.spawn(notices::learn(weak_hub()));
+        hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
+        hub.spawn(email::watch(weak_hub(), mailer));
+        hub.spawn(search::watch(handle(), indexes));
+        hooks
+    }
+}
+
+/// Starts the tasks that need a running cluster, on its runtime.
+pub(super) fn start_watchers(app: &App) {
+    app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(site::storage_quota::watch(Arc::downgrade(&app.hub)));
+    app.runtime.spawn(health::leader_history::watch_meta(Arc::downgrade(&app.hub)));
+}
+
+/// Starts the tasks of the main thread. Call it inside the actix system.
+pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf) {
+    actix_web::rt::spawn(admin::settings::watch_log_filter(app.clone()));
+    actix_web::rt::spawn(setup_link::revoke_after_first_owner(app.clone(), data_dir.clone()));
+    actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));
+    actix_web::rt::spawn(util::geo::watch(Arc::downgrade(&app.geo)));
+    // Not on the cluster's runtime: each check makes hundreds of system calls, which would delay messages.
+    actix_web::rt::spawn(health::tcp_watch::watch(Arc::downgrade(&app.cluster)));
+    actix_web::rt::spawn(report_repeated_lines());
+    actix_web::rt::spawn(health::recent_figures::follow(app.clone()));
+}
+
+/// Reports log lines that were suppressed as repeats.
+async fn report_repeated_lines() {
+    loop {
+        actix_web::rt::time::sleep(Duration::from_secs(5)).await;
+        telemetry::repeated_lines::report();
+    }
+}
+
+/// Whom the operators of push services may write to: the sender of this cluster's emails. Some refuse a notice that names nobody.
+fn contact(mailer: Option<&Mailer>) -> String {
+    mailer.map_or_else(|| "mailto:everdesk@example.com".to_owned(), |mailer| format!("mailto:{}", mailer.from()))
+}
