@@ -33,16 +33,11 @@ fn files(folder: &str) -> Vec<(String, Vec<u8>)> {
     found
 }
 
-fn bytes_of(hex: &str) -> Vec<u8> {
-    let pair = |at: usize| u8::from_str_radix(&hex[at..at + 2], 16).expect("golden files hold hexadecimal digits");
-    (0..hex.len() / 2 * 2).step_by(2).map(pair).collect()
-}
-
 /// Parses the lines `name: hex` of a golden file.
 fn golden_lines(text: &[u8]) -> Vec<(String, Vec<u8>)> {
     let text = String::from_utf8_lossy(text);
     let lines = text.lines().filter_map(|line| line.rsplit_once(": "));
-    lines.map(|(name, hex)| (name.to_owned(), bytes_of(hex))).collect()
+    lines.map(|(name, digits)| (name.to_owned(), hex::decode(digits).expect("golden files hold hex digits"))).collect()
 }
 
 /// The golden bytes in all files whose name is `wanted`.

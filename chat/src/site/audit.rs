@@ -10,9 +10,7 @@ use crate::state::keys;
 use crate::state::rows::{self, AuditRow, ChainRow, Changes, Rows, SeenRow, corrupt};
 use crate::state::state_hash::Note;
 use proto::ids::SiteId;
-use proto::model::audit::{
-    AuditAct, AuditEntry, AuditHash, AuditLine, AuditPage, AuditPhase, ChainPoint, hex, netstrings,
-};
+use proto::model::audit::{AuditAct, AuditEntry, AuditHash, AuditLine, AuditPage, AuditPhase, ChainPoint, netstrings};
 use sha2::{Digest, Sha256};
 
 /// The newest entries, and those that were read recently; `None`: the entry was deleted.
@@ -40,7 +38,7 @@ pub fn audit_hash<'a>(before: &'a str, texts: impl IntoIterator<Item = &'a str>)
 }
 
 fn hash_of(before: &AuditHash, site: SiteId, entry: &AuditEntry) -> AuditHash {
-    audit_hash(&hex(before), entry.texts(site).iter().map(String::as_str))
+    audit_hash(&hex::encode(before), entry.texts(site).iter().map(String::as_str))
 }
 
 impl ChainRow {

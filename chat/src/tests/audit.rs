@@ -38,10 +38,6 @@ fn page(world: &World, site: SiteId, after: u64) -> AuditPage {
     world.shard.audit(&world.rows, site, after, 1_000, usize::MAX).unwrap()
 }
 
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
-}
-
 /// Follows docs/AUDIT.md literally, without any code of the product.
 fn by_the_guide(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct) -> String {
     let (phase, begun, status) = match act.phase {
@@ -50,7 +46,7 @@ fn by_the_guide(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct)
         AuditPhase::Refused { status } => ("refused", 0, status),
         AuditPhase::Told { status } => ("told", 0, status),
     };
-    let body = act.body.map(|body| hex(&body)).unwrap_or_default();
+    let body = act.body.map(hex::encode).unwrap_or_default();
     let texts = [
         before.to_owned(),
         chain.to_owned(),
@@ -70,7 +66,7 @@ fn by_the_guide(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct)
         body,
     ];
     let text: String = texts.iter().map(|text| format!("{}:{text},", text.len())).collect();
-    hex(&Sha256::digest(text.as_bytes()))
+    hex::encode(Sha256::digest(text.as_bytes()))
 }
 
 /// Checks that the page continues the chain after `before`.
@@ -79,8 +75,8 @@ fn check(page: &AuditPage, chain: &str, mut before: ChainPoint, mut ts_ms: u64) 
         assert_eq!(line.entry.seq, before.seq + 1);
         assert!(line.entry.ts_ms >= ts_ms);
         ts_ms = line.entry.ts_ms;
-        let hash = by_the_guide(&hex(&before.hash), chain, line.entry.seq, ts_ms, &line.entry.act);
-        assert_eq!(hex(&line.hash), hash);
+        let hash = by_the_guide(&hex::encode(before.hash), chain, line.entry.seq, ts_ms, &line.entry.act);
+        assert_eq!(hex::encode(line.hash), hash);
         before = ChainPoint { seq: line.entry.seq, hash: line.hash };
     }
     assert_eq!(before, page.head);

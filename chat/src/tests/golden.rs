@@ -19,15 +19,8 @@ use proto::model::desk::{
 use proto::model::email::Email;
 use proto::model::resources::{Item, ItemKind};
 use proto::model::webhook::WebhookState;
-use std::fmt::{Debug, Write};
+use std::fmt::Debug;
 use std::sync::Arc;
-
-fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        write!(out, "{byte:02x}").expect("a String takes every text");
-        out
-    })
-}
 
 pub(super) const SESSION: SessionId = SessionId(0x0102_0304_0506_0708_090a_0b0c_0d0e_0f10);
 pub(super) const AGENT: AgentId = AgentId(300);
@@ -186,7 +179,7 @@ fn golden_text() -> String {
     ];
     let lines = lines.into_iter().chain(attachment_lines()).chain(report_lines()).chain(archive_lines());
     let lines = lines.chain(email_lines()).chain(reach_lines()).chain(version_2_lines()).chain(version_3_lines());
-    lines.map(|(name, bytes)| format!("{name}: {}\n", hex(&bytes))).collect()
+    lines.map(|(name, bytes)| format!("{name}: {}\n", hex::encode(bytes))).collect()
 }
 
 #[test]

@@ -98,7 +98,7 @@ async fn with_password(app: &Data<App>, request: &HttpRequest) -> Option<Bearer>
         app.cluster.with_meta(|state| state.cluster.as_ref().map(|row| row.admin_password.clone())).flatten()?;
     let kept = secrets::hash_token(&stored);
     // The stored hash is part of it, so a new password makes the remembered one useless.
-    let hash = secrets::hash_token(&format!("{}{encoded}", crate::backup::chunk::hex(&kept)));
+    let hash = secrets::hash_token(&format!("{}{encoded}", hex::encode(kept)));
     let bearer =
         Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential: Credential::Password(kept) };
     if app.password_seen.lock().is_some_and(|seen| secrets::same_hash(&seen, &hash)) {

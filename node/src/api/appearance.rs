@@ -4,7 +4,6 @@
 
 use crate::api::resources;
 use crate::app::App;
-use crate::backup::chunk::hex;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
@@ -165,7 +164,7 @@ impl Appearance {
 
 /// The `ETag` of a body.
 pub fn tag_of(body: &[u8]) -> String {
-    format!("\"{}\"", hex(&Sha256::digest(body)[..8]))
+    format!("\"{}\"", hex::encode(&Sha256::digest(body)[..8]))
 }
 
 /// Whether the tags of a header such as `If-Match` or `If-None-Match` include this one.

@@ -13,7 +13,7 @@ use crate::http::tenant::Tenant;
 use actix_web::web::{Data, Json, Query};
 use proto::ids::SiteId;
 use proto::log::command::Target;
-use proto::model::audit::{AuditLine, AuditPage, ChainPoint, OPERATORS, chain_name, hex};
+use proto::model::audit::{AuditLine, AuditPage, ChainPoint, OPERATORS, chain_name};
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -43,7 +43,7 @@ pub struct AuditView {
 }
 
 fn point(point: ChainPoint) -> PointView {
-    PointView { seq: point.seq, hash: hex(&point.hash) }
+    PointView { seq: point.seq, hash: hex::encode(point.hash) }
 }
 
 impl From<AuditLine> for EntryView {
@@ -63,8 +63,8 @@ impl From<AuditLine> for EntryView {
             method: act.method,
             route: act.route,
             target: act.target,
-            body_sha256: act.body.map_or_else(String::new, |hash| hex(&hash)),
-            hash: hex(&hash),
+            body_sha256: act.body.map_or_else(String::new, hex::encode),
+            hash: hex::encode(hash),
         }
     }
 }
@@ -121,7 +121,7 @@ mod tests {
                 body: (phase != AuditPhase::Begun).then_some([7; 32]),
             };
             let entry = AuditEntry { seq: 7, ts_ms: 1_763_700_000_000, act };
-            let before = hex(&[3; 32]);
+            let before = hex::encode([3; 32]);
             let hash = audit_hash(&before, entry.texts(SiteId(3)).iter().map(String::as_str));
             let shown = EntryView::from(AuditLine { entry, hash });
             assert_eq!(shown.hash_after(&before, "site3"), shown.hash);

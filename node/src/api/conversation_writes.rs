@@ -5,7 +5,6 @@ use super::access::{Caller, Who};
 use super::conversations::{SessionPath, call_session, done, own};
 use super::labels;
 use crate::app::App;
-use crate::backup::chunk::hex;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::{Conversation, SessionView, closed, of};
@@ -151,9 +150,9 @@ impl WriteKind {
                 let files: String = attachments.iter().map(|id| format!(" {id}")).collect();
                 secrets::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
             }
-            WriteKind::Act(act) => secrets::hash_token(&hex(&proto::codec::encode_bare(act))),
+            WriteKind::Act(act) => secrets::hash_token(&hex::encode(proto::codec::encode_bare(act))),
         };
-        hex(&hash)
+        hex::encode(hash)
     }
 }
 
@@ -239,7 +238,7 @@ impl<'a> SessionWriter<'a> {
 
     /// The id by which a part is recognised when it is repeated.
     fn cid(&self, part: &str) -> String {
-        hex(&secrets::hash_token(&format!("{part}\n{}\n{}", hex(&self.caller.hash), self.key)))
+        hex::encode(secrets::hash_token(&format!("{part}\n{}\n{}", hex::encode(self.caller.hash), self.key)))
     }
 
     /// Sends a message or another act in the caller's name.
@@ -250,7 +249,7 @@ impl<'a> SessionWriter<'a> {
         let device = match &self.caller.who {
             Who::Agent { .. } => DEVICE.into(),
             // Each key has a device of its own.
-            Who::Key { .. } => format!("{DEVICE}:{}", hex(&self.caller.hash[..8])).into(),
+            Who::Key { .. } => format!("{DEVICE}:{}", hex::encode(&self.caller.hash[..8])).into(),
         };
         let command = match what {
             WriteKind::Act(Act::Label { label, on }) => {

@@ -10,7 +10,6 @@ use super::people::OfAgent;
 use crate::app::App;
 use crate::audit;
 use crate::auth::credentials::Credential;
-use crate::backup::chunk::hex;
 use crate::calls::meta::{catch_up, propose, read_meta, unexpected};
 use crate::gateway::Queue;
 use crate::http::extractors::Answer;
@@ -183,11 +182,11 @@ fn creators(state: &MetaState, now_ms: u64, account: &AgentRow) -> impl Iterator
 fn stamp(state: &MetaState, agent: AgentId, creator: Creator) -> String {
     let creator = match creator {
         Creator::Agent(agent, generation) => format!("{agent}/{generation}"),
-        Creator::Operator(hash) => hex(&hash),
+        Creator::Operator(hash) => hex::encode(hash),
         Creator::Node => "node".to_owned(),
     };
     let role = state.agents.get(&agent).map_or("", |row| super::role_name(row.role));
-    hex(&secrets::hash_token(&format!("{agent}/{}/{role}/{creator}", state.generation(agent)))[..STAMP_BYTES])
+    hex::encode(&secrets::hash_token(&format!("{agent}/{}/{role}/{creator}", state.generation(agent)))[..STAMP_BYTES])
 }
 
 #[cfg(test)]

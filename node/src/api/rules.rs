@@ -206,7 +206,7 @@ async fn rules_of(app: &App, site: SiteId) -> Result<Rules, Problem> {
 /// The `ETag` of these rules.
 fn tag_of(rules: &Rules) -> String {
     let text = serde_json::to_string(rules).unwrap_or_default();
-    format!("\"{}\"", &crate::backup::chunk::hex(&hash_token(&text))[..16])
+    format!("\"{}\"", &hex::encode(hash_token(&text))[..16])
 }
 
 fn answer(rules: &Rules) -> HttpResponse {

@@ -23,7 +23,7 @@ use chat::limits::AUDIT_TARGET_BYTES_MAX;
 use cluster::node::ClusterNode;
 use proto::ids::SiteId;
 use proto::log::command::{Command, Target, TokenHash};
-use proto::model::audit::{AuditAct, AuditPhase, OPERATORS, hex};
+use proto::model::audit::{AuditAct, AuditPhase, OPERATORS};
 use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 use std::net::IpAddr;
@@ -86,7 +86,7 @@ fn bounded(target: &str) -> String {
     if target.len() <= AUDIT_TARGET_BYTES_MAX {
         return target.to_owned();
     }
-    let hash = format!("~sha256:{}", hex(&Sha256::digest(target.as_bytes())));
+    let hash = format!("~sha256:{}", hex::encode(Sha256::digest(target.as_bytes())));
     let mut end = AUDIT_TARGET_BYTES_MAX - hash.len();
     while !target.is_char_boundary(end) {
         end -= 1;

@@ -2,7 +2,6 @@
 //! Invariant: no given hash is trusted. Each is computed again from the texts, as docs/AUDIT.md describes.
 
 use chat::audit_hash;
-use proto::model::audit::hex;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
@@ -107,7 +106,7 @@ impl EntryView {
             &self.target,
             &self.body_sha256,
         ];
-        hex(&audit_hash(before, texts))
+        hex::encode(audit_hash(before, texts))
     }
 }
 

@@ -109,10 +109,7 @@ fn verify_hmac(
     if !is_value(user) {
         return Err(IdentityError::Unsigned("user must be 1 to 256 bytes long, with no control characters"));
     }
-    let digit = |at: usize| hash.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
-    let is_hash = hash.len() == HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let signature: Option<Vec<u8>> = (0..HASH_CHARS).step_by(2).map(digit).collect();
-    let signature = signature.filter(|_| is_hash);
+    let signature = hex::decode(hash).ok().filter(|_| hash.len() == HASH_CHARS);
     let signature =
         signature.ok_or(IdentityError::Unsigned("hash must be an HMAC-SHA256 written as 64 hexadecimal digits"))?;
     let signed_by = keys.iter().find(|(_, secret)| is_signed(secret, user.as_bytes(), &signature));
@@ -293,7 +290,7 @@ mod tests {
         let secret = SecretBytes(vec![2; 32]);
         let as_shown = token(shown(&secret).as_bytes(), &json!({"alg": "HS256"}), &claims(|_| {}));
         assert_eq!(check(as_shown).unwrap().signed_by, secret);
-        let hash: String = sign(shown(&secret).as_bytes(), "u17").iter().map(|byte| format!("{byte:02x}")).collect();
+        let hash = hex::encode(sign(shown(&secret).as_bytes(), "u17"));
         let given = Given::Hmac { user: "u17".into(), hash };
         assert_eq!(verify(&keys(), "shop", &given, NOW_MS).unwrap().signed_by, secret);
     }
@@ -382,7 +379,7 @@ mod tests {
 
     #[test]
     fn the_hmac_of_a_name_proves_it_and_nothing_else_does() {
-        let hash: String = sign(&[2; 32], "u17").iter().map(|byte| format!("{byte:02x}")).collect();
+        let hash = hex::encode(sign(&[2; 32], "u17"));
         let given = |user: &str, hash: &str| Given::Hmac { user: user.to_owned(), hash: hash.to_owned() };
         let check = |given: Given| verify(&keys(), "shop", &given, NOW_MS);
         let first = check(given("u17", &hash)).unwrap();

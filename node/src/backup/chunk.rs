@@ -47,7 +47,7 @@ impl Chunk {
     }
 
     pub fn name(&self) -> String {
-        hex(&Sha256::digest(&self.bytes))
+        hex::encode(Sha256::digest(&self.bytes))
     }
 
     /// The chunk in the compressed form in which it is stored.
@@ -124,19 +124,16 @@ pub fn is_name(name: &str) -> bool {
     name.len() == 64 && name.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
+/// Only `attachments/address.rs` uses this. Elsewhere, call `hex::encode`.
 pub fn hex(bytes: &[u8]) -> String {
-    use std::fmt::Write;
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        write!(out, "{byte:02x}").expect("a String takes every text");
-        out
-    })
+    hex::encode(bytes)
 }
 
 /// The hash of a group's rows: SHA-256 over the names of its chunks, in order.
 pub fn hash_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let mut hash = Sha256::new();
     names.for_each(|name| hash.update(name.as_bytes()));
-    hex(&hash.finalize())
+    hex::encode(hash.finalize())
 }
 
 impl From<String> for BackupError {

@@ -1,6 +1,6 @@
 //! The manifest of a backup, with its checksum. Invariant: a manifest that was changed is not accepted.
 
-use super::chunk::{hash_of, hex, is_name};
+use super::chunk::{hash_of, is_name};
 use super::{BackupError, Place};
 use proto::ids::{ClusterId, NodeId, ShardId};
 use serde::{Deserialize, Serialize};
@@ -77,7 +77,7 @@ pub fn new_id(now_ms: u64) -> Result<String, BackupError> {
         .map_err(|error| BackupError::Invalid(format!("cannot generate random numbers: {error}")))?;
     let now = i64::try_from(now_ms).ok().and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());
     let now = now.ok_or_else(|| BackupError::Invalid("the clock is wrong".into()))?;
-    Ok(format!("{}-{}", now.strftime("%Y%m%dT%H%M%SZ"), hex(&random)))
+    Ok(format!("{}-{}", now.strftime("%Y%m%dT%H%M%SZ"), hex::encode(random)))
 }
 
 fn path(id: &str) -> String {
@@ -85,7 +85,7 @@ fn path(id: &str) -> String {
 }
 
 fn seal(manifest: &Manifest) -> String {
-    hex(&Sha256::digest(serde_json::to_vec(manifest).expect("plain fields become JSON")))
+    hex::encode(Sha256::digest(serde_json::to_vec(manifest).expect("plain fields become JSON")))
 }
 
 impl Manifest {

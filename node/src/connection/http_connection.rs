@@ -3,7 +3,6 @@
 //! Invariant: while a connection lives, every frame reaches the client once and in order, however often a request is repeated.
 
 use super::socket::Socket;
-use crate::backup::chunk::hex;
 use crate::connection::requests;
 use cluster::node::ClusterNode;
 use parking_lot::Mutex;
@@ -76,7 +75,7 @@ pub struct HttpConnections(Mutex<HashMap<String, Arc<HttpConnection>>>);
 pub fn new_name(node: &ClusterNode) -> Result<String, getrandom::Error> {
     let mut bytes = [0; 16];
     getrandom::fill(&mut bytes)?;
-    Ok(format!("{}-{}", node.me, hex(&bytes)))
+    Ok(format!("{}-{}", node.me, hex::encode(bytes)))
 }
 
 /// The node that holds the connection of this name.

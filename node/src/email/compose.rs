@@ -3,7 +3,6 @@
 
 use super::texts::{self, Texts, language_of};
 use crate::api::transcript::{Line, Transcript, escaped, lines};
-use crate::backup::chunk::hex;
 use crate::site::site_clock::SiteClock;
 use channels::email::reply_address::{self, day_of};
 use channels::email::{SentText, address, one_line};
@@ -175,7 +174,7 @@ fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Messa
 
 /// The path of the link with which a visitor unsubscribes.
 fn unsubscribe_path(key: &EmailKey, session: SessionId) -> String {
-    format!("/v1/unsubscribe/{session}?key={}", hex(&key.unsubscribe_key()))
+    format!("/v1/unsubscribe/{session}?key={}", hex::encode(key.unsubscribe_key()))
 }
 
 /// The text that a confirmation link signs. Legacy links have no last day.
@@ -276,7 +275,7 @@ pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Opt
     let address = missed.to.email.to_string();
     let key = facts.key.as_ref()?;
     let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(facts.now_ms).saturating_add(CONFIRM_DAYS));
-    let proof = hex(&key.sign(&confirmation(&address, last_day)));
+    let proof = hex::encode(key.sign(&confirmation(&address, last_day)));
     let until = last_day.map(|day| format!("&until={day}")).unwrap_or_default();
     let base = site.rules.base_url.trim_end_matches('/');
     let at = url::form_urlencoded::byte_serialize(address.as_bytes()).collect::<String>();

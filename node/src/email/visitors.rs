@@ -298,11 +298,8 @@ struct LinkQuery {
 
 impl LinkQuery {
     fn secret(&self) -> Option<SecretBytes> {
-        let digit = |at: usize| self.key.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok());
-        let bytes =
-            [EMAIL_SECRET_BYTES, EMAIL_SIGNATURE_BYTES].into_iter().find(|bytes| self.key.len() == 2 * bytes)?;
-        let is_hex = self.key.bytes().all(|byte| byte.is_ascii_hexdigit());
-        is_hex.then(|| (0..bytes).filter_map(|at| digit(2 * at)).collect()).map(SecretBytes)
+        let bytes = hex::decode(&self.key).ok()?;
+        [EMAIL_SECRET_BYTES, EMAIL_SIGNATURE_BYTES].contains(&bytes.len()).then_some(SecretBytes(bytes))
     }
 }
 

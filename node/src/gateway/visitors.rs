@@ -3,7 +3,6 @@
 use super::{read_body, refuse, refuse_with, refuse_with_challenge};
 use crate::app::App;
 use crate::auth::visitor_identity::{self, Given, VerifiedIdentity};
-use crate::backup::chunk::hex;
 use crate::calls::sessions::of;
 use crate::calls::shards::call_shard;
 use crate::connection::error_of;
@@ -167,7 +166,7 @@ async fn verified_visitor(
             continue;
         }
         let (device, n, from) = ("identity".into(), 0, Party::System);
-        let cid = format!("{}{name}", hex(&proof[..16])).into();
+        let cid = format!("{}{name}", hex::encode(&proof[..16])).into();
         let act = Act::Attribute { whose: Whose::Visitor, name: name.to_owned(), value };
         call_shard(
             app,

@@ -4,7 +4,6 @@
 use super::buckets::Rate;
 use super::{Key, Limit, Limited};
 use crate::app::App;
-use crate::backup::chunk::hex;
 use actix_web::web;
 use altcha::{Challenge, CreateChallengeOptions, Payload, VerifySolutionOptions};
 use proto::ids::SiteId;
@@ -45,7 +44,11 @@ pub async fn admit_visitor(
 /// The key that signs challenges. Every node derives it from secrets that only the meta group holds.
 fn secret(app: &App) -> Option<String> {
     let row = app.cluster.with_meta(|state| state.cluster.clone())??;
-    Some(hex(&crate::util::secrets::hash_token(&format!("challenge {} {}", hex(&row.admin_token), row.admin_password))))
+    Some(hex::encode(crate::util::secrets::hash_token(&format!(
+        "challenge {} {}",
+        hex::encode(row.admin_token),
+        row.admin_password
+    ))))
 }
 
 fn create(data: BTreeMap<String, Value>, secret: String) -> Option<Challenge> {

@@ -2,7 +2,6 @@
 //! Invariant: it ends with its first use, after a day, and for good as soon as the cluster has an owner.
 
 use crate::app::App;
-use crate::backup::chunk::hex;
 use crate::util::secrets::{self, AuthError, Secret};
 use actix_web::web::{self, Data};
 use cluster::meta::MetaState;
@@ -39,7 +38,7 @@ impl SetupLink {
 
     /// The command that makes the link valid. It replaces an earlier link.
     pub fn command(&self) -> MetaCommand {
-        let value = format!("{} {}", hex(&self.token.hash()), self.until_ms);
+        let value = format!("{} {}", hex::encode(self.token.hash()), self.until_ms);
         MetaCommand::SetSetting { name: SETTING.to_owned(), value: Some(value) }
     }
 
@@ -65,7 +64,7 @@ pub fn revoke() -> MetaCommand {
 pub fn is_valid(state: &MetaState, now_ms: u64, link: &TokenHash) -> bool {
     let Some((known, until_ms)) = state.setting(SETTING).and_then(|value| value.split_once(' ')) else { return false };
     let is_timely = until_ms.parse().is_ok_and(|until_ms: u64| now_ms < until_ms);
-    is_timely && known == hex(link) && !has_owner(state)
+    is_timely && known == hex::encode(link) && !has_owner(state)
 }
 
 /// Whether a site of the cluster has an owner, or had one who was removed.

@@ -3,7 +3,6 @@
 
 use crate::ids::SiteId;
 use bincode::{Decode, Encode};
-use std::fmt::Write;
 
 /// SHA-256.
 pub type AuditHash = [u8; 32];
@@ -111,14 +110,6 @@ pub fn chain_name(site: SiteId) -> String {
     if site == OPERATORS { "operators".to_owned() } else { site.to_string() }
 }
 
-/// The bytes as hexadecimal digits in lower case.
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::with_capacity(2 * bytes.len()), |mut out, byte| {
-        write!(out, "{byte:02x}").expect("a String takes every text");
-        out
-    })
-}
-
 /// The bytes that are hashed: each text as its length in bytes, a colon, the text and a comma.
 pub fn netstrings<'a>(texts: impl IntoIterator<Item = &'a str>) -> Vec<u8> {
     let mut out = Vec::with_capacity(512);
@@ -150,7 +141,7 @@ impl AuditEntry {
             act.method.clone(),
             act.route.clone(),
             act.target.clone(),
-            act.body.map_or_else(String::new, |hash| hex(&hash)),
+            act.body.map_or_else(String::new, hex::encode),
         ]
     }
 }

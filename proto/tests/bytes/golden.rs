@@ -1,6 +1,5 @@
 //! Compares bytes with the files of `proto/golden/bytes`, one per tag. Never changes a line that is there.
 
-use std::fmt::Write;
 use std::path::PathBuf;
 
 /// Set to `new`, it makes the tests write the lines that no file has yet.
@@ -10,19 +9,12 @@ pub fn folder() -> PathBuf {
     PathBuf::from("../proto/golden/bytes")
 }
 
-pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().fold(String::new(), |mut out, byte| {
-        write!(out, "{byte:02x}").expect("a String takes every text");
-        out
-    })
-}
-
 /// Fails when a line of the file is not what this build writes, or when one is missing.
 pub fn check(file: &str, samples: &[(&'static str, Vec<u8>)]) {
     let path = folder().join(file);
     let stored = std::fs::read_to_string(&path).unwrap_or_default();
     let stored: Vec<&str> = stored.lines().collect();
-    let found: Vec<String> = samples.iter().map(|(name, bytes)| format!("{name}: {}", hex(bytes))).collect();
+    let found: Vec<String> = samples.iter().map(|(name, bytes)| format!("{name}: {}", hex::encode(bytes))).collect();
     for (number, line) in stored.iter().enumerate() {
         assert_eq!(
             Some(*line),

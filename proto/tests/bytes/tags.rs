@@ -79,7 +79,7 @@ fn every_tag_has_its_golden_bytes() {
     let chat = std::fs::read_to_string(root().join(CHAT_ROWS)).unwrap();
     let chat: Vec<(&str, &str)> = chat.lines().filter_map(|line| line.split_once(": ")).collect();
     for (tag, name) in tags() {
-        let start = golden::hex(&[tag]);
+        let start = hex::encode([tag]);
         let Some(file) = files.get(&tag) else {
             let row = chat.iter().find(|(row, bytes)| !row.ends_with(" key") && bytes.starts_with(&start));
             assert!(row.is_some(), "{name} has tag {tag} and no golden bytes: add samples to the tests of its crate");

@@ -138,11 +138,7 @@ async fn a_visitor_who_proves_who_they_are_has_one_session_everywhere_and_others
     ensure!(first["session"] == second["session"] && first["token"] != second["token"], "{first} {second}");
     let other = json_of(&identify(&desk, json!({ "token": token(&keys[1], "u18", "j3") })).await?)?;
     ensure!(other["session"] != first["session"]);
-    let tag: String = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &keys[0]), b"u17")
-        .as_ref()
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
+    let tag = hex::encode(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &keys[0]), b"u17"));
     let hashed = json_of(&identify(&desk, json!({ "hmac": { "user": "u17", "hash": tag } })).await?)?;
     ensure!(hashed["session"] == first["session"], "{hashed}");
     for forged in [
