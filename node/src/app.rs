@@ -4,6 +4,7 @@ use crate::archive::Archive;
 use crate::email::Mailer;
 use crate::gateway::LoginLimit;
 use crate::http::body_budget::BodyBudget;
+use crate::http::stream_limits::StreamLimits;
 use crate::push::Hub;
 use crate::util::geo::Geo;
 use cluster::node::ClusterNode;
@@ -36,6 +37,7 @@ pub struct App {
     pub(crate) outbound: crate::extensions::Outbound,
     pub audit: crate::audit::Audit,
     pub(crate) bodies: BodyBudget,
+    pub(crate) streams: StreamLimits,
     pub uploads: crate::attachments::Uploads,
     pub geo: Arc<Geo>,
     /// `None` when this node sends no email.

@@ -45,20 +45,11 @@ pub struct Shared {
     allow_drills: bool,
     profiling: tokio::sync::Mutex<()>,
     drills: drills::Drills,
-    pub(crate) watchers: std::sync::Arc<tokio::sync::Semaphore>,
-    /// Counts the event streams that sites have open.
-    pub(crate) site_streams: std::sync::Arc<crate::api::stream_places::StreamLimiter>,
 }
 
 impl Shared {
     pub fn new(allow_drills: bool) -> Shared {
-        Shared {
-            allow_drills,
-            profiling: tokio::sync::Mutex::default(),
-            drills: drills::Drills::default(),
-            watchers: std::sync::Arc::new(tokio::sync::Semaphore::new(settings::WATCHERS_MAX)),
-            site_streams: std::sync::Arc::default(),
-        }
+        Shared { allow_drills, profiling: tokio::sync::Mutex::default(), drills: drills::Drills::default() }
     }
 }
 

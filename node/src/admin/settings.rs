@@ -18,8 +18,6 @@ pub const DRAIN_OVER: &str = "drain_over_s";
 pub const DRAIN_RETRY: &str = "drain_retry_ms";
 pub const JOIN_TOKEN_LIFE: &str = "join_token_life_s";
 const LOG_FILTER: &str = "log_filter";
-/// Most streams at the same time that report changes.
-pub const WATCHERS_MAX: usize = 32;
 /// How often a stream without changes sends a sign of life, so that a dead reader is noticed.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
 
@@ -231,7 +229,7 @@ pub async fn unset(app: Data<App>, name: Path<String>) -> Result<HttpResponse, P
 /// Sends all settings at once, and again after each change, as server-sent events.
 pub async fn watch(app: Data<App>, request: HttpRequest) -> Result<HttpResponse, Problem> {
     let permit = request.extensions().get::<Permit>().copied().ok_or_else(crate::calls::meta::unexpected)?;
-    let place = app.admin.watchers.clone().try_acquire_owned();
+    let place = app.streams.operators.clone().try_acquire_owned();
     let place = place.map_err(|_| {
         Problem::unavailable("too many clients are watching the settings: close a stream, or try again later")
     })?;

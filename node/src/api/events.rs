@@ -1,7 +1,6 @@
 //! Lets other systems read the events of a site: page by page, with a wait for new ones, or as server-sent events.
 //! Invariant: a reader that continues from a cursor gets every later event once, and those of a session in order, even when leaders change.
 
-use super::stream_places::StreamPermit;
 use crate::api::Caller;
 use crate::app::App;
 use crate::auth::credentials::Permit;
@@ -9,6 +8,7 @@ use crate::calls::shards::call_shard;
 use crate::connection::client_event;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
+use crate::http::stream_limits::StreamPermit;
 use crate::http::tenant::Tenant;
 use actix_web::http::StatusCode;
 use actix_web::web::{Bytes, Data, Json, Query};
@@ -241,8 +241,8 @@ fn stream(
 ) -> Result<HttpResponse, Problem> {
     // The streams of sites and those of operators have separate limits.
     let place = match is_of_site {
-        true => app.admin.site_streams.take(site).map(StreamSlot::OfSite),
-        false => app.admin.watchers.clone().try_acquire_owned().ok().map(StreamSlot::OfOperators),
+        true => app.streams.sites.take(site).map(StreamSlot::OfSite),
+        false => app.streams.operators.clone().try_acquire_owned().ok().map(StreamSlot::OfOperators),
     };
     let place =
         place.ok_or_else(|| Problem::unavailable("too many streams are open: close one, or try again later"))?;

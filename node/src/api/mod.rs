@@ -51,7 +51,6 @@ pub(crate) mod desk;
 pub(crate) mod events;
 mod hours;
 pub(crate) mod rules;
-pub(crate) mod stream_places;
 pub(crate) mod webhooks;
 
 #[cfg(test)]

@@ -13,5 +13,6 @@ pub(crate) mod problem;
 pub(crate) mod query;
 pub(crate) mod registry;
 pub mod route;
+pub(crate) mod stream_limits;
 pub(crate) mod tenant;
 mod upgraded;

@@ -100,7 +100,6 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let archive = aging.archive.clone();
     let outside = ExternalServices { allowed: allowed.clone(), mailer: mailer.clone(), aging };
     let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, outside)?;
-    hub.attach(&cluster);
     let app = Data::new(App {
         cluster,
         hub,
@@ -118,6 +117,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         outbound: crate::extensions::Outbound::new(allowed),
         audit: Default::default(),
         bodies: BodyBudget::default(),
+        streams: Default::default(),
         uploads: Default::default(),
         geo: Arc::new(geo),
         mailer,
@@ -183,7 +183,7 @@ fn start_cluster(
     };
     peers.set_nonblocking(true)?;
     let indexes = Indexes::new(Some(config.data_dir.clone()));
-    let make_hooks = tasks::start_with_hooks(hub, config.allow_drills, outside, indexes);
+    let make_hooks = tasks::start_with_hooks(hub.clone(), config.allow_drills, outside, indexes);
     let started = handle.block_on(async move {
         let listener = tokio::net::TcpListener::from_std(peers)?;
         let password = move || secrets::hash_password(founding.expose()).map_err(|error| error.to_string());
@@ -194,6 +194,7 @@ fn start_cluster(
         handle.block_on(rate_limits::set_first_mode(&node, config.rate_limits));
     }
     founding::announce(&node, &config.data_dir, &addresses, &password, handle)?;
+    hub.attach(&node);
     Ok(node)
 }
 

@@ -4,9 +4,24 @@ use parking_lot::Mutex;
 use proto::ids::SiteId;
 use std::collections::HashMap;
 use std::sync::Arc;
+use tokio::sync::Semaphore;
 
-/// Most streams of a node.
+/// Most streams that operators can have open on a node, for events and settings together.
+const OPERATOR_STREAMS_MAX: usize = 32;
+/// Most streams that sites can have open on a node.
 const STREAMS_MAX: usize = 2_000;
+
+/// The separate limits for the streams of sites and of operators.
+pub struct StreamLimits {
+    pub sites: Arc<StreamLimiter>,
+    pub operators: Arc<Semaphore>,
+}
+
+impl Default for StreamLimits {
+    fn default() -> StreamLimits {
+        StreamLimits { sites: Arc::default(), operators: Arc::new(Semaphore::new(OPERATOR_STREAMS_MAX)) }
+    }
+}
 
 /// How many streams each site has open.
 #[derive(Debug, Default)]
