@@ -84,7 +84,11 @@ enum Other {
     /// Measure this build and another one in turns, and fail if this one is slower.
     Guard(guard::GuardArgs),
     /// Sends hostile input to one site, and measures the latency at another.
-    Flood,
+    Flood {
+        /// Send only the inputs whose name contains this text.
+        #[arg(default_value = "")]
+        only: String,
+    },
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -171,7 +175,7 @@ fn main() -> anyhow::Result<()> {
     let args = Args::parse();
     // A socket is an open file. The nodes inherit the limit.
     rlimit::increase_nofile_limit(u64::MAX)?;
-    if !matches!(args.other, Some(Other::Flood)) {
+    if !matches!(args.other, Some(Other::Flood { .. })) {
         eprintln!("Rate limits are off on the nodes that this benchmark starts.");
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
@@ -196,7 +200,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         }
         Some(Other::Compare(args)) => compare::run(&args).await,
         Some(Other::Guard(args)) => guard::run(&args).await,
-        Some(Other::Flood) => flood::run().await,
+        Some(Other::Flood { only }) => flood::run(&only).await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,

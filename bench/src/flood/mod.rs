@@ -22,10 +22,10 @@ const PAUSE: Duration = Duration::from_millis(2);
 const ANSWER_WITHIN: Duration = Duration::from_secs(10);
 const ROUNDS: usize = 3;
 
-/// Sends all inputs to one node, each beside a quiet period, and prints the round with the median ratio.
+/// Sends the inputs whose name contains `only` to one node, each beside a quiet period, and prints the round with the median ratio.
 /// # Errors
 /// The node ends, or does not acknowledge a message of the other site.
-pub async fn run() -> anyhow::Result<()> {
+pub async fn run(only: &str) -> anyhow::Result<()> {
     let limit = MemoryLimit::create(1 << 30)?;
     let args = ["--rate-limits", "enforce", "--trusted-proxy", "127.0.0.1"];
     let mut cluster = Cluster::start_one_behind(&["/bin/sh", "-c", &limit.script()], &args).await?;
@@ -33,7 +33,7 @@ pub async fn run() -> anyhow::Result<()> {
     cluster.command(&["admin", "sites", "add", "--name", "other"], "").await?;
     println!("| input | answers | p99 quiet, ms | p99 meanwhile, ms | ratio | range | peak MiB |");
     let mut number = 0;
-    for (name, input) in INPUTS {
+    for (name, input) in INPUTS.into_iter().filter(|(name, _)| name.contains(only)) {
         let mut rounds = Vec::new();
         for _ in 0..ROUNDS {
             // Each round has its own agent, visitor and address, so that it starts with unused rate limits.

@@ -43,13 +43,13 @@ pub fn for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> St
 }
 
 fn signed_until(secret: UrlSecret, path: &str, until_s: u64) -> String {
-    let sign = crate::backup::chunk::hex(&sign(secret, path, until_s));
+    let sign = hex::encode(sign(secret, path, until_s));
     format!("{path}?until={until_s}&sign={sign}")
 }
 
 /// Whether the signature belongs to this path and has not expired.
 pub fn is_valid(secret: UrlSecret, path: &str, (until_s, text): (u64, &str), now_ms: u64) -> bool {
-    let expected = crate::backup::chunk::hex(&sign(secret, path, until_s));
+    let expected = hex::encode(sign(secret, path, until_s));
     // The comparison takes the same time wherever the texts differ.
     let differing = expected.bytes().zip(text.bytes()).fold(0, |differing, (a, b)| differing | (a ^ b));
     let is_same = std::hint::black_box(differing) == 0 && expected.len() == text.len();

@@ -109,7 +109,7 @@ impl Uploads {
         let mut room = UploadPermit { uploads: self, sender, counted: Vec::new(), held: None };
         for (whose, most) in whose.into_iter().flatten() {
             if room.count(whose).0 > most {
-                return Err(busy("you have as many uploads under way as you can, try again when one is done"));
+                return Err(busy("too many concurrent uploads: try again when one has finished"));
             }
         }
         room.reserve_bytes(BYTES_MIN)?;

@@ -124,11 +124,6 @@ pub fn is_name(name: &str) -> bool {
     name.len() == 64 && name.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'))
 }
 
-/// Only `attachments/address.rs` uses this. Elsewhere, call `hex::encode`.
-pub fn hex(bytes: &[u8]) -> String {
-    hex::encode(bytes)
-}
-
 /// The hash of a group's rows: SHA-256 over the names of its chunks, in order.
 pub fn hash_of<'a>(names: impl Iterator<Item = &'a str>) -> String {
     let mut hash = Sha256::new();
