@@ -39,6 +39,9 @@ const BODY_WITHIN: Duration = Duration::from_secs(60);
 const STORE_WITHIN: Duration = Duration::from_secs(20);
 /// Time between two attempts.
 pub(super) const PAUSE: Duration = Duration::from_millis(200);
+/// After each chunk, an upload pauses this many times as long as the chunk took, up to a maximum. Messages share the log and the disk with it.
+const CHUNK_PAUSE_FACTOR: u32 = 3;
+const CHUNK_PAUSE_MAX: Duration = Duration::from_millis(10);
 
 /// Parameters of an upload. The body is the file itself, or a form with the file.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -338,7 +341,9 @@ impl Upload<'_> {
         for (number, piece) in (0..).zip(bytes.chunks(CHUNK_BYTES_MAX)) {
             let (session, attachment, by) = (self.session, self.id, self.by);
             let bytes = SecretBytes(piece.to_vec());
+            let started = Instant::now();
             self.propose(Command::AttachmentChunk { session, attachment, by, variant, number, bytes }).await?;
+            tokio::time::sleep((started.elapsed() * CHUNK_PAUSE_FACTOR).min(CHUNK_PAUSE_MAX)).await;
         }
         Ok(())
     }

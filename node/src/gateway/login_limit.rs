@@ -2,6 +2,7 @@
 //! Invariant: an attempt counts before its password is checked, so attempts at the same time cannot pass the limit. Nobody can lock out an agent at an
 //! address where that agent has logged in before.
 
+use crate::startup::config::half_the_cores;
 use crate::util::client_address::network_of;
 use crate::util::secrets;
 use parking_lot::Mutex;
@@ -9,7 +10,7 @@ use proto::ids::{AgentId, SiteId};
 use proto::log::command::TokenHash;
 use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, LazyLock, Weak};
 use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -81,7 +82,7 @@ impl Default for LoginLimit {
         LoginLimit {
             failed: Mutex::default(),
             known: Mutex::default(),
-            checks: Arc::new(Semaphore::new(CHECKS_MAX)),
+            checks: Arc::new(Semaphore::new(checks_max())),
             queues: Mutex::default(),
         }
     }
@@ -217,7 +218,7 @@ impl LoginLimit {
         if entry.strong_count() >= QUEUED_MAX || total >= QUEUED_TOTAL_MAX {
             return None;
         }
-        let joined = entry.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(CHECKS_MAX)));
+        let joined = entry.upgrade().unwrap_or_else(|| Arc::new(Semaphore::new(checks_max())));
         *entry = Arc::downgrade(&joined);
         Some(joined)
     }
@@ -235,6 +236,12 @@ impl Attempt {
         let address = self.address.map(|key| (key, FAILURES_PER_ADDRESS_MAX));
         std::iter::once((self.here, FAILURES_MAX)).chain(everywhere).chain(address)
     }
+}
+
+/// Password checks use at most half of the cores, so that messages find a free one.
+fn checks_max() -> usize {
+    static MAX: LazyLock<usize> = LazyLock::new(|| half_the_cores().min(CHECKS_MAX));
+    *MAX
 }
 
 #[cfg(test)]
@@ -328,14 +335,14 @@ mod tests {
         let limit = &LoginLimit::default();
         let logins = (0..50).map(|number| async move { limit.turn(Queue::Operators).await?.run(move || number).await });
         let checked: Vec<u32> = join_all(logins).await.into_iter().flatten().collect();
-        assert_eq!((checked.len(), limit.checks.available_permits()), (50, CHECKS_MAX));
+        assert_eq!((checked.len(), limit.checks.available_permits()), (50, checks_max()));
     }
 
     #[tokio::test]
     async fn a_full_queue_refuses_at_once_and_does_not_delay_others() {
         let (limit, flooded) = (LoginLimit::default(), Queue::Site(SiteId(1)));
-        let mut running = join_all((0..CHECKS_MAX).map(|_| limit.turn(flooded))).await;
-        let mut waiting: Vec<_> = (CHECKS_MAX..QUEUED_MAX).map(|_| Box::pin(limit.turn(flooded))).collect();
+        let mut running = join_all((0..checks_max()).map(|_| limit.turn(flooded))).await;
+        let mut waiting: Vec<_> = (checks_max()..QUEUED_MAX).map(|_| Box::pin(limit.turn(flooded))).collect();
         for turn in &mut waiting {
             assert!(futures_util::poll!(turn).is_pending());
         }
