@@ -188,7 +188,7 @@ fn file_label(name: &str) -> String {
 
 /// Everything that an email about these events can contain, in any language, so that it can be recognised in a reply.
 pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, events: &[Event]) -> SentText {
-    let (name, mut paragraphs, mut subjects) = (site.sender(), Vec::new(), Vec::new());
+    let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
     for texts in [EmailLanguage::English, EmailLanguage::Chinese].map(texts::of) {
         subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
         paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));

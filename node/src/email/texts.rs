@@ -31,15 +31,22 @@ pub struct Texts {
     pub taken_back: &'static str,
 }
 
+/// Sentences in the emails of earlier releases. Replies can still quote them.
+pub const EARLIER: [&str; 3] = [
+    "You were away when this was written:",
+    "To answer, reply to this e-mail.",
+    "No more e-mails about missed messages:",
+];
+
 const ENGLISH: Texts = Texts {
     lang: "en",
     missed: "New messages from",
-    missed_about: "You were away when this was written:",
-    answer: "To answer, reply to this e-mail.",
+    missed_about: "You received new messages while you were away:",
+    answer: "Reply to this email to continue the conversation.",
     confirm_about: "You have new messages. Someone asked us to send them to this email address. If that was you, please confirm below. Otherwise, you can ignore this email.",
     confirm: "Send messages to this address",
     confirmed: "Thank you. We will send any messages you miss to this address.",
-    unsubscribe: "No more e-mails about missed messages:",
+    unsubscribe: "Unsubscribe from emails about missed messages:",
     unsubscribed: "You have been unsubscribed from emails about missed messages.",
     unsubscribe_ask: "Unsubscribe from emails about missed messages",
     form: "Message from",

@@ -1,4 +1,4 @@
-//! Decodes the text of an e-mail, also when its charset is missing or wrong.
+//! Decodes the text of an email, also when its charset is missing or wrong.
 
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use mail_parser::decoders::charsets::map::charset_decoder;

@@ -7,7 +7,7 @@ const LINE_CHARS_MAX: usize = 120;
 /// Longest address. Source: RFC 5321, section 4.5.3.1.3, less the brackets.
 const ADDRESS_BYTES_MAX: usize = 254;
 
-/// Parses an e-mail address. Only ASCII is accepted, because other addresses need a server that supports them.
+/// Parses an email address. Only ASCII is accepted, because other addresses need a server that supports them.
 pub fn address(text: &str) -> Option<Address> {
     let text = text.trim();
     let is_plain = text.len() <= ADDRESS_BYTES_MAX && text.bytes().all(|byte| byte.is_ascii_graphic());

@@ -1,4 +1,4 @@
-//! Converts the HTML of an e-mail to plain text. Quoted lines begin with `>`, table cells are separated, and links keep their URL.
+//! Converts the HTML of an email to plain text. Quoted lines begin with `>`, table cells are separated, and links keep their URL.
 //! Invariant: time and memory are linear in the input, because no tree is built.
 
 use html5gum::{DefaultEmitter, Token, Tokenizer};

@@ -1,43 +1,43 @@
 //! Splits MIME bodies into their parts, within fixed limits. `mail_parser` only gets headers and single parts, because it follows any nesting.
-//! Invariant: time and memory are linear in the input. An attached e-mail is one part and is never parsed. Source: RFC 2045, RFC 2046.
+//! Invariant: time and memory are linear in the input. An attached email is one part and is never parsed. Source: RFC 2045, RFC 2046.
 
 use mail_parser::parsers::MessageStream;
 use mail_parser::{Message, MessageParser, MimeHeaders};
 use std::borrow::Cow;
 
-/// Size of the header of an e-mail, in bytes. Mail servers accept about 100 KiB.
+/// Size of the header of an email, in bytes. Mail servers accept about 100 KiB.
 const HEADER_BYTES_MAX: usize = 128 << 10;
 /// Size of the header of a part, in bytes.
 const PART_HEADER_BYTES_MAX: usize = 8 << 10;
-/// Parts of an e-mail, or fields of a form.
+/// Parts of an email, or fields of a form.
 pub const PARTS_MAX: usize = 256;
 /// Levels of multipart nesting. Mail clients use up to five.
 const DEPTH_MAX: usize = 16;
 /// Length of a boundary, in bytes. The standard allows 70.
 const BOUNDARY_BYTES_MAX: usize = 256;
 
-/// The limit that an e-mail or a form exceeds.
+/// The limit that an email or a form exceeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum LimitExceeded {
     #[error("a header must not exceed {0} bytes")]
     Header(usize),
-    #[error("an e-mail or form must not have more than {PARTS_MAX} parts")]
+    #[error("an email or form must not have more than {PARTS_MAX} parts")]
     Parts,
-    #[error("the parts of an e-mail must not be nested more than {DEPTH_MAX} levels deep")]
+    #[error("the parts of an email must not be nested more than {DEPTH_MAX} levels deep")]
     Depth,
 }
 
-/// An e-mail or one of its parts.
+/// An email or one of its parts.
 pub struct Part<'a> {
     pub headers: Message<'a>,
     /// The body in its transfer encoding.
     pub body: &'a [u8],
-    /// True if the e-mail has this part both as plain text and as HTML.
+    /// True if the email has this part both as plain text and as HTML.
     pub is_alternative: bool,
 }
 
 impl<'a> Part<'a> {
-    /// Parses the header of an e-mail, without looking at its body.
+    /// Parses the header of an email, without looking at its body.
     pub fn of_email(raw: &'a [u8]) -> Result<Part<'a>, LimitExceeded> {
         Part::parse(raw, HEADER_BYTES_MAX)
     }
@@ -107,7 +107,7 @@ impl<'a> Part<'a> {
         Cow::Borrowed(self.body)
     }
 
-    /// The texts and files of an e-mail, in order.
+    /// The texts and files of an email, in order.
     pub fn leaves(self) -> Result<Vec<Part<'a>>, LimitExceeded> {
         let (mut leaves, mut parts_left) = (Vec::new(), PARTS_MAX);
         self.collect(0, &mut parts_left, &mut leaves)?;

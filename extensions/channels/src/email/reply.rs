@@ -1,5 +1,5 @@
-//! Reads a visitor's reply by e-mail in two steps: the header first, and the body only once the reply address is verified.
-//! Invariant: an automatic e-mail is never a reply. Otherwise two auto-responders could write to each other forever.
+//! Reads a visitor's reply by email in two steps: the header first, and the body only once the reply address is verified.
+//! Invariant: an automatic email is never a reply. Otherwise two auto-responders could write to each other forever.
 
 use super::mime::{self, LimitExceeded, Part};
 use super::reply_address::Signed;
@@ -12,7 +12,7 @@ use sha2::{Digest, Sha256};
 
 /// Headers that name a recipient. Not every server puts the reply address into the first.
 const RECIPIENTS: [&str; 6] = ["To", "Cc", "Delivered-To", "X-Original-To", "Envelope-To", "X-Forwarded-To"];
-/// Headers that mark an automatic e-mail, unless their value is `no` or `false`. Source: RFC 3834, and the products that predate it.
+/// Headers that mark an automatic email, unless their value is `no` or `false`. Source: RFC 3834, and the products that predate it.
 const AUTOMATIC: [&str; 10] = [
     "Auto-Submitted",
     "X-Autoreply",
@@ -25,7 +25,7 @@ const AUTOMATIC: [&str; 10] = [
     "X-FC-MachineGenerated",
     "X-Failed-Recipients",
 ];
-/// Headers that mark an automatic e-mail with one of these values.
+/// Headers that mark an automatic email with one of these values.
 const AUTOMATIC_VALUES: [(&str, &[&str]); 6] = [
     ("Precedence", &["bulk", "junk", "list", "auto_reply"]),
     ("X-Precedence", &["bulk", "junk", "auto_reply"]),
@@ -34,25 +34,25 @@ const AUTOMATIC_VALUES: [(&str, &[&str]); 6] = [
     ("Delivered-To", &["autoresponder"]),
     ("X-Post-MessageClass", &["9; autoresponder"]),
 ];
-/// Form fields in which SendGrid and Mailgun send the raw e-mail.
+/// Form fields in which SendGrid and Mailgun send the raw email.
 const FIELDS: [&str; 2] = ["email", "body-mime"];
 
-/// How a request body holds an e-mail.
+/// How a request body holds an email.
 #[derive(Debug)]
 pub enum Wrapping {
     None,
     Multipart {
         boundary: String,
     },
-    /// A URL-encoded form. `curl --data-binary` also declares this for a raw e-mail.
+    /// A URL-encoded form. `curl --data-binary` also declares this for a raw email.
     UrlEncoded,
 }
 
-/// The kind of an inbound e-mail.
+/// The kind of an inbound email.
 #[derive(Debug)]
 pub enum Received {
     Reply(Reply),
-    /// An automatic e-mail, with the header that marks it.
+    /// An automatic email, with the header that marks it.
     Automatic(&'static str),
 }
 
@@ -62,7 +62,7 @@ pub struct Reply {
     /// The sender's address.
     pub from: String,
     pub to: Signed,
-    /// Stays the same when the e-mail is delivered again.
+    /// Stays the same when the email is delivered again.
     pub id: String,
     pub(super) raw: Bytes,
 }
@@ -73,9 +73,9 @@ impl From<LimitExceeded> for Error {
     }
 }
 
-/// Finds the e-mail in a request body and reads its header.
+/// Finds the email in a request body and reads its header.
 /// # Errors
-/// 400: the body is not a reply to one of our e-mails. 422: it exceeds a limit.
+/// 400: the body is not a reply to one of our emails. 422: it exceeds a limit.
 pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
     let raw = unwrapped(body, wrapping)?;
     let email = Part::of_email(&raw)?;
@@ -103,14 +103,14 @@ fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Error> {
             };
             let is_file = |field: &&Part<'_>| field.headers.attachment_name().is_some();
             let field = fields.iter().find(is_named).or_else(|| fields.iter().find(is_file));
-            let missing = || Error::new(400, "the form must have the raw e-mail in `email`, `body-mime` or a file");
+            let missing = || Error::new(400, "the form must have the raw email in `email`, `body-mime` or a file");
             Ok(body.slice_ref(field.ok_or_else(missing)?.body))
         }
     }
 }
 
 fn encoded_field(body: &[u8]) -> Option<Vec<u8>> {
-    // A raw e-mail begins with the name of a header and a colon.
+    // A raw email begins with the name of a header and a colon.
     let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'%');
     if !body.iter().take_while(|byte| **byte != b'=').all(is_name) {
         return None;
@@ -141,7 +141,7 @@ fn reply_address(email: &Part<'_>) -> Option<Signed> {
     recipients.find_map(|(_, value)| value.split(is_separator).find_map(Signed::parse))
 }
 
-/// Reads any bytes as an inbound e-mail, in each wrapping, for the fuzz target.
+/// Reads any bytes as an inbound email, in each wrapping, for the fuzz target.
 /// # Panics
 /// The result exceeds a limit of messages.
 pub fn fuzz(bytes: &[u8]) {

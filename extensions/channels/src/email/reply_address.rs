@@ -57,7 +57,7 @@ pub fn day_of(ms: u64) -> u16 {
     u16::try_from(ms / DAY_MS).unwrap_or(u16::MAX)
 }
 
-/// The reply address for an e-mail that is sent to `visitor` at `now_ms`.
+/// The reply address for an email that is sent to `visitor` at `now_ms`.
 pub fn signed(base: &Address, session: SessionId, key: &EmailKey, visitor: &Address, now_ms: u64) -> Option<Address> {
     let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(now_ms).saturating_add(VALID_DAYS));
     let date = last_day.into_iter().flat_map(u16::to_be_bytes);

@@ -1,5 +1,5 @@
 //! Turns the body of a verified reply into a message: its text, its files, and a list of what was left out.
-//! Invariant: if any text other than our own e-mail is left out, the original is kept.
+//! Invariant: if any text other than our own email is left out, the original is kept.
 
 use super::headers::one_line;
 use super::html_text::text_of_html;
@@ -14,7 +14,7 @@ use sha2::{Digest, Sha256};
 
 /// Bytes of plain text or HTML that are examined.
 const READ_BYTES_MAX: usize = 512 << 10;
-/// Files of one e-mail. A session may upload 100 a day.
+/// Files of one email. A session may upload 100 a day.
 pub const FILES_MAX: usize = 64;
 /// Bytes of left-out text that are shown to the agent.
 const EXCERPT_BYTES_MAX: usize = 2_000;
@@ -36,7 +36,7 @@ pub struct Content {
     /// The rest of a text that is too long for one message.
     pub overflow: String,
     pub files: Vec<File>,
-    /// The e-mail with all its text but without its files, if `text` may be incomplete.
+    /// The email with all its text but without its files, if `text` may be incomplete.
     pub original: Option<Vec<u8>>,
     /// What was left out, as sentences for the agent.
     pub omissions: Vec<String>,
@@ -72,7 +72,7 @@ impl Reply {
             }
         }
         let (mut own, mut omissions) = read_text(&texts, false, is_from_qq, sent);
-        // Some clients make a poor plain text from their HTML, in which our e-mail cannot be recognised.
+        // Some clients make a poor plain text from their HTML, in which our email cannot be recognised.
         let is_poor = is_from_qq || own.text.is_empty() || own.text.contains(&sent.session);
         if texts.iter().any(|text| text.part.is_alternative) {
             let from_html = read_text(&texts, true, false, sent);
@@ -115,7 +115,7 @@ impl Content {
         } else if bytes.len() > ATTACHMENT_BYTES_MAX {
             self.omit_file(name, &format!("it is larger than {} MiB", ATTACHMENT_BYTES_MAX >> 20));
         } else if self.files.len() == FILES_MAX {
-            self.omit_file(name, &format!("the e-mail has more than {FILES_MAX} files"));
+            self.omit_file(name, &format!("the email has more than {FILES_MAX} files"));
         } else {
             self.files.push(File { name: name.to_owned(), bytes: bytes.into_owned() });
         }
@@ -165,7 +165,7 @@ fn read_text(texts: &[Text<'_>], prefers_html: bool, has_entities: bool, sent: &
         all.push('\n');
     }
     let reasons = [
-        (is_cut || all.lines().nth(LINES_MAX).is_some(), "Only the beginning of a very long e-mail was read."),
+        (is_cut || all.lines().nth(LINES_MAX).is_some(), "Only the beginning of a very long email was read."),
         (is_guessed, "The character encoding was missing or wrong, and was guessed."),
         (has_image, "An image embedded in the HTML was left out."),
     ];
@@ -186,7 +186,7 @@ fn redact(bytes: &mut [u8], prefix: &str, credential_bytes: usize) {
     }
 }
 
-/// Writes the e-mail again with all its texts, in their own charsets. Files are stored separately, where photos lose their GPS data.
+/// Writes the email again with all its texts, in their own charsets. Files are stored separately, where photos lose their GPS data.
 fn original(header: &str, id: &str, texts: &[Text<'_>], omissions: &mut Vec<String>) -> Vec<u8> {
     let boundary = hex::encode(&Sha256::digest(id)[..16]);
     let end = format!("\r\n--{boundary}--\r\n");

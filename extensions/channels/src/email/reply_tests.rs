@@ -200,9 +200,9 @@ fn html_keeps_cells_apart_and_links_whole() {
 #[test]
 fn qq_mail_loses_its_entities() {
     assert_eq!(content("X-Mailer: QQMail 2.x\n\na&nbsp;&gt;&nbsp;b").text, "a > b");
-    let both = "Content-Type: multipart/alternative; boundary=a\n\n--a\n\nplain\n--a\nContent-Type: text/html\n\nhtml\n--a--\n";
-    assert_eq!(content(both).text, "plain");
-    assert_eq!(content(format!("X-Mailer: QQMail 2.x\n{both}")).text, "html");
+    let both = "Content-Type: multipart/alternative; boundary=a\n\n--a\n\n*Blue*\n--a\nContent-Type: text/html\n\nBlue\n--a--\n";
+    assert_eq!(content(both).text, "*Blue*");
+    assert_eq!(content(format!("X-Mailer: QQMail 2.x\n{both}")).text, "Blue");
 }
 
 #[test]

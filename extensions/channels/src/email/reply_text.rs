@@ -1,4 +1,4 @@
-//! Separates what a visitor wrote from the e-mail that they quote. The quotation is recognised by our own address and text, in any language.
+//! Separates what a visitor wrote from the email that they quote. The quotation is recognised by our own address and text, in any language.
 //! Invariant: every other line is returned, either as the visitor's text or as left out.
 
 use std::ops::Range;
@@ -13,7 +13,7 @@ const HEADER_LINES_MAX: usize = 8;
 const HEADER_NAME_CHARS_MAX: usize = 20;
 /// Lines of a signature. A longer text below `-- ` is kept.
 const SIGNATURE_LINES_MAX: usize = 6;
-/// Paths of the links in our e-mails.
+/// Paths of the links in our emails.
 const LINK_PATHS: [&str; 2] = ["/v1/unsubscribe/", "/v1/files/"];
 /// Length of the end of a wrapped link, in bytes. A shorter line could be an answer.
 const LINK_REST_BYTES_MIN: usize = 8;
@@ -30,7 +30,7 @@ const ADVERTS: [&str; 7] = [
     "從我的iPhone傳送",
 ];
 
-/// What our e-mails to a visitor contain.
+/// What our emails to a visitor contain.
 #[derive(Debug, Default)]
 pub struct SentText {
     /// The address in `From`, in lower case.
@@ -41,11 +41,11 @@ pub struct SentText {
     pub session: String,
     /// The fixed sentences, and each message with its heading.
     pub paragraphs: Vec<String>,
-    /// The subjects that our e-mails can have.
+    /// The subjects that our emails can have.
     pub subjects: Vec<String>,
 }
 
-/// The text of a reply without our e-mail.
+/// The text of a reply without our email.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct OwnText {
     pub text: String,
@@ -56,9 +56,9 @@ pub struct OwnText {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Blank,
-    /// A line of our e-mail.
+    /// A line of our email.
     Sent,
-    /// Added by the mail client above our e-mail.
+    /// Added by the mail client above our email.
     Attribution,
     Visitor,
     LeftOut,
@@ -111,7 +111,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Marks the lines of our e-mail. An unmarked line counts only if it begins or continues one of our paragraphs, so an answer that repeats a word of
+/// Marks the lines of our email. An unmarked line counts only if it begins or continues one of our paragraphs, so an answer that repeats a word of
 /// the question is kept.
 fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     let paragraphs: Vec<String> = sent.paragraphs.iter().map(|text| normalized(text, &sent.session)).collect();
@@ -141,7 +141,7 @@ fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     }
 }
 
-/// Keeps the lines above our e-mail that only resemble it. A second forwarded receipt repeats lines of the first, which our e-mails may contain.
+/// Keeps the lines above our email that only resemble it. A second forwarded receipt repeats lines of the first, which our emails may contain.
 fn keep_above_quotation(lines: &mut [Line<'_>], sent: &SentText) {
     let has_link = || lines.iter().any(|line| is_own_link(line.text, &sent.session));
     let attribution = lines.iter().position(|line| line.kind == Kind::Attribution);
@@ -175,7 +175,7 @@ fn normalized(text: &str, session: &str) -> String {
     out
 }
 
-/// The lines that introduce our e-mail, if the line at `at` names us as its sender: a header, or a sentence like `On Monday, Shop <...> wrote:`.
+/// The lines that introduce our email, if the line at `at` names us as its sender: a header, or a sentence like `On Monday, Shop <...> wrote:`.
 fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<usize>> {
     let line = &lines[at];
     let has_address =
@@ -215,7 +215,7 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
         }
         (start, last + 1)
     };
-    // The name alone is common in the visitor's own sentences, and in other e-mails of the same shop.
+    // The name alone is common in the visitor's own sentences, and in other emails of the same shop.
     if !has_address && next(end)?.kind != Kind::Sent {
         return None;
     }
@@ -227,7 +227,7 @@ fn attribution(lines: &[Line<'_>], at: usize, sent: &SentText) -> Option<Range<u
     Some(start..end)
 }
 
-/// Marks the signature, and lines inside the quotation of our e-mail that we did not write.
+/// Marks the signature, and lines inside the quotation of our email that we did not write.
 fn mark_left_out(lines: &mut [Line<'_>], sent: &SentText) {
     let is_own = |line: &Line<'_>| line.kind == Kind::Visitor;
     if let Some(quote) = lines.iter().position(|line| line.kind == Kind::Attribution) {
