@@ -69,9 +69,9 @@ build: setup-build ## build the release binaries; with PGO=1 a faster one, which
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
 
-# Only the server, without the benchmark and the chaos tools. `--workspace` keeps the features, and so the cache, of the other targets.
+# `--workspace` keeps the features, and so the cache, of the other targets.
 .PHONY: build-server
-build-server: setup-build
+build-server: setup-build ## build only `everdesk`, without the benchmark and the chaos tools
 	@$(if $(filter 1,$(PGO)),$(MAKE) build,$(CARGO) build $(CARGO_FLAGS) --bin everdesk)
 	@install -D -m 755 '$(CARGO_TARGET_DIR)/release/everdesk' '$(EVERDESK_BIN)'
 	@echo 'built: $(EVERDESK_BIN)' >&2

@@ -18,7 +18,7 @@ pub struct NewBackup {
     to: String,
     #[serde(default)]
     full: bool,
-    /// Maximum read rate, in MiB of rows per second.
+    /// Maximum read rate, in MiB per second.
     #[serde(default)]
     #[schema(minimum = 1)]
     rate_mib_s: Option<u32>,

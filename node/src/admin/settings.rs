@@ -207,7 +207,7 @@ pub async fn one(app: Data<App>, name: Path<String>) -> Answer<SettingView> {
 #[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SettingBody {
-    /// The new value, as a string. Numbers are also sent as strings.
+    /// The new value. In JSON, it is always a string.
     #[schema(max_length = 256, example = "9")]
     pub value: String,
 }

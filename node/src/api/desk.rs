@@ -58,7 +58,7 @@ pub struct Seat {
     /// The maximum number of concurrent conversations per channel. Unlisted channels are limited only by `capacity`.
     #[serde(default)]
     pub channels: Vec<ChannelLimit>,
-    /// The teams of the agent, e.g. t2.
+    /// The IDs of the agent's teams, e.g. t2.
     #[serde(default)]
     #[schema(value_type = Vec<String>, max_items = 64)]
     pub teams: Vec<TeamId>,

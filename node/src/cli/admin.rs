@@ -90,7 +90,13 @@ fn route_command(route: &Route, verb: &'static str, document: &Value) -> Command
     let mut command = Command::new(verb);
     for (at, name) in route.path_parameters().enumerate() {
         let arg = Arg::new(name).value_name(name.to_uppercase()).required(true).index(at + 1);
-        command = command.arg(arg.help(format!("The {name}")));
+        let help = match name {
+            "seq" => "The message's sequence number".to_owned(),
+            "letter" => "The dead letter's ID, from `webhooks dead`".to_owned(),
+            "agent" => "The agent's ID, from `agents list`".to_owned(),
+            _ => format!("The {name}"),
+        };
+        command = command.arg(arg.help(help));
     }
     for field in fields(route, document) {
         let flag = field.name.replace('_', "-");

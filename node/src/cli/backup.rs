@@ -27,7 +27,7 @@ pub enum BackupCommand {
         /// Store all data again, including data that is already at the location.
         #[arg(long)]
         full: bool,
-        /// Read at most this many MiB of rows per second.
+        /// Read at most this many MiB per second.
         #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
         rate: Option<u32>,
         #[command(flatten)]

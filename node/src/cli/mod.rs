@@ -100,8 +100,10 @@ enum TokenCommand {
 enum AgentCommand {
     /// Add an agent. If the agent already exists, the password is replaced.
     Add {
+        /// The site's name.
         #[arg(long)]
         site: String,
+        /// The agent's username.
         #[arg(long)]
         name: String,
         /// Read the password from standard input, so that it does not appear in the process list.
