@@ -27,3 +27,6 @@ export function peopleFrom(agents: readonly AgentView[], node: string | undefine
     return { agent, role, suspended, name: isAlone ? name : `${name} (${login})`, picture: resolveUrl(node, picture) }
   })
 }
+
+/** The default capacity of a seat, which pages treat as no limit. */
+export const CAPACITY_MAX = 10_000

@@ -7,6 +7,7 @@ import type { Mode } from './desk/drafts.ts'
 import type { Lists } from './desk/lists.ts'
 import type { MessageItem } from './desk/timeline.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
+import { isPhone } from './use-screen.ts'
 
 export type Dialog = 'palette' | 'keys' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'view' | 'you'
 
@@ -287,10 +288,19 @@ export class Screen extends Observable<ScreenState> {
 
   async accept(offer = this.desk.state.offers[0]): Promise<void> {
     if (!offer) return
+    const { chosen } = this.#state
     this.#set({ claimed: offer.session })
     const isTaken = await this.desk.accept(offer)
+    if (isTaken) return this.#openTaken(offer.session, chosen)
     this.select(offer.session)
-    if (!isTaken) this.#set({ refused: 'gone' })
+    this.#set({ refused: 'gone' })
+  }
+
+  /** Focuses the composer unless the agent has left `before` for another conversation and may be typing there. */
+  #openTaken(session: string, before: string | null): void {
+    const { chosen } = this.#state
+    if ((chosen === before || chosen === session) && !isPhone()) this.selectAndFocus(session)
+    else this.select(session)
   }
 
   decline(): void {
@@ -302,11 +312,12 @@ export class Screen extends Observable<ScreenState> {
   async take(session = this.#state.chosen): Promise<void> {
     const offer = this.desk.state.offers.find(each => each.session === session)
     if (offer) return this.accept(offer)
+    const { chosen } = this.#state
     this.#set({ claimed: session })
     const conversation = session && (await this.desk.conversation(session).lastConversation())
     if (!session || !conversation) return
     const isTaken = await this.desk.take(session, conversation)
-    if (isTaken) return this.select(session)
+    if (isTaken) return this.#openTaken(session, chosen)
     const { site, me } = this.desk.state
     const seat = site?.seats.find(({ agent }) => agent === me.agent)
     this.#set({ refused: seat && seat.open >= seat.capacity ? 'full' : 'gone' })

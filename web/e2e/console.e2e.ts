@@ -69,7 +69,7 @@ test('an agent logs in and is offered who writes', async () => {
 test('they talk, and each sees what the other writes', async () => {
   await page.keyboard.press('a')
   await log().getByText('My tent leaks').waitFor()
-  await page.keyboard.press('r')
+  await composer().and(page.locator(':focus')).waitFor()
   await page.keyboard.type('Which one is it?')
   await page.keyboard.press('Enter')
   await shop.getByRole('log').getByText('Which one is it?').waitFor()

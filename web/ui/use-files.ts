@@ -32,11 +32,14 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
       if (PICTURES.has(file.type)) previews.current.set(key, URL.createObjectURL(file))
     }
   }
-  const pick = (types = '', isCamera = false) => {
+  const pick = (types = '', isCamera = false, onChosen?: () => void) => {
     const element = document.createElement('input')
     Object.assign(element, { type: 'file', multiple: !isCamera, accept: types })
     if (isCamera) element.capture = 'environment'
-    element.addEventListener('change', () => add(element.files))
+    element.addEventListener('change', () => {
+      add(element.files)
+      onChosen?.()
+    })
     // Kept, or some browsers forget it before the file is chosen.
     input.current = element
     element.click()

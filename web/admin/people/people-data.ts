@@ -1,6 +1,6 @@
 // People, their seats and their teams, as the API has them.
 
-import { peopleFrom } from '../../api/people.ts'
+import { CAPACITY_MAX, peopleFrom } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { Role } from '../../api/types.ts'
 import type { Site } from '../site/site.ts'
@@ -14,9 +14,6 @@ export type Desk = SiteResponse<'DeskView', 'teams' | 'seats' | 'queued'>
 
 export const ROLES: readonly Role[] = ['viewer', 'agent', 'supervisor', 'admin', 'owner']
 export const rankOf = (role: Role) => ROLES.indexOf(role)
-
-/** No limit that anybody reaches: what seats have that nobody has set. */
-export const CAPACITY_MAX = 10_000
 
 export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
   desk?.seats.find(seat => seat.agent === agent) ?? {

@@ -225,7 +225,12 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       </p>
       <div class="tools">
         {isOwnReply && (
-          <button type="button" class="ib small" aria-label={say('file.add')} onClick={() => files.pick()}>
+          <button
+            type="button"
+            class="ib small"
+            aria-label={say('file.add')}
+            onClick={() => files.pick('', false, () => field.current?.focus())}
+          >
             <Icon path={clip} size={16} />
           </button>
         )}

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact'
+import { CAPACITY_MAX } from '../../api/people.ts'
 import { clock, moon } from '../../ui/action-icons.ts'
 import { globe, inbox, layers, note, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
@@ -108,7 +109,7 @@ function CapacityMeter({ open, capacity }: { open: number; capacity: number }) {
   const say = useWords()
   return (
     <div class="room">
-      <span>{say('seat.room', { n: open, all: capacity })}</span>
+      <span>{say(capacity === CAPACITY_MAX ? 'seat.count' : 'seat.room', { n: open, all: capacity })}</span>
       {capacity <= MARKS_MAX && (
         <span class="marks" aria-hidden="true">
           {Array.from({ length: capacity }, (_, at) => (

@@ -16,13 +16,14 @@ async function show(state: string): Promise<Page> {
 const heading = (page: Page) => page.locator('main h2').first()
 const said = (page: Page) => page.locator('.said .m .text').allTextContents()
 const field = (page: Page) => page.locator('.compose textarea')
+const focusedField = (page: Page) => page.locator('.compose textarea:focus')
 
 it('an agent takes, answers, notes and resolves by keyboard alone, and takes it back', async () => {
   const page = await show('mine')
   const press = (keys: string) => page.keyboard.press(keys)
   await press('a')
   await page.getByRole('main', { name: 'Conversation with 青团' }).waitFor()
-  await press('r')
+  await focusedField(page).waitFor()
   await page.keyboard.type('Of course')
   await press('Enter')
   await page.getByRole('log').getByText('Of course').waitFor()
@@ -36,6 +37,19 @@ it('an agent takes, answers, notes and resolves by keyboard alone, and takes it 
   await page.getByRole('button', { name: 'Undo' }).waitFor()
   await press('z')
   await page.getByRole('main', { name: 'Conversation with 青团' }).waitFor()
+})
+
+it.each([
+  ['mine', 'Accept'],
+  ['queued', 'Assign to me'],
+])('in the state %s, a reply can be typed right after a click on %s', async (state, name) => {
+  const page = await show(state)
+  expect(await focusedField(page).count()).toBe(0)
+  await page.getByRole('button', { name }).click()
+  await focusedField(page).waitFor()
+  await page.keyboard.type('thanks for waiting')
+  await page.keyboard.press('Enter')
+  await expect.poll(() => said(page)).toContain('thanks for waiting')
 })
 
 it('J and K go through the list, whatever else has the focus', async () => {
@@ -182,6 +196,7 @@ it('files are chosen, dropped and pasted, and go with the reply', async () => {
     page.getByRole('button', { name: 'Attach a file' }).click(),
   ])
   await chooser.setFiles({ name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('1') })
+  await focusedField(page).waitFor()
   await page.evaluate(() => {
     const bring = (name: string) => {
       const data = new DataTransfer()

@@ -36,6 +36,7 @@ export const consoleEn = {
   'seat.away_why': 'Not available for conversations',
   'seat.quiet': 'Turn off sounds',
   'seat.loud': 'Turn on sounds and notifications',
+  'seat.count': { one: '{n} conversation', other: '{n} conversations' },
   'seat.room': '{n} of {all} conversations',
   'seat.missed': 'You missed a conversation, so your status was set to Away.',
   'seat.full': "You're at capacity. Resolve or snooze a conversation to get the next one.",

@@ -34,6 +34,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'seat.away_why': '暂停接待',
   'seat.quiet': '关闭提示音',
   'seat.loud': '开启提示音和通知',
+  'seat.count': '接待中 {n}',
   'seat.room': '接待中 {n} / {all}',
   'seat.missed': '你未及时接入对话，状态已自动切换为“离开”',
   'seat.full': '已达接待上限，结束对话或设为稍后处理后可继续接入',

@@ -107,7 +107,9 @@ export function Log(props: LogProps) {
         <FailedUpload key={upload.key} upload={upload} chat={chat} onPick={props.onPickFile} />
       ))}
       {typing && <Typing agent={typing} />}
-      {isWaiting && <QueuePosition queue={state.queue} answerTo={props.answerTo} />}
+      {isWaiting && (
+        <QueuePosition queue={state.queue} answerTo={props.answerTo} hasDelivered={thread.some(isDelivered)} />
+      )}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
         <Rating chat={chat} given={conversation.rating} />
       )}
@@ -151,3 +153,6 @@ function useEarlier(chat: ChatActions, isWanted: boolean) {
     chat.loadEarlier().then(free, () => setTimeout(free, RETRY_MS))
   }
 }
+
+const isDelivered = (item: TimelineItem) =>
+  item.kind === 'message' && (item.delivery === 'delivered' || item.delivery === 'read')

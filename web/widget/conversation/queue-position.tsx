@@ -10,8 +10,15 @@ import './queue-position.css'
 const BEFORE_MAX = 5
 const AFTER = 2
 
+interface QueuePositionProps {
+  queue: ChatState['queue']
+  answerTo?: string | undefined
+  /** Until a message is delivered, the visitor has no place in the queue to keep. */
+  hasDelivered: boolean
+}
+
 /** The place in the line as dots and words, and that one may leave. */
-export function QueuePosition({ queue, answerTo }: { queue: ChatState['queue']; answerTo?: string | undefined }) {
+export function QueuePosition({ queue, answerTo, hasDelivered }: QueuePositionProps) {
   const say = useTranslator()
   const isClosed = queue !== null && queue.opens !== null
   const before = Math.min((queue?.position ?? 1) - 1, BEFORE_MAX)
@@ -38,7 +45,8 @@ export function QueuePosition({ queue, answerTo }: { queue: ChatState['queue']; 
           {!isClosed && queue?.waitMs && queue.position > 0 && (
             <p>{say('queue.wait', { n: minutesOf(queue.waitMs) })}</p>
           )}
-          <p>{isClosed ? (answerTo ? say('shut.done', { email: answerTo }) : say('shut.here')) : say('queue.leave')}</p>
+          {isClosed && <p>{answerTo ? say('shut.done', { email: answerTo }) : say('shut.here')}</p>}
+          {!isClosed && hasDelivered && <p>{say('queue.leave')}</p>}
         </div>
       </div>
     </li>

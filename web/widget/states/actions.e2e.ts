@@ -51,6 +51,15 @@ it('a visitor gets from the first screen to a sent message by keyboard alone', a
   expect(await said(page)).toEqual(['Hello'])
 })
 
+it('says that the page can be closed only after a message is delivered', async () => {
+  const unsent = await show('unavailable')
+  await unsent.getByText('Not sent yet').waitFor()
+  await unsent.locator('.queue').waitFor()
+  expect(await unsent.getByText('You can close this page').count()).toBe(0)
+  const delivered = await show('waiting')
+  await delivered.getByText('You can close this page').waitFor()
+})
+
 it('Escape closes the menu first, and then the panel', async () => {
   const page = await show('talk')
   const more = page.getByRole('button', { name: 'More', exact: true })

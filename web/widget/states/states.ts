@@ -264,6 +264,14 @@ export const states: Record<string, (locale: string) => Shown> = {
     )
   },
 
+  unavailable: locale =>
+    talk(
+      locale,
+      [message('visitor', says(locale, 'Is anyone there?', '有人在吗？'), noon(), { delivery: 'sending' })],
+      { connection: 'offline', isUnavailable: true },
+      { state: 'waiting', agent: null },
+    ),
+
   'waiting-closed': locale =>
     talk(
       locale,

@@ -1,0 +1,1 @@
+import{I as e}from"./admin-CQRrDlx1.js";var t=()=>e();export{t};

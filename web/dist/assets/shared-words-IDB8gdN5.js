@@ -1,1 +1,0 @@
-import{I as e}from"./admin-C8MDd6tM.js";var t=()=>e();export{t};
