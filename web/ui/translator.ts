@@ -1,14 +1,14 @@
 import type { Translator } from './words.ts'
 
-let spoken: Translator | undefined
+let current: Translator | undefined
 
-/** What a page speaks from now on. Draw it anew afterwards. */
+/** Sets the language of the page. Render the page again afterwards. */
 export function setTranslator(say: Translator): void {
-  spoken = say
+  current = say
 }
 
 /** The words of the reader's language. */
 export function useTranslator(): Translator {
-  if (!spoken) throw new Error('setSay must be called first')
-  return spoken
+  if (!current) throw new Error('setSay must be called first')
+  return current
 }

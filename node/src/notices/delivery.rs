@@ -1,5 +1,5 @@
-//! Sends notices to the push services of the agents' browsers.
-//! Invariant: an agent is told of a conversation at most once in `COOLDOWN`, and no text is logged or sent unencrypted.
+//! Sends push notifications to agents' browsers.
+//! Invariant: an agent is notified about a conversation at most once per `COOLDOWN`, and no text is logged or sent unencrypted.
 
 use super::browsers::{self, Browser};
 use super::encryption::BrowserKeys;

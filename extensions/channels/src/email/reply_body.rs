@@ -5,7 +5,7 @@ use super::headers::one_line;
 use super::html_text::text_of_html;
 use super::mime::{LimitExceeded, Part};
 use super::reply::Reply;
-use super::reply_text::{LINES_MAX, OwnText, SentText, is_own_subject, own_text, unflowed};
+use super::reply_text::{LINES_MAX, OwnText, SentText, is_subject_changed, own_text, unflowed};
 use super::{charset, reply_address};
 use host::File;
 use mail_parser::MimeHeaders;
@@ -57,7 +57,7 @@ impl Reply {
         let kept = email.fields().filter(|(name, _)| KEPT_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
         let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
         let (mut content, mut texts) = (Content::default(), Vec::new());
-        if let Some(subject) = email.headers.subject().filter(|subject| is_own_subject(subject, sent)) {
+        if let Some(subject) = email.headers.subject().filter(|subject| is_subject_changed(subject, sent)) {
             let excerpt = &subject[..subject.floor_char_boundary(EXCERPT_BYTES_MAX)];
             content.omissions.push(format!("The subject is: {}", one_line(excerpt)));
         }

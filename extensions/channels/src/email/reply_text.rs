@@ -276,7 +276,7 @@ pub fn unflowed(text: &str, deletes_space: bool) -> String {
 }
 
 /// Whether the visitor added words to our subject, or replaced it. Mail clients and servers add only prefixes such as `Re:` and `[EXTERNAL]`.
-pub fn is_own_subject(subject: &str, sent: &SentText) -> bool {
+pub fn is_subject_changed(subject: &str, sent: &SentText) -> bool {
     let rest = sent.subjects.iter().fold(subject.to_owned(), |rest, ours| rest.replace(ours, ""));
     let is_prefix = |piece: &str| piece.ends_with([':', '：', ']', '】']) && piece.split_whitespace().count() <= 2;
     rest.split_inclusive([':', '：', ']', '】']).any(|piece| !is_prefix(piece) && piece.contains(char::is_alphanumeric))
