@@ -13,8 +13,8 @@ test('a lower role is not offered for a colleague with the same role', async () 
   const dialog = page.getByRole('dialog')
   for (const [name, roles, hint] of [
     ['olive', 1, "You can't demote someone"],
-    ['adam', 5, 'also manage site settings'],
-    ['fern', 5, 'also add admins'],
+    ['adam', 5, 'can manage site settings'],
+    ['fern', 5, 'can add admins'],
   ] as const) {
     await page.getByRole('button', { name: `Edit ${name}` }).click()
     await dialog.getByText(hint).waitFor()

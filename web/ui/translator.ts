@@ -9,6 +9,6 @@ export function setTranslator(say: Translator): void {
 
 /** The words of the reader's language. */
 export function useTranslator(): Translator {
-  if (!current) throw new Error('setSay must be called first')
+  if (!current) throw new Error('setTranslator must be called first')
   return current
 }

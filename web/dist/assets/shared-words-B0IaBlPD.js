@@ -1,0 +1,1 @@
+import{I as e}from"./admin-BIClCvgZ.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{I as e}from"./admin-CQRrDlx1.js";var t=()=>e();export{t};
