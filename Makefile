@@ -182,6 +182,15 @@ api-test: build ## ask one node whatever its OpenAPI document allows and does no
 s3: build-tests ## back up to an S3-compatible store and restore from it, and move old conversations there; the store is moto, from PyPI
 	@$(ROCKSDB_ENV) EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/s3.sh cargo nextest run $(TEST_FLAGS) -E 'test(s3_compatible_store)' --no-capture $(ARGS)
 
+# The encoder does not link RocksDB, so its targets can build it alone.
+ENCODER_FLAGS := --release --locked -p encoder
+ENCODER_CACHE := $(EVERDESK_CACHE)/encoder
+
+.PHONY: encoder-test
+encoder-test: setup-build ## compare the encoder with Hugging Face's tokenizers and onnxruntime on real models (downloads 650 MB)
+	@scripts/encoder-python.sh scripts/encoder-reference.py '$(ENCODER_CACHE)/sources'
+	@ENCODER_TEST_MODELS='$(ENCODER_CACHE)/sources' cargo test $(ENCODER_FLAGS) --lib -- --ignored --nocapture $(ARGS)
+
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
@@ -206,6 +215,13 @@ compare: build ## the same beside NATS JetStream with fsync, and the ratios (bui
 .PHONY: bench-guard
 bench-guard: build ## the same beside the build of BASE, a commit; fails when this one is more than a tenth slower
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
+
+.PHONY: bench-encoder
+bench-encoder: setup-build ## measure the encoder against onnxruntime on the same files (downloads 570 MB)
+	@cargo build $(ENCODER_FLAGS) --example encoder
+	@cd '$(CARGO_TARGET_DIR)/release/examples' && for model in paraphrase-multilingual-MiniLM-L12-v2 all-MiniLM-L6-v2; do \
+	  test -e '$(ENCODER_CACHE)'/converted/$$model/encoder.json || ./encoder install sentence-transformers/$$model --out '$(ENCODER_CACHE)'/converted/$$model; done
+	@scripts/encoder-python.sh bench/encoder.py '$(CARGO_TARGET_DIR)/release/examples/encoder' '$(ENCODER_CACHE)'/converted/*
 
 .PHONY: docs
 docs: setup-build ## build the API documentation of the crates and check the links of the guides

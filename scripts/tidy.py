@@ -25,6 +25,7 @@ LADDER = ["proto", "chat", "storage", "cluster", "node"]
 BESIDE = {
     "web": [],
     "client": ["proto"],
+    "encoder": [],
     "host": ["proto", "chat"],
     "channels": ["proto", "chat", "host"],
     "node": ["web", "client", "host", "channels"],
