@@ -28,7 +28,8 @@ BESIDE = {
     "encoder": [],
     "host": ["proto", "chat"],
     "channels": ["proto", "chat", "host"],
-    "node": ["web", "client", "host", "channels"],
+    "llm": [],
+    "node": ["web", "client", "host", "channels", "llm"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

@@ -1,0 +1,42 @@
+//! Removes the `<think>` blocks in which some models write their reasoning.
+//! A block opens only at the start of a line, so a reply can still mention the tag.
+
+const OPEN: &str = "<think>";
+const CLOSE: &str = "</think>";
+
+#[derive(Default)]
+pub(super) struct ThinkFilter {
+    is_inside: bool,
+    is_mid_line: bool,
+    /// The start of what may be the next tag.
+    held: String,
+}
+
+impl ThinkFilter {
+    pub fn push(&mut self, output: &str) -> String {
+        let mut kept = String::new();
+        for c in output.chars() {
+            if self.is_inside && c == '<' {
+                self.held.clear();
+            }
+            self.held.push(c);
+            let tag = if self.is_inside { CLOSE } else { OPEN };
+            if self.is_mid_line || !tag.starts_with(&self.held) {
+                if !self.is_inside {
+                    self.is_mid_line = c != '\n' && (self.is_mid_line || !self.held.trim().is_empty());
+                    kept.push_str(&self.held);
+                }
+                self.held.clear();
+            } else if self.held == tag {
+                self.is_inside = !self.is_inside;
+                self.held.clear();
+            }
+        }
+        kept
+    }
+
+    /// Returns the text that was held back.
+    pub fn finish(&mut self) -> String {
+        if self.is_inside { String::new() } else { std::mem::take(&mut self.held) }
+    }
+}
