@@ -191,6 +191,10 @@ encoder-test: setup-build ## compare the encoder with Hugging Face's tokenizers 
 	@scripts/encoder-python.sh scripts/encoder-reference.py '$(ENCODER_CACHE)/sources'
 	@ENCODER_TEST_MODELS='$(ENCODER_CACHE)/sources' cargo test $(ENCODER_FLAGS) --lib -- --ignored --nocapture $(ARGS)
 
+.PHONY: llm-test
+llm-test: setup-build ## test the LLM client against llama.cpp and a small model, which it downloads once (needs micromamba)
+	@scripts/llm.sh cargo test --release --locked -p llm --test llm -- --ignored $(ARGS)
+
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
