@@ -29,7 +29,8 @@ BESIDE = {
     "host": ["proto", "chat"],
     "channels": ["proto", "chat", "host"],
     "llm": [],
-    "node": ["web", "client", "host", "channels", "llm"],
+    "knowledge": [],
+    "node": ["web", "client", "host", "channels", "llm", "knowledge"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

@@ -1,0 +1,210 @@
+//! An entry of the knowledge base, and its limits.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Entries of a site.
+pub const ENTRIES_MAX: usize = 10_000;
+/// One entry, in bytes of JSON.
+pub const ENTRY_BYTES_MAX: usize = 16 << 10;
+/// The name of an entry, in bytes of UTF-8.
+pub const NAME_BYTES_MAX: usize = 100;
+/// Phrasings of one entry.
+pub const QUESTIONS_MAX: usize = 200;
+/// One phrasing, in bytes of UTF-8.
+pub const QUESTION_BYTES_MAX: usize = 1_000;
+/// Actions of one entry.
+pub const ACTIONS_MAX: usize = 16;
+/// A label, in bytes of UTF-8. Must equal the limit in `chat::limits`.
+const LABEL_BYTES_MAX: usize = 64;
+/// The reason for closing a conversation, in bytes of UTF-8. Must equal the limit in `chat::limits`.
+const REASON_BYTES_MAX: usize = 256;
+/// The name of a bot, in bytes of UTF-8.
+const BOT_NAME_BYTES_MAX: usize = 64;
+
+/// An answer, and the questions that it answers.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = KnowledgeEntry)]
+pub struct Entry {
+    /// Ways in which visitors ask the question, each up to 1,000 bytes. More phrasings improve matching.
+    /// An entry without questions is a passage: an LLM reads it, but it is never sent verbatim.
+    #[serde(default)]
+    #[schema(max_items = 200, example = json!(["Where is my order?", "My package hasn't arrived"]))]
+    pub questions: Vec<String>,
+    /// The answer, in Markdown: bold, lists, links and code.
+    #[schema(example = "You can track it under **Account > Orders**.")]
+    pub answer: String,
+    /// Actions that run in order after the answer is sent. An action that hands off or closes must be last.
+    #[serde(default)]
+    #[schema(max_items = 16)]
+    pub actions: Vec<Action>,
+    /// The names of the bots that use the entry. If empty, all bots use it.
+    #[serde(default)]
+    pub bots: Vec<String>,
+    /// Whether bots use the entry. Default: true.
+    #[serde(default = "on_by_default")]
+    pub on: bool,
+}
+
+/// An action that a bot runs after it answers with an entry.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[schema(as = EntryAction)]
+pub enum Action {
+    /// Adds this label to the conversation.
+    Label(String),
+    /// Adds this text as a private note.
+    Note(String),
+    /// Hands the conversation off to agents.
+    Handoff {
+        /// The team that gets the conversation. Default: the bot's team.
+        #[serde(default)]
+        #[schema(example = "t3")]
+        team: Option<String>,
+    },
+    /// Closes the conversation, with this reason.
+    Close(String),
+}
+
+impl Default for Entry {
+    fn default() -> Self {
+        Self { questions: Vec::new(), answer: String::new(), actions: Vec::new(), bots: Vec::new(), on: true }
+    }
+}
+
+impl Entry {
+    /// Checks the entry against the limits. The error is a message for the user.
+    pub fn validate(&self) -> Result<(), String> {
+        if self.questions.len() > QUESTIONS_MAX {
+            return Err(format!("an entry can have at most {QUESTIONS_MAX} questions"));
+        }
+        if let Some(at) = self.questions.iter().position(|it| it.trim().is_empty() || it.len() > QUESTION_BYTES_MAX) {
+            return Err(format!("question {} must be 1 to {QUESTION_BYTES_MAX} bytes long", at + 1));
+        }
+        if self.answer.trim().is_empty() {
+            return Err("the answer must not be empty".into());
+        }
+        if self.actions.len() > ACTIONS_MAX {
+            return Err(format!("an entry can have at most {ACTIONS_MAX} actions"));
+        }
+        for (at, action) in self.actions.iter().enumerate() {
+            action.validate(at + 1 == self.actions.len())?;
+        }
+        if !self.bots.iter().all(|bot| is_line(bot, BOT_NAME_BYTES_MAX)) {
+            return Err(format!("a bot name must be 1 to {BOT_NAME_BYTES_MAX} bytes long"));
+        }
+        match json_bytes(self) {
+            0..=ENTRY_BYTES_MAX => Ok(()),
+            bytes => Err(format!(
+                "the entry has {bytes} bytes and the limit is {ENTRY_BYTES_MAX}; shorten the answer or remove questions"
+            )),
+        }
+    }
+}
+
+impl Action {
+    fn validate(&self, is_last: bool) -> Result<(), String> {
+        match self {
+            Self::Handoff { .. } | Self::Close(_) if !is_last => {
+                Err("an action that hands off or closes the conversation must be last".into())
+            }
+            Self::Label(label) if !is_line(label, LABEL_BYTES_MAX) => {
+                Err(format!("a label must be 1 to {LABEL_BYTES_MAX} bytes long, without control characters"))
+            }
+            Self::Note(note) if note.trim().is_empty() => Err("a note must not be empty".into()),
+            Self::Handoff { team: Some(team) } if !is_team_id(team) => Err("team must be a team ID, such as t3".into()),
+            Self::Close(reason) if reason.len() > REASON_BYTES_MAX || reason.contains(char::is_control) => {
+                Err(format!(
+                    "a reason for closing must be at most {REASON_BYTES_MAX} bytes long, without control characters"
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Returns the name of an entry without surrounding whitespace. The error is a message for the user.
+pub fn check_name(name: &str) -> Result<&str, String> {
+    let name = name.trim();
+    if name.is_empty() || name.len() > NAME_BYTES_MAX {
+        Err(format!("an entry name must be 1 to {NAME_BYTES_MAX} bytes long"))
+    } else if name.contains(|c: char| c == '/' || c.is_control()) {
+        Err("an entry name must not contain a slash or control characters".into())
+    } else if name.bytes().all(|byte| byte == b'.') {
+        Err("an entry name must not consist only of dots".into())
+    } else {
+        Ok(name)
+    }
+}
+
+pub(crate) fn json_bytes(value: &impl Serialize) -> usize {
+    serde_json::to_vec(value).map_or(usize::MAX, |json| json.len())
+}
+
+/// Whether the text is one line that is neither blank nor too long.
+pub(crate) fn is_line(text: &str, bytes_max: usize) -> bool {
+    !text.trim().is_empty() && text.len() <= bytes_max && !text.contains(char::is_control)
+}
+
+fn is_team_id(text: &str) -> bool {
+    text.strip_prefix('t').is_some_and(|digits| digits.parse::<u32>().is_ok_and(|id| id.to_string() == digits))
+}
+
+fn on_by_default() -> bool {
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, from_value, json};
+
+    #[test]
+    fn json_has_defaults_and_rejects_unknown_fields() {
+        let entry: Entry = from_value(json!({"answer": "Yes"})).unwrap();
+        assert_eq!(entry, Entry { answer: "Yes".into(), ..Entry::default() });
+        let actions = json!([{"label": "a"}, {"note": "b"}, {"handoff": {"team": null}}, {"close": "c"}]);
+        assert_eq!(json!(from_value::<Vec<Action>>(actions.clone()).unwrap()), actions);
+        assert_eq!(from_value::<Action>(json!({"handoff": {}})).unwrap(), Action::Handoff { team: None });
+        assert!(from_value::<Action>(json!({"handoff": {"agent": "a1"}})).is_err());
+        assert!(from_value::<Entry>(json!({"answer": "Yes", "question": "Open?"})).is_err());
+        assert!(from_value::<Entry>(json!({})).is_err());
+        assert_eq!([Entry::name(), Action::name()], ["KnowledgeEntry", "EntryAction"]);
+    }
+
+    #[test]
+    fn each_limit_has_its_own_message() {
+        let check = |field: &str, value: Value| {
+            let mut entry = json!({"answer": "Yes"});
+            entry[field] = value;
+            from_value::<Entry>(entry).unwrap().validate()
+        };
+        assert_eq!(check("questions", json!(vec!["a"; 200])), Ok(()));
+        assert_eq!(check("actions", json!([{"label": "x".repeat(64)}, {"handoff": {"team": "t3"}}])), Ok(()));
+        for (field, value, message) in [
+            ("questions", json!(vec!["a"; 201]), "at most 200"),
+            ("questions", json!(["a", " "]), "question 2"),
+            ("questions", json!(["a".repeat(1_001)]), "question 1"),
+            ("answer", json!("\n"), "empty"),
+            ("answer", json!("\"".repeat(9_000)), "limit is 16384"),
+            ("actions", json!(vec![json!({"label": "a"}); 17]), "at most 16"),
+            ("actions", json!([{"label": "x".repeat(65)}]), "label"),
+            ("actions", json!([{"note": ""}]), "note"),
+            ("actions", json!([{"close": "a\nb"}]), "reason"),
+            ("actions", json!([{"close": ""}, {"label": "a"}]), "last"),
+            ("actions", json!([{"handoff": {"team": "t03"}}]), "t3"),
+            ("bots", json!([""]), "bot name"),
+        ] {
+            assert!(check(field, value).unwrap_err().contains(message), "{message}");
+        }
+    }
+
+    #[test]
+    fn names_are_trimmed_and_fit_in_a_path() {
+        assert_eq!(check_name(" 退货 policy? "), Ok("退货 policy?"));
+        for name in ["", " ", "..", "a/b", "a\tb", &"退".repeat(34)] {
+            assert!(check_name(name).is_err(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Imports entries from CSV, xlsx, JSON, Markdown and HTML files. The content decides the format, and the name breaks ties.
+//! Invariant: every returned entry is valid and has a unique name, and every skipped row or question has a warning.
+
+mod charset;
+
+mod csv;
+mod html;
+mod json;
+mod markdown;
+mod number_format;
+mod xlsx;
+mod zip;
+
+mod columns;
+mod document;
+mod table;
+
+mod collector;
+mod text;
+
+use crate::Entry;
+use collector::Collector;
+
+/// An imported file, in bytes.
+pub const FILE_BYTES_MAX: usize = 16 << 20;
+/// Rows of all tables, or lines of a document, that are not blank.
+const ROWS_MAX: usize = 500_000;
+/// Cells or JSON values of a file that are not blank.
+const CELLS_MAX: usize = 1_000_000;
+/// The unpacked parts of a workbook, and also the text of all cells after merged cells are copied, in bytes.
+const EXPANDED_BYTES_MAX: usize = 128 << 20;
+
+/// The result of an import.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Imported {
+    /// Names and entries, in the order of the file. Names are unique even if case is ignored.
+    pub entries: Vec<(String, Entry)>,
+    /// Messages for the user about what was skipped, changed or guessed.
+    pub warnings: Vec<String>,
+}
+
+/// The reason why nothing was imported. The text is a message for the user.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ImportError {
+    /// The user must split the file.
+    #[error("{0}")]
+    TooLarge(String),
+    /// The user must save the file in another format.
+    #[error("{0}")]
+    Unsupported(String),
+    /// The user must correct the content.
+    #[error("{0}")]
+    Invalid(String),
+}
+
+type Result<T = (), E = ImportError> = std::result::Result<T, E>;
+
+/// Reads the entries of a file. A large file takes about a second, so do not call this on an async thread.
+pub fn import(file_name: &str, bytes: &[u8]) -> Result<Imported> {
+    if bytes.len() > FILE_BYTES_MAX {
+        return Err(too_large(FILE_BYTES_MAX >> 20, "MiB"));
+    }
+    let file_name = file_name.rsplit(['/', '\\']).next().unwrap_or_default();
+    let (stem, extension) = file_name.rsplit_once('.').unwrap_or((file_name, ""));
+    let mut out = Collector::default();
+    match bytes {
+        [b'P', b'K', 3, 4, ..] => xlsx::read(bytes, &mut out)?,
+        [0xd0, 0xcf, 0x11, 0xe0, ..] => {
+            return Err(unsupported(
+                "old Office files (.xls, .doc) and password-protected files",
+                "save the file without a password as .xlsx, CSV or a web page (.html)",
+            ));
+        }
+        [b'%', b'P', b'D', b'F', b'-', ..] => {
+            return Err(unsupported("PDF files", "copy the text into a Markdown or .txt file"));
+        }
+        [b'{', b'\\', b'r', b't', b'f', ..] => {
+            return Err(unsupported("RTF files", "save the file as a web page (.html) or as plain text"));
+        }
+        _ => read_text(&charset::decode(bytes, &mut out)?, stem, &extension.to_ascii_lowercase(), &mut out)?,
+    }
+    out.finish()
+}
+
+fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Result {
+    let start = text.trim_start();
+    if start.is_empty() {
+        return Err(ImportError::Invalid("the file is empty".into()));
+    }
+    if json::is_json(start) {
+        return json::read(text, out);
+    }
+    let head = start[..start.floor_char_boundary(1_024)].to_ascii_lowercase();
+    let has_markup = markdown::has_markup(text);
+    let is_markdown = matches!(extension, "md" | "markdown" | "mdx");
+    if head.starts_with("<?xml") && !head.contains("<html") {
+        return Err(unsupported("XML files", "save the file as .xlsx or CSV"));
+    }
+    if head.starts_with("mime-version:") || head.starts_with("from: <saved by") {
+        return Err(unsupported("web archives (.mht)", "save the page as HTML only"));
+    }
+    let is_page = head.starts_with('<') && (head.contains("<html") || head.contains("<!doctype html"));
+    if is_page {
+        return document::read(html::parts(text, out)?, stem, out);
+    }
+    let dialect = csv::sniff(text);
+    let is_csv = matches!(extension, "csv" | "tsv");
+    if dialect.has_header && !(is_markdown && has_markup) {
+        return csv::read(text, dialect.delimiter, out);
+    }
+    let has_tags = html::has_tags(text);
+    if has_tags && (extension.starts_with("htm") || head.starts_with('<') && !(is_markdown && has_markup)) {
+        document::read(html::parts(text, out)?, stem, out)
+    } else if if has_markup { is_csv && dialect.is_regular } else { is_csv || dialect.is_regular && !is_markdown } {
+        csv::read(text, dialect.delimiter, out)
+    } else if extension.starts_with("json") && !has_markup {
+        json::read(text, out)
+    } else {
+        document::read(markdown::parts(text, out)?, stem, out)
+    }
+}
+
+fn too_large(limit: usize, unit: &str) -> ImportError {
+    ImportError::TooLarge(format!("the file has more than {limit} {unit}; split it or remove what you do not need"))
+}
+
+fn unsupported(files: &str, advice: &str) -> ImportError {
+    ImportError::Unsupported(format!("{files} cannot be imported; {advice}"))
+}

@@ -1,0 +1,208 @@
+//! Turns the headings, paragraphs and tables of a Markdown or HTML document into entries and passages.
+
+use super::Result;
+use super::collector::{Collector, Draft};
+use super::table::Table;
+use super::text::{self, is_question, regex, without_number};
+use crate::Entry;
+use crate::markdown::to_plain;
+use regex::Regex;
+use std::sync::LazyLock;
+
+/// An ordinary line that counts as a question because it ends with a question mark, in bytes.
+const UNMARKED_QUESTION_BYTES_MAX: usize = 300;
+/// The level of a question that is not a heading. Any heading ends its answer.
+const BELOW_HEADINGS: usize = 7;
+
+/// A part of a document. All text is in the Markdown subset.
+pub enum Part {
+    Heading(usize, String),
+    /// A `summary` or `dt` element.
+    Question(String),
+    /// The end of the element that contains the answer to a `Question`.
+    End,
+    Line(String),
+    Blank,
+    /// A line of a code block, including its fences.
+    Code(String),
+    Table(Box<Table>),
+}
+
+/// Parts with their line numbers.
+pub type Parts = Vec<(usize, Part)>;
+
+#[derive(Default)]
+struct Section {
+    line: usize,
+    questions: Vec<String>,
+    /// The level of the question's heading. 0 for a passage, and for a question that the author did not mark as one.
+    level: usize,
+    /// Whether an element delimits the answer, so that headings within it belong to the answer.
+    is_enclosed: bool,
+    body: String,
+}
+
+struct Reader<'a> {
+    /// The name of a passage before the first heading.
+    file_stem: &'a str,
+    /// The enclosing headings that are not questions, with their levels.
+    headings: Vec<(usize, String)>,
+    section: Section,
+    out: &'a mut Collector,
+}
+
+pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
+    let mut reader = Reader { file_stem, headings: Vec::new(), section: Section::default(), out };
+    let mut follows_question = false;
+    for (line, part) in parts {
+        let questions = (reader.section.line, reader.section.questions.len());
+        match part {
+            Part::Heading(level, text) => reader.heading(line, level, &text, follows_question)?,
+            Part::Question(text) => {
+                let text = to_plain(&text);
+                reader.question(line, BELOW_HEADINGS, marked_question(&text).unwrap_or(&text), follows_question)?;
+                reader.section.is_enclosed = true;
+            }
+            Part::End if reader.section.is_enclosed => reader.start(Section { line, ..Section::default() })?,
+            Part::Line(text) => reader.line(line, &text, follows_question)?,
+            Part::Table(table) if table.has_questions() => {
+                reader.start(Section { line, ..Section::default() })?;
+                table.read(true, reader.out)?;
+            }
+            part => append(&mut reader.section.body, &part),
+        }
+        follows_question =
+            !reader.section.questions.is_empty() && questions != (reader.section.line, reader.section.questions.len());
+    }
+    reader.start(Section::default())
+}
+
+/// Appends a part to an answer. The subset has no headings or tables, so they become bold lines and lists.
+pub fn append(body: &mut String, part: &Part) {
+    let blank = |body: &mut String| body.push_str(if body.is_empty() || body.ends_with("\n\n") { "" } else { "\n" });
+    match part {
+        Part::Line(text) | Part::Code(text) => body.extend([text, "\n"]),
+        Part::Blank | Part::End => blank(body),
+        Part::Heading(_, text) | Part::Question(text) => {
+            blank(body);
+            body.extend(["**", &text.replace("**", ""), "**\n"]);
+        }
+        Part::Table(table) => {
+            for row in &table.rows {
+                let cells: Vec<_> = row.cells.iter().map(|cell| text::one_line(&cell.1)).collect();
+                body.extend(["- ", &cells.join(" | "), "\n"]);
+            }
+            blank(body);
+        }
+    }
+}
+
+/// Returns the text after a marker such as `Q:`, `Q3.` or `问：`.
+pub fn marked_question(line: &str) -> Option<&str> {
+    static MARKER: LazyLock<Regex> = LazyLock::new(|| {
+        regex(
+            r"^(?:[-*] )?(?:(?:(?i:q|question)|Ｑ|提?[问問][题題]?) ?[0-9一二三四五六七八九十]* ?[:：]|Q ?[0-9]*[.、)]|【(?:Q|[问問][题題]?)】)\s*",
+        )
+    });
+    let line = without_number(line);
+    MARKER.find(line).map(|marker| &line[marker.end()..])
+}
+
+/// Returns the line without a marker such as `A:`, `**Answer:**` or `答：`.
+fn marked_answer(line: &str) -> Option<String> {
+    static MARKER: LazyLock<Regex> = LazyLock::new(|| {
+        regex(
+            r"^\s*(?:[-*] )?(\*\*)?(?:(?:(?i:a|ans|answer)|Ａ|答案?|回答|回[复覆]) ?[0-9]*(\*\*)? ?[:：]|A[0-9]*[.、] |【(?:A|答案?)】)(\*\*)?\s*",
+        )
+    });
+    let found = MARKER.captures(line)?;
+    let is_bold_open = found.get(1).is_some() && found.get(2).or(found.get(3)).is_none();
+    Some([if is_bold_open { "**" } else { "" }, &line[found.get_match().end()..]].concat())
+}
+
+impl Reader<'_> {
+    fn heading(&mut self, line: usize, level: usize, markdown: &str, follows_question: bool) -> Result {
+        let plain = to_plain(markdown);
+        let marked = marked_question(&plain);
+        let title = without_number(marked.unwrap_or(&plain));
+        let is_asked = marked.is_some() || is_question(title);
+        let is_nested = self.section.level > 0 && level > self.section.level;
+        if !is_asked && (is_nested || self.section.is_enclosed) {
+            match marked_answer(&format!("{markdown}:")).filter(|_| self.section.body.is_empty()) {
+                Some(rest) => append(&mut self.section.body, &Part::Line(rest.trim_end_matches(':').into())),
+                None => append(&mut self.section.body, &Part::Heading(level, markdown.into())),
+            }
+            return Ok(());
+        }
+        if is_asked {
+            self.question(line, level, title, follows_question && level == self.section.level)?;
+        } else {
+            self.start(Section { line, ..Section::default() })?;
+        }
+        self.headings.retain(|(outer, _)| *outer < level);
+        self.headings.extend((!is_asked).then(|| (level, text::shorten(title, crate::NAME_BYTES_MAX))));
+        Ok(())
+    }
+
+    fn line(&mut self, line: usize, markdown: &str, follows_question: bool) -> Result {
+        static INLINE_ANSWER: LazyLock<Regex> =
+            LazyLock::new(|| regex(r"(?:\s(?:\*\*)?(?:A|Answer)|(?:\*\*)?答案?)[:：]"));
+        let inline = INLINE_ANSWER.find(markdown).map_or(markdown.len(), |found| found.start());
+        let (head, tail) = markdown.split_at(inline);
+        let plain = to_plain(&head[..head.floor_char_boundary(2 * crate::QUESTION_BYTES_MAX)]);
+        if let Some(question) = marked_question(&plain) {
+            self.question(line, BELOW_HEADINGS, question, follows_question && self.section.level == BELOW_HEADINGS)?;
+            self.section.body.extend(marked_answer(tail).map(|answer| answer + "\n"));
+            return Ok(());
+        }
+        let Section { questions, level, body, .. } = &mut self.section;
+        let is_unanswered = !questions.is_empty() && body.trim().is_empty();
+        if is_unanswered && let Some(answer) = marked_answer(markdown) {
+            *body = answer + "\n";
+            return Ok(());
+        }
+        let is_bold = without_number(markdown.trim_start_matches("- ")).starts_with("**") && markdown.ends_with("**");
+        let question = without_number(if is_bold { plain.trim_start_matches("- ") } else { &plain });
+        let is_asked = tail.is_empty()
+            && markdown.len() <= UNMARKED_QUESTION_BYTES_MAX
+            && (is_bold && is_question(question) || text::ends_with_question_mark(question))
+            && !question.starts_with("- ")
+            && !question.contains(['。', '！', '!'])
+            && !question.contains(". ");
+        if is_unanswered && (questions.last().is_some_and(String::is_empty) || is_asked && follows_question) {
+            questions.push(question.into());
+        } else if is_asked && *level == 0 {
+            self.question(line, 0, question, false)?;
+        } else {
+            body.extend([markdown, "\n"]);
+        }
+        Ok(())
+    }
+
+    /// Starts an entry, or adds a phrasing to the question on the line before.
+    fn question(&mut self, line: usize, level: usize, question: &str, is_phrasing: bool) -> Result {
+        if !is_phrasing || !self.section.body.is_empty() {
+            self.start(Section { line, level, ..Section::default() })?;
+        }
+        self.section.questions.push(without_number(question).into());
+        Ok(())
+    }
+
+    /// Completes the current section and starts the next.
+    fn start(&mut self, next: Section) -> Result {
+        let Section { line, questions, body, .. } = std::mem::replace(&mut self.section, next);
+        let is_known = questions.iter().any(|it| self.out.structured_questions.contains(&text::key(it)));
+        if is_known || questions.is_empty() && body.trim().is_empty() {
+            return Ok(());
+        }
+        let title = match &self.headings[..] {
+            _ if !questions.is_empty() => String::new(),
+            [] if self.file_stem.trim().is_empty() => "Introduction".into(),
+            [] => self.file_stem.into(),
+            [(_, only)] => only.clone(),
+            [.., (_, outer), (_, inner)] => format!("{}: {inner}", text::shorten(outer, crate::NAME_BYTES_MAX / 2)),
+        };
+        let entry = Entry { questions, answer: body, ..Entry::default() };
+        self.out.add(Draft { place: format!("line {}", line.max(1)), title, entry, is_exact: false })
+    }
+}

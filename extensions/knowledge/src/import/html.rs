@@ -1,0 +1,429 @@
+//! Splits HTML into the parts of a document, without scripts and navigation, and converts its formatting to Markdown.
+//! Invariant: time is linear in the input, because no tree is built.
+
+use super::document::{self, Part, Parts};
+use super::table::{Merged, Row, Table};
+use super::text::{self, regex};
+use super::{Collector, Result, json};
+use crate::markdown::is_safe_url;
+use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
+use regex::Regex;
+use std::sync::LazyLock;
+
+const BLOCKS: &str = "address article aside blockquote caption center dd details div dl fieldset figcaption figure footer \
+    form header hr label main p section";
+const HIDDEN: &str =
+    "audio canvas dialog iframe nav noscript object script select style svg template textarea title video xml";
+/// Columns of a table in which merged cells are tracked.
+const COLUMNS_MAX: usize = 256;
+/// Nested lists and tables that are tracked. Deeper ones are read as plain text.
+const DEPTH_MAX: usize = 64;
+/// The address of a link, in bytes.
+const URL_BYTES_MAX: usize = 2_048;
+
+pub fn has_tags(text: &str) -> bool {
+    static TAG: LazyLock<Regex> = LazyLock::new(|| {
+        regex("(?i)</(?:p|a|b|i|em|strong|div|span|li|ul|ol|dl|h[1-6]|table|details|script)>|<br ?/?>")
+    });
+    TAG.is_match(text)
+}
+
+/// Converts an answer to Markdown if it contains HTML, as exports of help centers do. Other text stays as it is.
+pub fn to_answer(text: &str, out: &mut Collector) -> Result<String> {
+    let has_blocks = || ["</p>", "</li>", "</div>", "<br"].iter().any(|tag| text.contains(tag));
+    match has_tags(text) && !text.contains('`') {
+        true if has_blocks() => to_markdown(text, out),
+        true => convert(&text.replace('\n', "<br>"), Writer { is_markdown: true, ..Writer::default() }, out).map(join),
+        false => Ok(text.to_owned()),
+    }
+}
+
+pub fn to_markdown(html: &str, out: &mut Collector) -> Result<String> {
+    convert(html, Writer::default(), out).map(join)
+}
+
+/// Returns the parts of a page. Questions in its structured data go directly to the collector.
+pub fn parts(html: &str, out: &mut Collector) -> Result<Parts> {
+    convert(html, Writer { is_page: true, ..Writer::default() }, out)
+}
+
+fn join(parts: impl IntoIterator<Item = (usize, Part)>) -> String {
+    let mut markdown = String::new();
+    parts.into_iter().for_each(|(_, part)| document::append(&mut markdown, &part));
+    markdown.trim().to_owned()
+}
+
+fn convert(html: &str, mut writer: Writer, out: &mut Collector) -> Result<Parts> {
+    let mut emitter = DefaultEmitter::<usize>::new_with_span();
+    emitter.naively_switch_states(true);
+    let mut position = 0;
+    writer.number = 1;
+    for Ok(token) in Tokenizer::new_with_emitter(html, emitter) {
+        let parts = writer.parts.len();
+        match token {
+            Token::StartTag(tag) => {
+                let passed = html.as_bytes().get(position..tag.span.start).unwrap_or_default();
+                writer.number += passed.iter().filter(|byte| **byte == b'\n').count();
+                position += passed.len();
+                writer.open(&String::from_utf8_lossy(&tag.name), &tag, out)?;
+            }
+            Token::EndTag(tag) => writer.close(&String::from_utf8_lossy(&tag.name)),
+            Token::String(json) if writer.is_structured_data => {
+                json::read_structured_data(&String::from_utf8_lossy(&json), &format!("line {}", writer.number), out)?;
+            }
+            Token::String(text) if writer.hidden.is_none() => writer.write(&String::from_utf8_lossy(&text)),
+            _ => {}
+        }
+        out.count(0, writer.parts.len().saturating_sub(parts), 0)?;
+    }
+    writer.end_title();
+    writer.end_line();
+    while !writer.tables.is_empty() {
+        writer.end_table();
+    }
+    Ok(writer.parts)
+}
+
+#[derive(Default)]
+struct Writer {
+    is_page: bool,
+    /// Whether the text between the tags is already Markdown.
+    is_markdown: bool,
+    parts: Parts,
+    /// The current line of the source.
+    number: usize,
+    line: String,
+    has_space: bool,
+    /// The marker of a list item that has no text yet.
+    marker: String,
+    /// Bold, code and link, if their elements are open, and how many of them the current line has opened.
+    styles: Vec<Style>,
+    open_styles: usize,
+    /// The level of the heading that is being read, or 0 for a question.
+    title: Option<usize>,
+    /// The element that is being skipped, and how many elements of that name are open.
+    hidden: Option<(String, usize)>,
+    is_structured_data: bool,
+    is_preformatted: bool,
+    /// Open elements within which a header or footer is content.
+    articles: usize,
+    /// For each open list, the number of the last item if it is numbered.
+    lists: Vec<Option<usize>>,
+    tables: Vec<OpenTable>,
+    /// The address of the page, for relative links.
+    base: String,
+}
+
+#[derive(PartialEq)]
+enum Style {
+    Bold,
+    Code,
+    Link(String),
+}
+
+#[derive(Default)]
+struct OpenTable {
+    /// The row, column, row span and first part of each cell.
+    cells: Vec<(usize, usize, usize, usize)>,
+    row: usize,
+    next_column: usize,
+    /// For each column, the first row that no merged cell covers.
+    free_from: Vec<usize>,
+    has_table: bool,
+}
+
+impl Writer {
+    fn open(&mut self, name: &str, tag: &StartTag<usize>, out: &mut Collector) -> Result {
+        let attribute =
+            |key: &str| tag.attributes.get(key.as_bytes()).map(|it| String::from_utf8_lossy(it)).unwrap_or_default();
+        self.is_structured_data = self.is_page && name == "script" && attribute("type").contains("ld+json");
+        if let Some((hidden, depth)) = &mut self.hidden {
+            *depth += usize::from(hidden == name);
+            return Ok(());
+        }
+        let is_container = matches!(name, "div" | "span" | "i" | "ul" | "header" | "footer" | "a");
+        let is_hidden = is_in(HIDDEN, name)
+            || matches!(name, "header" | "footer" | "aside") && self.articles == 0 && self.is_page
+            || is_container && matches!(&*attribute("role"), "navigation" | "banner" | "contentinfo" | "search")
+            || matches!(name, "span" | "i" | "a") && attribute("aria-hidden") == "true";
+        if is_hidden {
+            self.hidden = (!tag.self_closing).then(|| (name.to_owned(), 1));
+            return Ok(());
+        }
+        self.articles += usize::from(matches!(name, "main" | "article" | "section" | "details"));
+        match name {
+            "h1" | "h2" | "h3" | "h4" | "h5" | "h6" | "summary" | "dt" if self.title.is_none() || name == "dt" => {
+                self.end_title();
+                self.end_line();
+                self.title = Some(name[1..].parse().unwrap_or(0));
+            }
+            "dd" | "td" | "th" | "tr" | "table" if self.title.is_some() => {
+                self.end_title();
+                return self.open(name, tag, out);
+            }
+            _ if self.title.is_some() => self.has_space |= name == "br" || is_in(BLOCKS, name),
+            "base" => self.base = attribute("href").into(),
+            "link" if attribute("rel") == "canonical" && self.base.is_empty() => self.base = attribute("href").into(),
+            "b" | "strong" => self.start_style(Style::Bold),
+            "code" | "kbd" => self.start_style(Style::Code),
+            "a" => {
+                if let Some(url) = self.resolve(&attribute("href"), out) {
+                    self.start_style(Style::Link(url));
+                }
+            }
+            "img" if attribute("alt").trim().is_empty() && !attribute("src").is_empty() => out.lost_links += 1,
+            "img" => {
+                if let Some(url) = self.resolve(&attribute("src"), out).filter(|_| self.styles.is_empty()) {
+                    self.start_style(Style::Link(url));
+                    self.write(&attribute("alt"));
+                    self.end_style(|_| true);
+                }
+            }
+            "td" | "th" => {
+                let span = |key| attribute(key).parse().unwrap_or(1_u16).max(1).into();
+                out.count(0, 1, 0)?;
+                self.start_cell(span("rowspan"), span("colspan"));
+            }
+            _ => self.open_block(name),
+        }
+        Ok(())
+    }
+
+    fn open_block(&mut self, name: &str) {
+        match name {
+            "br" if self.line.is_empty() => self.end_paragraph(),
+            "br" | "button" => self.end_line(),
+            "ul" | "ol" => {
+                self.end_line();
+                self.lists.extend((self.lists.len() < DEPTH_MAX).then_some((name == "ol").then_some(0)));
+            }
+            "li" => {
+                self.end_line();
+                self.marker = match self.lists.last_mut() {
+                    Some(Some(number)) => {
+                        *number += 1;
+                        format!("{number}. ")
+                    }
+                    _ => "- ".into(),
+                };
+            }
+            "pre" if !self.is_preformatted => {
+                self.end_paragraph();
+                self.is_preformatted = true;
+            }
+            "table" if self.tables.len() < DEPTH_MAX => {
+                self.end_paragraph();
+                self.tables.iter_mut().for_each(|outer| outer.has_table = true);
+                self.tables.push(OpenTable::default());
+            }
+            "tr" => {
+                self.end_paragraph();
+                if let Some(table) = self.tables.last_mut() {
+                    (table.row, table.next_column) = (table.row + 1, 0);
+                }
+            }
+            _ if is_in(BLOCKS, name) => self.end_paragraph(),
+            _ => {}
+        }
+    }
+
+    fn close(&mut self, name: &str) {
+        self.is_structured_data = false;
+        if let Some((hidden, depth)) = &mut self.hidden {
+            *depth -= usize::from(hidden == name);
+            self.hidden.take_if(|(_, depth)| *depth == 0);
+            return;
+        }
+        self.articles = self.articles.saturating_sub(matches!(name, "main" | "article" | "section" | "details").into());
+        match name {
+            "h1" | "h2" | "h3" | "h4" | "h5" | "h6" if self.title != Some(0) => {
+                self.end_title();
+                self.end_paragraph();
+            }
+            "summary" | "dt" => self.end_title(),
+            "details" | "dl" => {
+                self.end_title();
+                self.end_line();
+                self.parts.push((self.number, Part::End));
+            }
+            "b" | "strong" => self.end_style(|style| *style == Style::Bold),
+            "code" | "kbd" => self.end_style(|style| *style == Style::Code),
+            "a" => self.end_style(|style| matches!(style, Style::Link(_))),
+            _ if self.title.is_some() => self.has_space |= is_in(BLOCKS, name),
+            // A button is a control, unless it opens the answer to a question.
+            "button" if !text::is_question(self.line.trim_matches('*')) => {
+                (self.line, self.open_styles) = (String::new(), 0)
+            }
+            "li" | "button" => {
+                self.end_line();
+                self.marker.clear();
+            }
+            "ul" | "ol" => {
+                self.lists.pop();
+                self.end_paragraph();
+            }
+            "pre" if self.is_preformatted => {
+                let code = format!("```\n{}\n```", std::mem::take(&mut self.line).trim_matches('\n'));
+                self.parts.push((self.number, Part::Code(code)));
+                self.is_preformatted = false;
+            }
+            "table" => self.end_table(),
+            _ if is_in(BLOCKS, name) => self.end_paragraph(),
+            _ => {}
+        }
+    }
+
+    fn write(&mut self, text: &str) {
+        if self.is_preformatted {
+            return self.line.push_str(text);
+        }
+        for c in text.chars() {
+            if c.is_whitespace() {
+                self.has_space = true;
+                continue;
+            }
+            if std::mem::take(&mut self.has_space) && !self.line.is_empty() {
+                self.line.push(' ');
+            }
+            // Styles open at the first character, because Markdown allows no space after `**`.
+            for style in self.styles.iter().skip(self.open_styles).filter(|_| self.title.is_none()) {
+                self.line.push_str(style.marks().0);
+                self.open_styles += 1;
+            }
+            if "\\`*[]".contains(c) && !self.is_markdown && !self.styles.contains(&Style::Code) {
+                self.line.push('\\');
+            }
+            self.line.push(c);
+        }
+    }
+
+    fn start_style(&mut self, style: Style) {
+        let is_redundant = |open: &Style| *open == Style::Code || open.marks().0 == style.marks().0;
+        if !self.is_preformatted && !self.styles.iter().any(is_redundant) {
+            self.styles.push(style);
+        }
+    }
+
+    fn end_style(&mut self, is_ended: impl Fn(&Style) -> bool) {
+        if let Some(at) = self.styles.iter().position(is_ended) {
+            self.close_styles(at);
+            self.styles.remove(at);
+        }
+    }
+
+    fn close_styles(&mut self, from: usize) {
+        while self.open_styles > from {
+            self.open_styles -= 1;
+            self.line.push_str(self.styles[self.open_styles].marks().1);
+            if let Style::Link(url) = &self.styles[self.open_styles] {
+                self.line.extend([url, ")"]);
+            }
+        }
+    }
+
+    fn end_line(&mut self) {
+        if self.is_preformatted {
+            return self.line.push('\n');
+        }
+        if !self.line.is_empty() {
+            self.close_styles(0);
+            // A link covers one line, so that an unclosed one cannot repeat its address without limit.
+            self.styles.retain(|style| !matches!(style, Style::Link(_)));
+            // Two adjacent bold elements form one.
+            let line = std::mem::take(&mut self.marker) + &std::mem::take(&mut self.line).replace("****", "");
+            self.parts.push((self.number, Part::Line(line)));
+        }
+    }
+
+    fn end_paragraph(&mut self) {
+        self.end_line();
+        if !matches!(self.parts.last(), None | Some((_, Part::Blank))) && !self.is_preformatted {
+            self.parts.push((self.number, Part::Blank));
+        }
+    }
+
+    fn end_title(&mut self) {
+        let Some(level) = self.title.take() else { return };
+        // Permalinks and the icons of accordions are often plain characters.
+        let line = std::mem::take(&mut self.line);
+        let title = line.trim_matches(['¶', '▼', '▾', '▸', '›', '🔗', ' ']);
+        let title = title.strip_suffix(['#', '+']).filter(|it| text::ends_with_question_mark(it)).unwrap_or(title);
+        self.marker.clear();
+        if !title.is_empty() {
+            let part = if level == 0 { Part::Question(title.into()) } else { Part::Heading(level, title.into()) };
+            self.parts.push((self.number, part));
+        }
+    }
+
+    fn start_cell(&mut self, rows: usize, columns: usize) {
+        self.end_paragraph();
+        let Some(table) = self.tables.last_mut() else { return };
+        let is_free = |column: &usize| table.free_from.get(*column).is_none_or(|row| *row <= table.row);
+        let column = (table.next_column..).find(is_free).unwrap_or_default();
+        table.next_column = column + columns;
+        table.free_from.resize(table.free_from.len().max(table.next_column.min(COLUMNS_MAX)), 0);
+        table.free_from.iter_mut().skip(column).take(columns).for_each(|row| *row = table.row + rows);
+        table.cells.push((table.row, column, rows, self.parts.len()));
+    }
+
+    /// Replaces the parts in the cells by a table, unless the table only lays out the page.
+    fn end_table(&mut self) {
+        self.end_paragraph();
+        let Some(OpenTable { cells, has_table: false, .. }) = self.tables.pop() else { return };
+        let Some(&(.., start)) = cells.first().filter(|_| cells.iter().any(|cell| cell.1 > 0)) else { return };
+        if self.parts.iter().skip(start).any(|(_, part)| matches!(part, Part::Heading(..) | Part::Question(_))) {
+            return;
+        }
+        let mut table = Table { row_name: "line".into(), is_markdown: true, ..Table::default() };
+        let mut parts = self.parts.split_off(start.min(self.parts.len())).into_iter().peekable();
+        let (mut sources, mut spans) = (Vec::new(), Vec::new());
+        for (at, &(row, column, rows, first)) in cells.iter().enumerate() {
+            let number = parts.peek().map_or(self.number, |part| part.0);
+            let cell = join(parts.by_ref().take(cells.get(at + 1).map_or(usize::MAX, |next| next.3 - first)));
+            if !cell.is_empty() && sources.last() != Some(&row) {
+                sources.push(row);
+                table.rows.push(Row { number, ..Row::default() });
+            }
+            spans.extend((rows > 1 && !cell.is_empty()).then_some((column, row, row + rows)));
+            table.rows.last_mut().into_iter().for_each(|row| row.push(column, &cell));
+        }
+        let index = |row| sources.partition_point(|source| *source < row);
+        table.merged =
+            spans.into_iter().map(|(column, from, to)| Merged { column, rows: index(from)..index(to) }).collect();
+        self.parts.push((self.number, Part::Table(table.into())));
+    }
+
+    /// Returns the full address of a link, if it has one.
+    fn resolve(&self, href: &str, out: &mut Collector) -> Option<String> {
+        let href = href.trim();
+        if href.is_empty() || href.starts_with('#') || href.starts_with("javascript:") {
+            return None;
+        }
+        let base = Some(&*self.base).filter(|base| base.len() <= URL_BYTES_MAX).unwrap_or_default();
+        let origin = base.match_indices('/').nth(2).map_or(base, |(at, _)| &base[..at]);
+        let url = match href.split_once(':') {
+            Some((scheme, _)) if !scheme.contains(['/', '?']) => href.to_owned(),
+            _ if href.starts_with("//") => format!("https:{href}"),
+            _ if href.starts_with('/') => format!("{origin}{href}"),
+            _ => format!("{}/{href}", &base[..base.rfind('/').unwrap_or(0).max(origin.len())]),
+        };
+        let is_usable = is_safe_url(&url) && url.len() <= URL_BYTES_MAX && out.count(0, 0, url.len()).is_ok();
+        out.lost_links += usize::from(!is_usable);
+        let escapes = [(" ", "%20"), ("(", "%28"), (")", "%29"), ("[", "%5B"), ("]", "%5D"), ("\n", ""), ("\t", "")];
+        is_usable.then(|| escapes.iter().fold(url, |url, (from, to)| url.replace(from, to)))
+    }
+}
+
+impl Style {
+    fn marks(&self) -> (&'static str, &'static str) {
+        match self {
+            Self::Bold => ("**", "**"),
+            Self::Code => ("`", "`"),
+            Self::Link(_) => ("[", "]("),
+        }
+    }
+}
+
+fn is_in(names: &str, name: &str) -> bool {
+    names.split(' ').any(|known| known == name)
+}

@@ -1,0 +1,140 @@
+//! Splits Markdown or plain text into the parts of a document, and reduces its formatting to the subset of answers.
+
+use super::document::{Part, Parts, marked_question};
+use super::table::{Row, Table};
+use super::text::regex;
+use super::{Collector, Result, html};
+use crate::markdown::{is_fence, is_safe_url};
+use regex::{Captures, Regex};
+use std::sync::LazyLock;
+
+/// Lines that are searched for the end of the front matter.
+const FRONT_MATTER_LINES_MAX: usize = 100;
+
+/// Whether the text has a heading, a table or a marked question.
+pub fn has_markup(text: &str) -> bool {
+    text.lines().filter(|line| !line.is_empty()).take(super::ROWS_MAX).any(|line| {
+        heading(line).is_some() || is_table_rule(line) || marked_question(line.trim_start_matches('*')).is_some()
+    })
+}
+
+/// Whether the line separates the header of a table from its rows.
+pub fn is_table_rule(line: &str) -> bool {
+    line.contains('|') && line.contains('-') && line.chars().all(|c| matches!(c, '|' | '-' | ':' | ' '))
+}
+
+pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
+    static SUMMARY: LazyLock<Regex> =
+        LazyLock::new(|| regex("(?i)^(?:<details[^>]*>)? *<summary[^>]*>(.*)</summary>(.*)"));
+    let mut parts = Parts::new();
+    let mut lines = (1..).zip(text.lines()).skip(front_matter_lines(text)).peekable();
+    while let Some((number, line)) = lines.next() {
+        let trimmed = line.trim();
+        out.count(usize::from(!trimmed.is_empty()), 0, 0)?;
+        let is_rule = |line: &str, mark: char| line.len() >= 3 && line.trim().chars().all(|c| c == mark);
+        let mut push = |part| parts.push((number, part));
+        if is_any_fence(line) {
+            push(Part::Code("```".into()));
+            for (_, line) in lines.by_ref().take_while(|(_, line)| !is_any_fence(line)) {
+                out.count(1, 0, 0)?;
+                push(Part::Code(line.into()));
+            }
+            push(Part::Code("```".into()));
+        } else if trimmed.starts_with("<!--") && (trimmed.ends_with("-->") || !trimmed.contains("-->")) {
+            if !trimmed.ends_with("-->") && !lines.any(|(_, line)| line.contains("-->")) {
+                out.warn(&format!("line {number}"), "skipped the rest of the file, because a comment is not closed");
+            }
+        } else if trimmed.is_empty() || ['-', '*', '_', '='].iter().any(|mark| is_rule(trimmed, *mark)) {
+            if !matches!(parts.last(), Some((_, Part::Blank))) {
+                parts.push((number, Part::Blank));
+            }
+        } else if let Some((level, title)) = heading(line) {
+            push(Part::Heading(level, simplify(title, out)?));
+        } else if line.contains('|') && lines.next_if(|(_, next)| is_table_rule(next)).is_some() {
+            let mut rows = vec![row(number, line, out)?];
+            while let Some((number, line)) = lines.next_if(|(_, line)| line.contains('|')) {
+                rows.push(row(number, line, out)?);
+            }
+            rows.retain(|row| !row.cells.is_empty());
+            push(Part::Table(Table { row_name: "line".into(), rows, is_markdown: true, ..Table::default() }.into()));
+        } else if let Some(found) = SUMMARY.captures(trimmed) {
+            push(Part::Question(html::to_markdown(&found[1], out)?));
+            push(Part::Line(simplify(&found[2], out)?));
+        } else if trimmed == "</details>" || trimmed.starts_with("<details") && trimmed.ends_with('>') {
+            push(Part::End);
+        } else if matches!(parts.last(), None | Some((_, Part::Blank)))
+            && let Some((_, rule)) = lines.next_if(|(_, next)| is_rule(next, '=') || is_rule(next, '-'))
+        {
+            parts.push((number, Part::Heading(if rule.contains('=') { 1 } else { 2 }, simplify(trimmed, out)?)));
+        } else {
+            let line = trimmed.strip_prefix("> ").unwrap_or(if trimmed == ">" { "" } else { trimmed });
+            let item =
+                line.strip_prefix("+ ").or(line.strip_prefix('•')).map(|item| format!("- {}", item.trim_start()));
+            parts.push((number, Part::Line(simplify(item.as_deref().unwrap_or(line), out)?)));
+        }
+    }
+    Ok(parts)
+}
+
+fn is_any_fence(line: &str) -> bool {
+    is_fence(line) || line.starts_with("~~~") && !line.trim_start_matches('~').contains('~') && line.len() < 20
+}
+
+fn front_matter_lines(text: &str) -> usize {
+    let mut lines = text.lines().take(FRONT_MATTER_LINES_MAX);
+    let is_field = |line: &str| line.split_once(':').is_some_and(|(key, _)| key.len() > 1 && !key.contains(' '));
+    if lines.next() != Some("---") || !lines.next().is_some_and(|it| is_field(it) && marked_question(it).is_none()) {
+        return 0;
+    }
+    lines.position(|line| line == "---").map_or(0, |at| at + 3)
+}
+
+fn heading(line: &str) -> Option<(usize, &str)> {
+    let line = line.trim();
+    let title = line.trim_start_matches('#');
+    let level = line.len() - title.len();
+    // Chinese authors often omit the space. In English, "#1" and "#hashtag" are not headings.
+    let is_separated = title.starts_with(|c: char| c.is_whitespace() || !c.is_ascii() || level > 1);
+    let title = title.rsplit_once(" {#").map_or(title, |(title, _)| title);
+    let title = title.trim_end_matches('#').strip_suffix(' ').unwrap_or(title).trim();
+    ((1..=6).contains(&level) && is_separated && !title.is_empty()).then_some((level, title))
+}
+
+fn row(number: usize, line: &str, out: &mut Collector) -> Result<Row> {
+    out.count(1, line.matches('|').count(), 0)?;
+    // Control characters were removed from the text, so one can stand in for an escaped pipe.
+    let line = line.trim().replace("\\|", "\0");
+    let cells = line.strip_prefix('|').unwrap_or(&line).split('|').map(|cell| simplify(&cell.replace('\0', "|"), out));
+    Ok(Row::new(number, cells.collect::<Result<Vec<_>>>()?))
+}
+
+/// Converts images, link titles, relative links, italics, `__bold__` and simple HTML. Code spans stay as they are.
+fn simplify(line: &str, out: &mut Collector) -> Result<String> {
+    static INLINE: LazyLock<Regex> = LazyLock::new(|| {
+        regex(concat!(
+            r#"`[^`]*`|\\.|(?<image>!)?\[(?<label>[^\[\]]*)\]\((?<url>(?:[^\s()\[]|\([^\s()\[]*\))*)(?: "[^"\[]*")?\)"#,
+            r"|<(?<bare>https?://[^\s<>]+)>|(?<br><br ?/?>)|(?<before>^|[ (])(?:__(?<bold>[^_\s][^_]* [^_]*)__",
+            r"|\*(?<star>[^*\s](?:[^*]*[^*\s])?)\*|_(?<underscore>[^_\s](?:[^_]*[^_\s])?)_)(?<after>$|[ .,:;!?)])",
+        ))
+    });
+    let mut has_code = false;
+    let simplified = INLINE.replace_all(line, |found: &Captures<'_>| {
+        let group = |name| found.name(name).map_or("", |it| it.as_str());
+        has_code |= found[0].starts_with('`');
+        let (label, url) = (group("label"), group("url"));
+        match () {
+            () if is_safe_url(url) && label.is_empty() => url.to_owned(),
+            () if is_safe_url(url) => format!("[{label}]({url})"),
+            () if found.name("url").is_some() => {
+                out.lost_links += usize::from(!url.starts_with('#'));
+                if group("image").is_empty() { label } else { "" }.to_owned()
+            }
+            () if !group("br").is_empty() => "\n".to_owned(),
+            () if !group("bare").is_empty() => group("bare").to_owned(),
+            () if !group("bold").is_empty() => [group("before"), "**", group("bold"), "**", group("after")].concat(),
+            () if found.name("after").is_some() => ["before", "star", "underscore", "after"].map(group).concat(),
+            () => found[0].to_owned(),
+        }
+    });
+    if has_code { Ok(simplified.into_owned()) } else { html::to_answer(&simplified, out) }
+}

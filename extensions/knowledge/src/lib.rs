@@ -1,0 +1,44 @@
+//! The knowledge base of bots: its entries, their import from files, the Markdown of answers, and rules that classify
+//! a visitor's message. Everything here is a pure function.
+
+pub mod detect;
+mod entry;
+mod import;
+pub mod markdown;
+
+pub use detect::{Pattern, SmallTalk};
+pub use entry::{
+    ACTIONS_MAX, Action, ENTRIES_MAX, ENTRY_BYTES_MAX, Entry, NAME_BYTES_MAX, QUESTION_BYTES_MAX, QUESTIONS_MAX,
+    check_name,
+};
+pub use import::{FILE_BYTES_MAX, ImportError, Imported, import};
+
+/// Returns the entries of the demo shop, in English and Chinese, with their names.
+pub fn demo_entries() -> Vec<(String, Entry)> {
+    let entries: serde_json::Map<_, _> =
+        serde_json::from_str(include_str!("../demo.json")).expect("a test reads the same file");
+    let parse = |entry| serde_json::from_value(entry).expect("a test reads the same file");
+    entries.into_iter().map(|(name, entry)| (name, parse(entry))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn demo_entries_are_valid_and_reach_the_knowledge_step() {
+        let entries = demo_entries();
+        let chinese = entries.iter().filter(|(_, entry)| detect::is_chinese(&entry.answer)).count();
+        assert_eq!((entries.len(), chinese), (32, 16));
+        let mut seen = std::collections::HashSet::new();
+        for (name, entry) in &entries {
+            assert_eq!((check_name(name), entry.validate()), (Ok(name.as_str()), Ok(())));
+            assert!((8..=12).contains(&entry.questions.len()), "{name}");
+            for question in &entry.questions {
+                assert!(seen.insert(question), "{question}");
+                assert!(!detect::wants_person(question) && !detect::is_upset(question), "{question}");
+                assert_eq!(detect::small_talk(question), None);
+            }
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Markdown, plain text and HTML.
+
+use crate::{check, import};
+
+pub const MARKDOWN: &str = "---\ntitle: FAQ\n---\n# Shop\n<!-- draft\n## Hidden?\n-->\n## Delivery\nWe ship *daily*.\n\n\
+    ### 1. Where is my **order**? ###\n### Has it shipped?\n\nSee [orders](https://a.example \"Orders\") or [help](/help).\n\n\
+    Still stuck?\n\n#### Times\n| Zone | Days |\n|---|---|\n| EU | 2 |\n\n~~~\n# Why?\n~~~\n\n\
+    How to pay\n---\n+ Card\n\n## Why?\n\n<details>\n<summary><b>Gift cards</b></summary>\n\nNo.\n</details>\n";
+
+pub const HTML: &str = r##"<!DOCTYPE html><html><head><title>FAQ</title><link rel="canonical" href="https://a.example/help/faq">
+<style>p { color: red }</style><script>document.write("<h2>Script?</h2>")</script></head>
+<body><header>Logo</header><nav><nav>Menu</nav><h2>Lost?</h2></nav><main><h1>Help</h1>
+<h2>How do I <em>return</em> it?<a href="#return">¶</a></h2><p>Within<b> 30 days </b>&amp; 2 * 3.<br>See <a href="../r (1)">this</a>.
+<ol><li><p>Pack</p><li>Enter <code>A*1</code></ol><pre>a
+  b</pre><button>Copy</button>
+<details><summary><h3>Gift cards</h3></summary><h4>Note</h4><p>No.</details>
+<dl><dt>Open?<dt>Hours?<dd>Daily<dt>Cost?</dt></dl>
+<h2>More</h2><table><tr><th>Question<th>Answer<tr><td><b>Cash?</b><td rowspan=2>Yes<p>Always<tr><td>Card?</table>
+<div><button aria-expanded="false">Is it safe?</button><div hidden>Very</div></div>
+</main><footer>Imprint</footer></body></html>"##;
+
+#[test]
+fn markdown_headings_become_questions_and_passages() {
+    let order = "Where is my order? [Where is my order?; Has it shipped?] See [orders](https://a.example) or help.\n\n\
+                 Still stuck?\n\n**Times**\n- Zone | Days\n- EU | 2\n\n```\n# Why?\n```";
+    let entries =
+        ["Shop: Delivery [] We ship daily.", order, "How to pay [How to pay] - Card", "Gift cards [Gift cards] No."];
+    for file in [MARKDOWN.to_owned(), MARKDOWN.replace('\n', "\r\n")] {
+        check("faq.md", file, &entries, &["line 31: skipped, because \"Why?\"", "web address: 1", "LLM uses: 1"]);
+    }
+}
+
+#[test]
+fn question_and_answer_pairs_are_read_in_any_style() {
+    for file in [
+        "Q: Open?\nA: Yes, daily\nQ: Cost?\nA: Five, net",
+        "**Q1:** Open?\n\n**A1:** Yes, daily\n\n**Q2: Cost?**\n\n**Answer**: Five, net",
+        "1、问：Open?\n答：Yes, daily\n2、问：Cost? 答：Five, net",
+        "Question:\nOpen?\nAnswer:\nYes, daily\n\n## Q: Cost?\n### Answer\nFive, net",
+        "1. Open?\nYes, daily\n\n2. Cost?\nFive, net",
+        "**Open?**\nYes, daily\n\n- **Cost?**\n  Five, net",
+        "| Question | Answer |\n|:--|--|\n| **Open?** | Yes, daily |\n| Cost? | Five, net |",
+        "<p><strong>Q:</strong> Open?<br>A: Yes, daily</p><p><b>Q: Cost?</b></p><div>Five, net</div>",
+        "<p><b>Open?</b><br>Yes, daily</p><p><b>Cost?</b></p><div>Five, net</div>",
+    ] {
+        for name in ["faq.md", "faq.txt"] {
+            check(name, file, &["Open? [Open?] Yes, daily", "Cost? [Cost?] Five, net"], &[]);
+        }
+    }
+}
+
+#[test]
+fn long_sections_are_split_at_paragraphs() {
+    let paragraph = "退货须知。".repeat(100);
+    let imported = import("手册.txt", [paragraph.as_str(); 5].join("\n\n").as_bytes()).unwrap();
+    let sizes: Vec<_> = imported.entries.iter().map(|(name, entry)| (name.as_str(), entry.answer.len())).collect();
+    assert_eq!(sizes, [("手册", 3_002), ("手册 (2)", 3_002), ("手册 (3)", 1_500)]);
+}
+
+#[test]
+fn pages_are_read_without_scripts_and_navigation() {
+    let returns = "How do I return it? [How do I return it?] Within **30 days** & 2 \\* 3.\n\
+                   See [this](https://a.example/help/../r%20%281%29).\n\n1. Pack\n\n2. Enter `A*1`\n\n```\na\n  b\n```";
+    let entries = [
+        returns,
+        "Gift cards [Gift cards] **Note**\n\nNo.",
+        "Open? [Open?; Hours?] Daily",
+        "Cash? [Cash?; Card?] Yes\n\nAlways",
+        "Is it safe? [Is it safe?] Very",
+    ];
+    check("faq.csv", HTML, &entries, &["line 8: skipped, because \"Cost?\""]);
+}
+
+#[test]
+fn structured_data_wins_over_the_same_visible_question() {
+    let page = r#"<html><h2>Open?</h2>Yes. Was this helpful<h2>Cost?</h2>5<script type="application/ld+json">
+        {"@graph": [{"@type": "FAQPage", "mainEntity": [{"name": "Open?", "acceptedAnswer": {"text": "<b>Yes</b>"}}]}]}</script>"#;
+    check("", page, &["Open? [Open?] **Yes**", "Cost? [Cost?] 5"], &[]);
+}
+
+#[test]
+fn layout_tables_and_unsafe_links_leave_only_their_text() {
+    let page = "<table><tr><td><td><h2>Open?</h2><a href='JavaScript:x'>Yes</a> &lt;b&gt;<table><tr><td>Mon<td>9</table></table>";
+    check("a.html", page, &["Open? [Open?] Yes <b>\n\n- Mon | 9"], &["web address: 1"]);
+}
