@@ -30,7 +30,8 @@ BESIDE = {
     "channels": ["proto", "chat", "host"],
     "llm": [],
     "knowledge": [],
-    "node": ["web", "client", "host", "channels", "llm", "knowledge"],
+    "matcher": ["encoder"],
+    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

@@ -1,0 +1,62 @@
+//! Finds the knowledge base entry that answers a question.
+//!
+//! A [`Model`] has one linear classifier over words and, if it was trained with an encoder, a second one over the
+//! encoder's vectors. The same classes and vectors always produce the same model. Everything runs on the calling thread.
+
+mod text;
+
+mod features;
+
+mod negatives;
+mod svm;
+mod train;
+
+mod vector_head;
+mod word_head;
+
+mod model;
+
+mod file;
+mod vector_cache;
+
+mod evaluation;
+
+pub mod cli;
+
+pub use evaluation::{Confusion, Question, Report, ThresholdRow, cross_validate, evaluate};
+pub use file::MODEL_BYTES_MAX;
+pub use model::{DEFAULT_THRESHOLD, Match, Model, Ranking};
+pub use text::normalize;
+pub use vector_cache::VectorCache;
+
+/// An entry and the ways to ask for it. A class without phrasings never matches.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Class {
+    pub name: String,
+    pub phrasings: Vec<String>,
+}
+
+/// A source of sentence vectors.
+pub trait Embed {
+    /// Identifies the encoder. Vectors are comparable only if their encoders have the same hash.
+    fn hash(&self) -> &str;
+
+    /// Returns the text's vector, scaled to length 1.
+    fn encode(&self, text: &str) -> Result<Vec<f32>, Error>;
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error("too many {what}: the limit is {limit}; split the knowledge base between several bots")]
+    TooMany { what: &'static str, limit: usize },
+    #[error("the encoder failed: {0}")]
+    Encoder(String),
+    #[error("the model is larger than {} MiB; train it with fewer entries or phrasings", MODEL_BYTES_MAX >> 20)]
+    ModelTooLarge,
+    #[error("this is not a model file; create one with `everdesk knowledge train`")]
+    NotAModel,
+    #[error("the model file has format version {0}, which this release cannot read; train it again with this release")]
+    Version(u32),
+    #[error("the model file is damaged ({0}); copy it again or train a new one")]
+    Damaged(&'static str),
+}

@@ -1,0 +1,78 @@
+//! Chooses the phrasings of other classes that a class is trained against.
+//!
+//! A small knowledge base uses all of them. A large one uses the nearest and as many random ones, which keeps the
+//! training time proportional to the number of phrasings.
+
+use std::ops::Range;
+
+use crate::features::Sparse;
+
+/// Up to this product of classes and phrasings, every class is trained against everything.
+const EXHAUSTIVE_MAX: usize = 1_000_000;
+const NEAREST_PER_PHRASING: usize = 20;
+const NEAREST_MIN: usize = 200;
+/// How many index entries the search may read for each phrasing that it returns.
+const POSTINGS_PER_RESULT: usize = 100;
+
+pub(crate) struct Negatives<'a> {
+    rows: &'a [Sparse],
+    /// For each feature, the rows that have it and its value there. Empty for a small knowledge base.
+    postings: Vec<Sparse>,
+    /// Scratch space, all zeros between calls.
+    scores: Vec<f32>,
+}
+
+impl<'a> Negatives<'a> {
+    pub fn new(rows: &'a [Sparse], features: usize, classes: usize) -> Self {
+        let mut postings = Vec::new();
+        if rows.len() * classes > EXHAUSTIVE_MAX {
+            postings.resize(features, Sparse::new());
+            for (row, vector) in rows.iter().enumerate() {
+                for &(feature, value) in vector {
+                    postings[feature as usize].push((row as u32, value));
+                }
+            }
+        }
+        Self { rows, postings, scores: vec![0.0; rows.len()] }
+    }
+
+    /// Returns rows outside `own`, in ascending order.
+    pub fn choose(&mut self, own: &Range<usize>) -> Vec<usize> {
+        let count = NEAREST_MIN.max(NEAREST_PER_PHRASING * own.len());
+        if self.postings.is_empty() || 2 * count + own.len() >= self.rows.len() {
+            return (0..own.start).chain(own.end..self.rows.len()).collect();
+        }
+        let mut chosen = self.nearest(own, count);
+        let mut random = fastrand::Rng::with_seed(own.start as u64);
+        chosen.extend((0..count).map(|_| random.usize(..self.rows.len())).filter(|row| !own.contains(row)));
+        chosen.sort_unstable();
+        chosen.dedup();
+        chosen
+    }
+
+    /// Searches by the rarest features first, because they say the most and cost the least.
+    fn nearest(&mut self, own: &Range<usize>, count: usize) -> Vec<usize> {
+        let mut features = self.rows[own.clone()].concat();
+        features.sort_by_key(|&(feature, _)| (self.postings[feature as usize].len(), feature));
+        let mut budget = count * POSTINGS_PER_RESULT;
+        let mut found = Vec::new();
+        for same in features.chunk_by(|a, b| a.0 == b.0) {
+            let postings = &self.postings[same[0].0 as usize];
+            let weight: f32 = same.iter().map(|(_, value)| value).sum();
+            for &(row, value) in postings.iter().take(budget) {
+                let score = &mut self.scores[row as usize];
+                if *score == 0.0 {
+                    found.push(row as usize);
+                }
+                *score += weight * value;
+            }
+            budget = budget.saturating_sub(postings.len());
+        }
+        let mut scored: Vec<_> = found.into_iter().map(|row| (std::mem::take(&mut self.scores[row]), row)).collect();
+        scored.retain(|(_, row)| !own.contains(row));
+        if scored.len() > count {
+            scored.select_nth_unstable_by(count, |a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
+        }
+        scored.into_iter().take(count).map(|(_, row)| row).collect()
+    }
+}

@@ -1,0 +1,134 @@
+//! Normalizes text and splits it into weighted units: words, Han characters and emoji.
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use icu_normalizer::ComposingNormalizerBorrowed;
+use icu_properties::CodePointMapData;
+use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};
+
+/// Only this many characters of a question or phrasing are matched.
+const TEXT_CHARS_MAX: usize = 1000;
+
+/// A small knowledge base has too few phrasings to show which words are common, so these lists lower their weight.
+const FUNCTION_WORDS: &str = include_str!("../data/function-words.txt");
+const FUNCTION_WEIGHT: f32 = 0.6;
+const COURTESY_WORDS: &str = include_str!("../data/courtesy-words.txt");
+const COURTESY_WEIGHT: f32 = 0.15;
+/// The most units in an item of those lists.
+const LISTED_UNITS_MAX: usize = 4;
+
+static LISTED: LazyLock<HashMap<&str, f32>> = LazyLock::new(|| {
+    let items = |list: &'static str, weight| list.split([',', '\n']).map(move |item| (item.trim(), weight));
+    items(FUNCTION_WORDS, FUNCTION_WEIGHT).chain(items(COURTESY_WORDS, COURTESY_WEIGHT)).collect()
+});
+
+/// Returns the text in NFKC and lower case, with one space in place of any punctuation and spacing.
+///
+/// Apostrophes, invisible characters and spaces next to Han characters are dropped.
+/// Texts with the same result count as the same question.
+pub fn normalize(text: &str) -> String {
+    let categories = CodePointMapData::<GeneralCategory>::new();
+    let mut normalized = String::with_capacity(text.len());
+    let mut gap = false;
+    for c in ComposingNormalizerBorrowed::new_nfkc().normalize_iter(text.chars()).flat_map(char::to_lowercase) {
+        let category = categories.get(c);
+        if matches!(c, '\'' | '’' | '\u{fe00}'..='\u{fe0f}') || category == GeneralCategory::Format {
+            continue;
+        }
+        if !c.is_alphanumeric() && !GeneralCategoryGroup::Mark.contains(category) && !is_single(c) {
+            gap = true;
+            continue;
+        }
+        if gap && !is_single(c) && normalized.chars().next_back().is_some_and(|last| !is_single(last)) {
+            normalized.push(' ');
+        }
+        gap = false;
+        normalized.push(c);
+    }
+    normalized
+}
+
+pub(crate) fn truncate(text: &str) -> &str {
+    text.char_indices().nth(TEXT_CHARS_MAX).map_or(text, |(end, _)| &text[..end])
+}
+
+/// The normalized form of the part of a text that is matched. NFKC can make a text longer, so it is cut twice.
+pub(crate) fn key(text: &str) -> String {
+    truncate(&normalize(truncate(text))).to_owned()
+}
+
+pub(crate) struct Unit<'a> {
+    pub text: &'a str,
+    /// 1, or less for a function word or a greeting.
+    pub weight: f32,
+}
+
+pub(crate) fn units(normalized: &str) -> Vec<Unit<'_>> {
+    let mut spans: Vec<(usize, usize)> = Vec::new();
+    let mut in_word = false;
+    for (at, c) in normalized.char_indices() {
+        let is_letter = c != ' ' && !is_single(c);
+        match spans.last_mut() {
+            Some(word) if in_word && is_letter => word.1 = at + c.len_utf8(),
+            _ if c != ' ' => spans.push((at, at + c.len_utf8())),
+            _ => {}
+        }
+        in_word = is_letter;
+    }
+    let mut units = Vec::with_capacity(spans.len());
+    let mut rest = &spans[..];
+    while !rest.is_empty() {
+        let listed = (1..=rest.len().min(LISTED_UNITS_MAX))
+            .rev()
+            .find_map(|count| Some((count, *LISTED.get(&normalized[rest[0].0..rest[count - 1].1])?)));
+        let (count, weight) = listed.unwrap_or((1, 1.0));
+        units.extend(rest[..count].iter().map(|&(start, end)| Unit { text: &normalized[start..end], weight }));
+        rest = &rest[count..];
+    }
+    units
+}
+
+/// Whether the character is a unit by itself: kana, Han or emoji.
+pub(crate) fn is_single(c: char) -> bool {
+    is_han_or_kana(c) || matches!(c, '\u{2600}'..='\u{27bf}' | '\u{1f300}'..='\u{1faff}')
+}
+
+pub(crate) fn is_han_or_kana(c: char) -> bool {
+    matches!(c, '\u{3041}'..='\u{30fa}' | '\u{3400}'..='\u{9fff}' | '\u{f900}'..='\u{faff}' | '\u{20000}'..='\u{323af}')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn normalize_ignores_case_width_and_punctuation() {
+        assert_eq!(normalize("  What’s  the ＰＲＩＣＥ?!\n(in-store) "), "whats the price in store");
+        assert_eq!(normalize("你好， iPhone 15 有货吗？"), "你好iphone 15有货吗");
+        assert_eq!(normalize("re\u{200b}fund cafe\u{301}"), "refund café");
+        assert_eq!(normalize("???"), "");
+    }
+
+    #[test]
+    fn normalize_keeps_emoji_and_combining_marks() {
+        assert_eq!(normalize("❤\u{fe0f} !"), "❤");
+        assert_eq!(normalize("नमस्ते"), "नमस्ते");
+    }
+
+    #[test]
+    fn greetings_and_function_words_weigh_less() {
+        let found: Vec<_> = units("good morning my sofa请问退货").iter().map(|unit| (unit.text, unit.weight)).collect();
+        let (courtesy, function) = (COURTESY_WEIGHT, FUNCTION_WEIGHT);
+        let english = [("good", courtesy), ("morning", courtesy), ("my", function), ("sofa", 1.0)];
+        assert_eq!(found, [english, [("请", courtesy), ("问", courtesy), ("退", 1.0), ("货", 1.0)]].concat());
+    }
+
+    #[test]
+    fn listed_words_are_normalized() {
+        for item in LISTED.keys() {
+            assert_eq!(&normalize(item), item);
+            assert!(units(item).len() <= LISTED_UNITS_MAX, "{item}");
+        }
+    }
+}

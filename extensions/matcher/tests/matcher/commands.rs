@@ -1,0 +1,38 @@
+//! The `train` and `try` commands.
+
+use std::num::NonZeroUsize;
+use std::path::{Path, PathBuf};
+
+use matcher::Model;
+use matcher::cli::{self, TrainArgs, TryArgs};
+
+use crate::shop;
+
+fn shop_file(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/matcher/shop").join(name)
+}
+
+fn try_args(model: PathBuf) -> TryArgs {
+    TryArgs { train: None, model: Some(model), test: shop_file("test.csv"), encoder: None, per_label: None, json: true }
+}
+
+#[test]
+fn train_writes_the_model_of_the_first_questions() {
+    let directory = tempfile::tempdir().unwrap();
+    let out = directory.path().join("shop.model");
+    let (train, per_label) = (shop_file("train.csv"), NonZeroUsize::new(2));
+    cli::train(TrainArgs { train, out: out.clone(), encoder: None, threshold: 0.5, per_label }).unwrap();
+
+    let mut classes = shop();
+    classes.iter_mut().for_each(|class| class.phrasings.truncate(2));
+    let mut expected = Model::train(&classes, None).unwrap();
+    expected.set_threshold(0.5);
+    assert!(std::fs::read(&out).unwrap() == expected.to_bytes());
+    cli::try_model(try_args(out)).unwrap();
+}
+
+#[test]
+fn try_names_the_file_that_is_not_a_model() {
+    let error = format!("{:#}", cli::try_model(try_args(shop_file("train.csv"))).unwrap_err());
+    assert!(error.contains("train.csv: this is not a model file"), "{error}");
+}

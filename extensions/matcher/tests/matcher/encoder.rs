@@ -1,0 +1,72 @@
+//! Training and ranking with an encoder, and the vector cache.
+
+use std::sync::Arc;
+
+use matcher::{Error, Model, VectorCache};
+
+use crate::{FakeEncoder, shop};
+
+#[test]
+fn encoder_runs_only_if_the_words_are_unsure() {
+    let encoder = FakeEncoder::new("a");
+    let model = Model::train(&shop(), Some(&encoder)).unwrap();
+    assert_eq!(model.encoder_hash(), Some("a"));
+    encoder.take_calls();
+
+    let ranking = model.rank("how can I return an item", 0.3, Some(&encoder));
+    assert_eq!((ranking.used_encoder, encoder.take_calls()), (false, 0));
+    let ranking = model.rank("保修期", 0.3, Some(&encoder));
+    assert_eq!((ranking.used_encoder, encoder.take_calls()), (true, 1));
+    assert_eq!(ranking.plausible()[0].name, "warranty");
+}
+
+#[test]
+fn words_decide_if_the_encoder_differs_or_fails() {
+    let model = Model::train(&shop(), Some(&FakeEncoder::new("a"))).unwrap();
+    let by_words = Model::train(&shop(), None).unwrap().rank("is there a size chart", 1.0, None);
+    let failing = FakeEncoder { fails: true, ..FakeEncoder::new("a") };
+    assert!(matches!(Model::train(&shop(), Some(&failing)), Err(Error::Encoder(_))));
+    for encoder in [FakeEncoder::new("b"), failing] {
+        assert_eq!(model.rank("is there a size chart", 1.0, Some(&encoder)), by_words);
+    }
+}
+
+#[test]
+fn cache_encodes_only_new_texts_and_drops_unused_ones() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("bots/vectors");
+    let encoder = Arc::new(FakeEncoder::new("a"));
+    let train = |classes: &[_]| {
+        let cache = VectorCache::open(&file, encoder.clone());
+        let model = Model::train(classes, Some(&cache)).unwrap();
+        cache.save().unwrap();
+        (model, encoder.take_calls())
+    };
+    let (model, _) = train(&shop());
+    assert!(train(&shop()) == (model, 0));
+    let mut edited = shop();
+    edited[0].phrasings[0] = "Has my order left yet?".to_owned();
+    assert_eq!(train(&edited).1, 1);
+    assert_eq!(train(&shop()).1, 1);
+}
+
+#[test]
+fn cache_ignores_a_damaged_or_foreign_file() {
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("vectors");
+    let calls = |hash| {
+        let encoder = Arc::new(FakeEncoder::new(hash));
+        let cache = VectorCache::open(&file, encoder.clone());
+        Model::train(&shop(), Some(&cache)).unwrap();
+        cache.save().unwrap();
+        encoder.take_calls()
+    };
+    let all = calls("a");
+    assert_eq!((calls("b"), calls("b")), (all, 0));
+    let mut bytes = std::fs::read(&file).unwrap();
+    bytes[100] ^= 1;
+    for damaged in [&bytes[..], &bytes[..5]] {
+        std::fs::write(&file, damaged).unwrap();
+        assert_eq!(calls("b"), all);
+    }
+}
