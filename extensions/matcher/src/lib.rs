@@ -45,6 +45,16 @@ pub trait Embed {
     fn encode(&self, text: &str) -> Result<Vec<f32>, Error>;
 }
 
+impl Embed for encoder::Encoder {
+    fn hash(&self) -> &str {
+        self.hash()
+    }
+
+    fn encode(&self, text: &str) -> Result<Vec<f32>, Error> {
+        self.encode(text).map_err(|error| Error::Encoder(error.to_string()))
+    }
+}
+
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("too many {what}: the limit is {limit}; split the knowledge base between several bots")]

@@ -8,6 +8,7 @@ use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
+use encoder::Encoder;
 
 use crate::{Class, DEFAULT_THRESHOLD, Embed, MODEL_BYTES_MAX, Model, Question, Report, evaluate};
 
@@ -22,7 +23,7 @@ pub struct TrainArgs {
     /// The model file to write
     #[arg(long, value_name = "FILE")]
     pub out: PathBuf,
-    /// The directory of an encoder. Without it, the model uses words only
+    /// The folder of an installed encoder, or of a Hugging Face or ONNX model. Without it, the model uses words only
     #[arg(long, value_name = "DIR")]
     pub encoder: Option<PathBuf>,
     /// The confidence that an answer needs, from 0 to 1. It is saved in the model file
@@ -44,7 +45,7 @@ pub struct TryArgs {
     /// Questions to test with, in the same format. A question without a label should get no answer
     #[arg(long, value_name = "FILE")]
     pub test: PathBuf,
-    /// The directory of an encoder. Without it, only words are matched
+    /// The folder of an installed encoder, or of a Hugging Face or ONNX model. Without it, only words are matched
     #[arg(long, value_name = "DIR")]
     pub encoder: Option<PathBuf>,
     /// Train on only the first K questions of each label
@@ -112,8 +113,10 @@ fn print_report(out: &mut impl Write, report: &Report) -> std::io::Result<()> {
 }
 
 fn open_encoder(directory: Option<&Path>) -> Result<Option<Box<dyn Embed>>> {
-    ensure!(directory.is_none(), "this build has no encoder; omit --encoder");
-    Ok(None)
+    let Some(directory) = directory else { return Ok(None) };
+    let encoder =
+        Encoder::open(directory).with_context(|| format!("cannot open the encoder {}", directory.display()))?;
+    Ok(Some(Box::new(encoder)))
 }
 
 fn read_model(file: &Path, encoder: Option<&dyn Embed>) -> Result<Model> {

@@ -13,7 +13,14 @@ fn shop_file(name: &str) -> PathBuf {
 }
 
 fn try_args(model: PathBuf) -> TryArgs {
-    TryArgs { train: None, model: Some(model), test: shop_file("test.csv"), encoder: None, per_label: None, json: true }
+    TryArgs {
+        train: None,
+        model: Some(model),
+        test: shop_file("test.csv"),
+        encoder: None,
+        per_label: None,
+        json: false,
+    }
 }
 
 #[test]

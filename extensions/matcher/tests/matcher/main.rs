@@ -14,7 +14,7 @@ fn class(name: &str, phrasings: &[&str]) -> Class {
 }
 
 fn rows(csv: &str) -> Vec<csv::StringRecord> {
-    csv::Reader::from_reader(csv.as_bytes()).into_records().map(Result::unwrap).collect()
+    csv::Reader::from_reader(csv.as_bytes()).into_records().map(|row| row.expect("the fixture is valid CSV")).collect()
 }
 
 fn shop() -> Vec<Class> {

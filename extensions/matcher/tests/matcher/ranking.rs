@@ -12,7 +12,7 @@ fn answer(model: &Model, text: &str) -> Option<String> {
 fn small_models() -> Vec<Model> {
     let shop = shop();
     let bases = [1, 2, 5, shop.len()].into_iter().flat_map(|size| shop.chunks(size));
-    bases.map(|classes| Model::train(classes, None).unwrap()).collect()
+    bases.map(|classes| Model::train(classes, None).expect("the shop is within the limits")).collect()
 }
 
 #[test]
