@@ -25,7 +25,7 @@ impl Progress {
         match (self, total_bytes) {
             (Progress::Hidden, _) => {}
             (Progress::Bar, Some(total)) => {
-                let style = ProgressStyle::with_template("{msg:32} [{bar:20}] {bytes}/{total_bytes} {eta}");
+                let style = ProgressStyle::with_template("{msg:30} [{wide_bar}] {bytes:>10}/{total_bytes:10} {eta:>3}");
                 bar = ProgressBar::new(total)
                     .with_style(style.expect("the template is valid").progress_chars("=> "))
                     .with_message(label.to_owned())
