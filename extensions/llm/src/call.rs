@@ -178,7 +178,7 @@ impl Call {
                 Update::Truncated if self.reader.shape != Shape::Ping => return Err(Error::TooLong),
                 Update::Stop | Update::Truncated => self.reply = Some(self.reader.finish()?),
                 // Nothing but the end marker was understood, so the service probably uses another format.
-                Update::Done if !self.has_output => return Err(Error::Protocol),
+                Update::Done if !self.has_output && self.reported_tokens == 0 => return Err(Error::Protocol),
                 Update::Done => {
                     self.reply = Some(self.reader.finish()?);
                     self.is_done = true;

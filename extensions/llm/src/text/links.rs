@@ -12,7 +12,8 @@ pub(super) struct Links {
 
 impl Links {
     pub fn new(linkable: &str, keeps_schemes: bool) -> Self {
-        let words = linkable.split(|c| !is_url_char(c));
+        // Brackets may surround a URL or be part of it, so both readings are kept.
+        let words = linkable.split(|c| !is_url_char(c)).chain(linkable.split(|c: char| !c.is_ascii_graphic()));
         // Email addresses and phone numbers count too, for `mailto:` and `tel:` links.
         let words = words.filter(|word| word.contains(|c: char| c == ':' || c == '@' || c.is_ascii_digit()));
         let bare = words.map(|word| trim(&word[find_scheme(word).map_or(0, |(start, _)| start)..]));

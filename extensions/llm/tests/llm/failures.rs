@@ -95,6 +95,8 @@ fn unusable_output_is_not_an_outage() {
     ] {
         assert_eq!(read_output(Format::Openai, output).1, Err(Error::Unusable), "{output}");
     }
+    assert_eq!(read_body(|| call(Format::Dify), &testing::dify_end()).1, Err(Error::Unusable));
+    assert_eq!(read_body(|| call(Format::Coze), &testing::coze_end()).1, Err(Error::Unusable));
     assert!(!Error::Unusable.is_outage());
 }
 

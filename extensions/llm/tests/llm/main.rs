@@ -28,7 +28,7 @@ fn question() -> Question {
     let source = |name: &str, text: &str| Source { name: name.into(), text: text.into() };
     Question {
         bot_name: "Shop assistant".into(),
-        instructions: "Our status page is https://status.example.".into(),
+        instructions: "Our status page is https://status.example. Sizes: https://shop.example/Size_(EU)".into(),
         history: vec![visitor("Can I return my shoes? I am ann@example.com, (415) 555-0123.")],
         sources: vec![
             source(

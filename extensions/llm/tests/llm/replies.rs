@@ -100,6 +100,7 @@ fn supplied_links_are_kept() {
     for text in [
         "See [our policy](https://shop.example/returns) or [帮助](https://shop.example/帮助)。",
         "See https://shop.example/returns, (https://status.example/) or 见https://status.example。",
+        "See https://shop.example/Size_(EU).",
         "[Write to us](mailto:help@shop.example)",
     ] {
         assert_eq!(shown(Format::Openai, text), text);
