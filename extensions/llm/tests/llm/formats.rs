@@ -1,9 +1,17 @@
-//! Responses in the forms that services send. The Dify and Coze streams follow their API references.
+//! Responses in the forms that services send. The llama.cpp stream is a recording; the others follow API references.
 
 use llm::{Call, Error, Format, Style, Task, testing};
 use serde_json::json;
 
 use crate::{FORMATS, call, endpoint, read_body, stream};
+
+#[test]
+fn recorded_llama_cpp_stream_is_read() {
+    let (shown, reply) = read_body(|| call(Format::Openai), include_bytes!("streams/llama-cpp.sse"));
+    let reply = reply.unwrap();
+    assert_eq!([shown, reply.text], ["I'm sorry for the misunderstanding. Please contact me at your convenience."; 2]);
+    assert_eq!((reply.sources, reply.tokens), (vec!["Shipping".into()], 489));
+}
 
 #[test]
 fn openai_reasoning_comments_and_missing_end_marker_are_accepted() {

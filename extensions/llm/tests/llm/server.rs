@@ -6,10 +6,11 @@ use llm::{Action, Call, Endpoint, Error, Format, Question, Reply, Style, Task};
 
 use crate::{endpoint, question};
 
-/// The model samples at random by default, and then sometimes rambles until a limit ends the call.
+/// Turns off random sampling. The tiny model then tends to loop, which the penalty prevents.
 fn make_repeatable(request: &mut http::Request<Vec<u8>>) {
     let mut body: serde_json::Value = serde_json::from_slice(request.body()).expect("the body is JSON");
     body["temperature"] = 0.into();
+    body["repeat_penalty"] = 1.3.into();
     *request.body_mut() = body.to_string().into_bytes();
 }
 
