@@ -83,6 +83,7 @@ pub fn import(file_name: &str, bytes: &[u8]) -> Result<Imported> {
 }
 
 fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Result {
+    let text = without_fence(text);
     let start = text.trim_start();
     if start.is_empty() {
         return Err(ImportError::Invalid("the file is empty".into()));
@@ -109,15 +110,22 @@ fn read_text(text: &str, stem: &str, extension: &str, out: &mut Collector) -> Re
         return csv::read(text, dialect.delimiter, out);
     }
     let has_tags = html::has_tags(text);
+    let is_table = if has_markup { is_csv && dialect.is_regular } else { is_csv || dialect.is_regular && !is_markdown };
     if has_tags && (extension.starts_with("htm") || head.starts_with('<') && !(is_markdown && has_markup)) {
         document::read(html::parts(text, out)?, stem, out)
-    } else if if has_markup { is_csv && dialect.is_regular } else { is_csv || dialect.is_regular && !is_markdown } {
+    } else if is_table {
         csv::read(text, dialect.delimiter, out)
     } else if extension.starts_with("json") && !has_markup {
         json::read(text, out)
     } else {
         document::read(markdown::parts(text, out)?, stem, out)
     }
+}
+
+/// Removes a code fence around the whole text, which is left when data is copied from a chat.
+fn without_fence(text: &str) -> &str {
+    let inner = text.trim().strip_prefix("```").and_then(|rest| rest.strip_suffix("```"));
+    inner.filter(|inner| !inner.contains("\n```")).and_then(|inner| Some(&inner[inner.find('\n')?..])).unwrap_or(text)
 }
 
 fn too_large(limit: usize, unit: &str) -> ImportError {

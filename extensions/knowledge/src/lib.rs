@@ -3,6 +3,8 @@
 
 pub mod detect;
 mod entry;
+#[doc(hidden)]
+pub mod fuzzing;
 mod import;
 pub mod markdown;
 

@@ -43,7 +43,7 @@ static PERSON: LazyLock<Rule> = LazyLock::new(|| {
     Rule::new(
         &[
             r"\b(?:talk|speak|chat|talking|speaking) (?:directly )?(?:to|with|2|w) (?:(?:an?|the|your|some|one of your|real|live|actual|human|sales|service) )*STAFF\b",
-            r"\b(?:connect|transfer|put|pass|switch|escalate|forward|hand)(?: me| this| us)?(?: through| over| in touch)? (?:to|with) (?:(?:an?|the|your|real|live|actual) )*STAFF\b",
+            r"\b(?:(?:transfer|put|pass|switch|forward|hand) (?:me|us)|(?:^|please )transfer|(?:connect|escalate)(?: me| this| us)?)(?: through| over| in touch)? (?:to|with) (?:(?:an?|the|your|real|live|actual) )*STAFF\b",
             r"\b(?:real|live|actual|human) (?:human|person|agent|representative|rep|operator|support|help|assistance)s?\b",
             r"\b(?:want|need|prefer|like|get|give|get me|give me|reach) (?:an? |the |your )?(?:human|agent|representative|operator|manager|supervisor|person)(?: please| pls| now| here| instead| asap| to (?:help|talk|speak)\b|$)",
             r"\b(?:is there|are there|any) (?:an? |any )?(?:human|agent)s?(?: there| here| available| online| around| i can\b|$)",
@@ -59,6 +59,8 @@ static PERSON: LazyLock<Rule> = LazyLock::new(|| {
         ],
         &[
             r"\b(?:dont|do not|no need|never|not|without|didnt|wont)(?: (?:really|need|needs|want|wanna|have|to|for|trying|asking|looking|talk|speak|chat|talking|speaking|with|connect|transfer|me|an?|the|any|your|real|live|actual|human))* STAFF\b",
+            // A question about the bot is not a request.
+            r"\b(?:are you|you are|youre|is this|am i (?:talking|speaking|chatting) (?:to|with))(?: (?:really|an?|ai|bot|robot|computer|or|real|live|actual|human))* STAFF(?: real)?|(?:你|这)是(?:不是)?(?:机器人还是)?(?:真人|人工)(?:客服)?",
             r"\bno (?:(?:real|live) )?(?:human|agent|person)(?: agent)? (?:needed|necessary|required)",
             r"\b(?:i|we) (?:was|were|have been|already) (?:talking|speaking) (?:to|with)(?: (?:an?|the|your|real|live))* STAFF",
             r"\b(?:real|live) (?:human hair|person review)|STAFF (?:hours|discount|fee)s?\b|\bhuman (?:hair|resources)|\bto (?:an?|some) ?(?:other|one else|body else)",
@@ -80,7 +82,7 @@ static UPSET: LazyLock<Rule> = LazyLock::new(|| {
             r"\b(?:you|youre|you are|your (?:customer )?service is|(?:this|your) (?:bot|company|shop) is) (?:(?:are|guys|all|so|a|completely|totally|absolutely|the) )*(?:useless|stupid|idiots?|incompetent|liars?|thieves|scammers?|terrible|awful|worst|suck)\b",
             r"\b(?:f+u+c+k\w*|wtf|bullshit|assholes?|piece of (?:shit|crap|junk|garbage)|screw you|scammed me|ripped me off)\b",
             r"\b(?:file|filing|make|making|lodge|submit|raise) an? (?:formal |official )?complaint\b|\b(?:want to|going to|will|ill|like to) complain\b",
-            r"\b(?:sue you|suing you|report you|reporting you|legal action|my (?:lawyer|attorney)|(?:see|take) you (?:in|to) court|trading standards|better business bureau)\b",
+            r"\b(?:sue you|suing you|report you|reporting you|legal action|(?:from|call|calling|contact|contacting) my (?:lawyer|attorney)|(?:see|take) you (?:in|to) court|trading standards|better business bureau)\b",
             r"\b(?:will|ill|going to) (?:leave|write|post) an? (?:bad|negative|1 star|one star) review|\bnever (?:buy|buying|order|ordering|shop|shopping) (?:from you|here|with you) again",
             r"气死|气炸|气人|(?:很|非常|太|特别|真|超)(?:生气|愤怒|气愤|恼火|火大|失望|不满)|忍无可忍|受够了|烦死|岂有此理|太(?:过分|离谱|差劲|坑)|失望透顶",
             r"(?:要|去|想|就|会|再|我)(?:投诉|举报|起诉|曝光|报警|给差评|差评)|(?:投诉|举报|起诉|曝光|告)你们|^(?:投诉|差评)+$|\b12315\b|消协|消保官|法院见|律师函",
@@ -144,7 +146,7 @@ fn clauses(text: &str) -> String {
             _ if !c.is_alphanumeric() => separator = separator.or(Some(' ')),
             _ => {
                 let is_within_chinese = is_han(c) && clauses.ends_with(is_han);
-                clauses.extend(separator.take().filter(|it| !clauses.is_empty() && !(*it == ' ' && is_within_chinese)));
+                clauses.extend(separator.take().filter(|it| !(clauses.is_empty() || *it == ' ' && is_within_chinese)));
                 clauses.push(simplified(c).to_ascii_lowercase());
             }
         }

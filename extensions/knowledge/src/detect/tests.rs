@@ -16,13 +16,15 @@ fn requests_for_a_person_are_recognized() {
         "Talk to a person|real person|agent please|AGENT!!!|Can I talk to a human?|human|I need a human|\
          I'd like to speak with someone about my order|connect me to an agent|get me your manager|customer service|\
          This doesn't help. Live agent, please|is there someone I can talk to|I don't want a bot, I want a human|\
-         why can't I talk to a person|representative representative|ｈｕｍａｎ|no I want a real person|\
+         why can't I talk to a person|transfer me to support|\
+         representative representative|ｈｕｍａｎ|no I want a real person|\
          转人工|人工|人工客服|找客服|轉人工|我要找真人|請幫我轉接客服|转 人 工|人工人工人工|客服|有人工吗|\
          不要机器人，转人工|能不能转人工|我想和真人聊|怎么转人工啊|叫你们经理来",
         "is this bag for one person|travel agent discount|I don't need a human|no need to talk to an agent|\
          I do not want to speak to a real person|what's the price per person|I need a 2 person tent|\
          I need a person tent|is it real human hair|can I transfer to someone else|what are your customer service hours|\
-         Can someone else pick it up?|my user agent is Firefox|I was talking to an agent yesterday about sizes|\
+         Can someone else pick it up?|are you a real person?|I made a transfer to someone|你是人工客服吗|\
+         my user agent is Firefox|I was talking to an agent yesterday about sizes|\
          人工智能|人工费|不用转人工|不需要人工客服|不用轉人工|要人工费吗|你是人工智能吗|这是人工合成的吗|客服几点上班|\
          客服电话是多少|有没有真人试穿图|客服你好，运费多少|客服，运费多少|我跟客服说过了|工人工资|",
     );

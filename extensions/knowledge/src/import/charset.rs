@@ -18,7 +18,7 @@ pub fn decode(bytes: &[u8], out: &mut Collector) -> Result<String> {
     let encoding = known.unwrap_or_else(|| guess(bytes));
     let (decoded, _, has_errors) = encoding.decode(bytes);
     let controls = decoded.bytes().filter(|byte| matches!(byte, 0..=8 | 14..=25)).count();
-    if controls > 2 && controls * 100 > decoded.len() {
+    if controls > 4 && controls * 100 > decoded.len() {
         return Err(unsupported("files of this type", "use CSV, xlsx, JSON, Markdown or HTML, with text in UTF-8"));
     }
     if known.is_none() {
@@ -37,7 +37,10 @@ fn recognize(bytes: &[u8]) -> Option<&'static Encoding> {
     let units = bytes[..bytes.len().min(SAMPLE_BYTES)].as_chunks::<2>().0;
     let separators = |at: usize| units.iter().filter(|it| it[1 - at] == 0 && b"\n\t ,;".contains(&it[at])).count();
     let (little, big) = (separators(0), separators(1));
-    if little.max(big) * 200 > units.len() && little != big {
+    // A few stray NULs do not make a file UTF-16. If it is valid UTF-8, NULs must be frequent.
+    let nuls = units.iter().filter(|unit| unit.contains(&0)).count();
+    let is_possible = nuls * 2 > units.len() || nuls > 1 && str::from_utf8(bytes).is_err();
+    if is_possible && little.max(big) * 200 > units.len() && little != big {
         return Some(if little > big { UTF_16LE } else { UTF_16BE });
     }
     let (valid, invalid) = bytes.utf8_chunks().fold((0, 0), |(valid, invalid), chunk| {

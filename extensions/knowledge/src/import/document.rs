@@ -54,7 +54,8 @@ struct Reader<'a> {
 pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
     let mut reader = Reader { file_stem, headings: Vec::new(), section: Section::default(), out };
     let mut follows_question = false;
-    for (line, part) in parts {
+    let list_questions = list_questions(&parts);
+    for (at, (line, part)) in parts.into_iter().enumerate() {
         let questions = (reader.section.line, reader.section.questions.len());
         match part {
             Part::Heading(level, text) => reader.heading(line, level, &text, follows_question)?,
@@ -64,6 +65,9 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
                 reader.section.is_enclosed = true;
             }
             Part::End if reader.section.is_enclosed => reader.start(Section { line, ..Section::default() })?,
+            Part::Line(text) if reader.section.level == 0 && list_questions.binary_search(&at).is_ok() => {
+                reader.line(line, &text[2..], follows_question)?;
+            }
             Part::Line(text) => reader.line(line, &text, follows_question)?,
             Part::Table(table) if table.has_questions() => {
                 reader.start(Section { line, ..Section::default() })?;
@@ -77,10 +81,24 @@ pub fn read(parts: Parts, file_stem: &str, out: &mut Collector) -> Result {
     reader.start(Section::default())
 }
 
+/// Returns the indexes of the bullets that ask a question and have an answer below, unlike those in a table of contents.
+fn list_questions(parts: &Parts) -> Vec<usize> {
+    let lines = parts.iter().enumerate().filter_map(|(at, (_, part))| match part {
+        Part::Blank => None,
+        Part::Line(text) => Some((at, text.starts_with("- ") || text.starts_with("* "), text.as_str())),
+        _ => Some((at, false, "")),
+    });
+    let lines: Vec<_> = [(0, false, "")].into_iter().chain(lines).collect();
+    let asks = |(_, is_bullet, text): (usize, bool, &str)| is_bullet && text::ends_with_question_mark(text);
+    let answers = |(_, is_bullet, text): (usize, bool, &str)| !is_bullet && !text.is_empty();
+    lines.windows(3).filter(|it| !asks(it[0]) && asks(it[1]) && answers(it[2])).map(|it| it[1].0).collect()
+}
+
 /// Appends a part to an answer. The subset has no headings or tables, so they become bold lines and lists.
 pub fn append(body: &mut String, part: &Part) {
     let blank = |body: &mut String| body.push_str(if body.is_empty() || body.ends_with("\n\n") { "" } else { "\n" });
     match part {
+        Part::Line(text) if text.trim().is_empty() => blank(body),
         Part::Line(text) | Part::Code(text) => body.extend([text, "\n"]),
         Part::Blank | Part::End => blank(body),
         Part::Heading(_, text) | Part::Question(text) => {
@@ -152,13 +170,13 @@ impl Reader<'_> {
         let plain = to_plain(&head[..head.floor_char_boundary(2 * crate::QUESTION_BYTES_MAX)]);
         if let Some(question) = marked_question(&plain) {
             self.question(line, BELOW_HEADINGS, question, follows_question && self.section.level == BELOW_HEADINGS)?;
-            self.section.body.extend(marked_answer(tail).map(|answer| answer + "\n"));
+            append(&mut self.section.body, &Part::Line(marked_answer(tail).unwrap_or_default()));
             return Ok(());
         }
         let Section { questions, level, body, .. } = &mut self.section;
-        let is_unanswered = !questions.is_empty() && body.trim().is_empty();
+        let is_unanswered = !questions.is_empty() && body.is_empty();
         if is_unanswered && let Some(answer) = marked_answer(markdown) {
-            *body = answer + "\n";
+            append(body, &Part::Line(answer));
             return Ok(());
         }
         let is_bold = without_number(markdown.trim_start_matches("- ")).starts_with("**") && markdown.ends_with("**");
@@ -169,12 +187,12 @@ impl Reader<'_> {
             && !question.starts_with("- ")
             && !question.contains(['。', '！', '!'])
             && !question.contains(". ");
-        if is_unanswered && (questions.last().is_some_and(String::is_empty) || is_asked && follows_question) {
+        if is_unanswered && questions.last().is_some_and(String::is_empty) {
             questions.push(question.into());
         } else if is_asked && *level == 0 {
             self.question(line, 0, question, false)?;
         } else {
-            body.extend([markdown, "\n"]);
+            append(body, &Part::Line(markdown.into()));
         }
         Ok(())
     }

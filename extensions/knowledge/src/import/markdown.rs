@@ -10,6 +10,8 @@ use std::sync::LazyLock;
 
 /// Lines that are searched for the end of the front matter.
 const FRONT_MATTER_LINES_MAX: usize = 100;
+/// A shorter line was ended on purpose. Unit: bytes.
+const WRAPPED_BYTES_MIN: usize = 60;
 
 /// Whether the text has a heading, a table or a marked question.
 pub fn has_markup(text: &str) -> bool {
@@ -70,10 +72,23 @@ pub fn parts(text: &str, out: &mut Collector) -> Result<Parts> {
             let line = trimmed.strip_prefix("> ").unwrap_or(if trimmed == ">" { "" } else { trimmed });
             let item =
                 line.strip_prefix("+ ").or(line.strip_prefix('•')).map(|item| format!("- {}", item.trim_start()));
-            parts.push((number, Part::Line(simplify(item.as_deref().unwrap_or(line), out)?)));
+            let mut text = item.unwrap_or_else(|| line.to_owned());
+            let mut last = line;
+            while let Some((_, next)) = lines.next_if(|(_, next)| is_wrapped(last, next.trim())) {
+                last = next.trim();
+                text.extend([" ", last]);
+            }
+            parts.push((number, Part::Line(simplify(&text, out)?)));
         }
     }
     Ok(parts)
+}
+
+/// Whether an editor wrapped a sentence here. Answers keep line breaks, so such lines must be joined.
+fn is_wrapped(line: &str, next: &str) -> bool {
+    let is_open = |c: char| c.is_ascii() && !".?!:|>".contains(c);
+    let is_word = |word: &str| word.starts_with(char::is_lowercase) && !word.contains([':', '|', ')', '/']);
+    line.len() >= WRAPPED_BYTES_MIN && line.ends_with(is_open) && next.split(' ').next().is_some_and(is_word)
 }
 
 fn is_any_fence(line: &str) -> bool {

@@ -150,11 +150,17 @@ impl Table {
             let mut draft = Draft { place: self.place(row), ..Draft::default() };
             let (mut similar, mut is_cut) = (Vec::new(), false);
             for (column, cell) in &row.cells {
-                let plain = || if self.is_markdown { to_plain(cell) } else { cell.to_string() };
+                let mut plain = || -> Result<String> {
+                    Ok(match self.is_markdown {
+                        true => to_plain(cell),
+                        false if html::has_tags(cell) => to_plain(&html::to_answer(cell, out)?),
+                        false => cell.to_string(),
+                    })
+                };
                 match role_at(layout, header, *column) {
-                    Some(Role::Title) => draft.title = plain(),
-                    Some(Role::Question) => draft.entry.questions.extend(text::phrasings(&plain()).map(String::from)),
-                    Some(Role::Similar) => similar.extend(text::phrasings(&plain()).map(String::from)),
+                    Some(Role::Title) => draft.title = plain()?,
+                    Some(Role::Question) => draft.entry.questions.extend(text::phrasings(&plain()?).map(String::from)),
+                    Some(Role::Similar) => similar.extend(text::phrasings(&plain()?).map(String::from)),
                     Some(Role::Answer | Role::Content) => draft.entry.answer = self.answer(row, *column, cell, out)?,
                     Some(Role::On) => draft.entry.on = !columns::is_off(cell),
                     Some(Role::Id) => {}

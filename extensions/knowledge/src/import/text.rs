@@ -54,7 +54,7 @@ pub fn ends_with_question_mark(text: &str) -> bool {
 pub fn is_question(text: &str) -> bool {
     static WORDING: LazyLock<Regex> = LazyLock::new(|| {
         regex(concat!(
-            "(?i)^(?:(?:how|what|where|when|why|who|which) (?:do|does|did|can|is|are|will|should|if|to|much|many|long|happens) ",
+            "(?i)^(?:(?:how|what|where|when|why|who|which) (?:do|does|did|can|is|are|will|should|if|to|much|many|long|happens|not)(?:n?['’]t)? ",
             "|(?:can|could|do|does|is|are|will|should|may) (?:i|you|we|it|my|the|there|this) |(?:i|i'm|i’m|i've|my) )",
             "|[?？] *[(（]|如何|怎[么麼样樣]|什[么麼]|是否|能否|可否|能不能|可不可以|有[没沒]有|多久|多少|哪|[吗嗎呢]$"
         ))

@@ -37,6 +37,7 @@ fn question_and_answer_pairs_are_read_in_any_style() {
         "**Q1:** Open?\n\n**A1:** Yes, daily\n\n**Q2: Cost?**\n\n**Answer**: Five, net",
         "1、问：Open?\n答：Yes, daily\n2、问：Cost? 答：Five, net",
         "Question:\nOpen?\nAnswer:\nYes, daily\n\n## Q: Cost?\n### Answer\nFive, net",
+        "<ul><li><a href='#0'>Open?</a><div>Yes, daily</div><li>Cost?<p>Five, net</ul>",
         "1. Open?\nYes, daily\n\n2. Cost?\nFive, net",
         "**Open?**\nYes, daily\n\n- **Cost?**\n  Five, net",
         "| Question | Answer |\n|:--|--|\n| **Open?** | Yes, daily |\n| Cost? | Five, net |",
@@ -47,6 +48,14 @@ fn question_and_answer_pairs_are_read_in_any_style() {
             check(name, file, &["Open? [Open?] Yes, daily", "Cost? [Cost?] Five, net"], &[]);
         }
     }
+}
+
+#[test]
+fn wrapped_lines_are_joined_and_a_table_of_contents_has_no_answers() {
+    let line = "We ship every order on the day on which you place it, unless that is a";
+    let file = format!("# FAQ\n- When?\n- Why?\n\nRead on.\n## When?\n{line}\nholiday.\nsee you");
+    let entries = ["FAQ [] - When?\n- Why?\n\nRead on.", &format!("When? [When?] {line} holiday.\nsee you")];
+    check("faq.md", file, &entries, &["LLM uses: 1"]);
 }
 
 #[test]

@@ -1,14 +1,15 @@
 //! Imports seeded mutations of valid files. Each must be refused, or give valid entries with unique names.
 
-use crate::{documents, import, json, tables, workbooks};
-use std::collections::HashSet;
+use crate::{documents, json, tables, workbooks};
+use knowledge::fuzzing;
 
 #[test]
 fn mutated_files_are_refused_or_give_valid_entries() {
     let rounds = std::env::var("EVERDESK_MUTATIONS").map_or(6_000, |rounds| rounds.parse().unwrap());
     let workbook = workbooks::workbook(workbooks::SHEET);
     let texts = [workbooks::SHEET, tables::CSV, json::JSON, documents::MARKDOWN, documents::HTML];
-    let seeds: Vec<&[u8]> = texts.iter().map(|text| text.as_bytes()).chain([&workbook[..]]).collect();
+    let others = [vec![workbook], fuzzing::seeds()].concat();
+    let seeds: Vec<&[u8]> = texts.iter().map(|text| text.as_bytes()).chain(others.iter().map(Vec::as_slice)).collect();
     let mut accepted = 0;
     for round in 0..rounds {
         let mut random = fastrand::Rng::with_seed(round as u64);
@@ -27,13 +28,12 @@ fn mutated_files_are_refused_or_give_valid_entries() {
         if round % seeds.len() == 0 {
             file = workbooks::workbook(&String::from_utf8_lossy(&file));
         }
-        let Ok(imported) = import(random.choice(["", "a.csv", "a.md", "a.html"]).unwrap(), &file) else { continue };
-        let mut names = HashSet::new();
-        for (name, entry) in &imported.entries {
-            assert_eq!((knowledge::check_name(name), entry.validate()), (Ok(name.as_str()), Ok(())), "round {round}");
-            assert!(names.insert(name.to_lowercase()), "round {round}");
-        }
-        accepted += 1;
+        let name = random.choice(["", "a.csv", "a.md", "a.html"]).unwrap();
+        let outcome = std::panic::catch_unwind(|| {
+            fuzzing::run(&file);
+            fuzzing::check_import(name, &file)
+        });
+        accepted += usize::from(outcome.unwrap_or_else(|_| panic!("round {round} failed")));
     }
     assert!(accepted > rounds / 3, "only {accepted} mutations reached the readers");
 }

@@ -21,6 +21,8 @@ fn separators_and_names_do_not_change_the_result() {
         "No.\tq\ta\r1\tOpen?\tYes, daily\r",
         "sep=;\nFrage;Antwort\nOpen?;Yes, daily",
         "question|answer\nOpen?|Yes, daily",
+        "Question,Answer\nOpen?\0,\"Yes, daily\0\"\0\n",
+        "```csv\nQuestion,Answer\n<b>Open?</b>&nbsp;,\"Yes, daily\"\n```\n",
         "问题 / Question, 答案（必填）\nOpen?, \"Yes, daily\"\n问题 / Question, 答案（必填）",
     ] {
         for name in ["faq.csv", "faq.txt", "faq.xlsx", ""] {
