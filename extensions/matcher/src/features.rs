@@ -6,7 +6,7 @@ use std::collections::HashMap;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::text::{self, Unit};
+use crate::text::{self, Role, Unit};
 
 /// The most features in a model. Beyond it, the rarest are dropped.
 const FEATURES_MAX: usize = 1_000_000;
@@ -14,6 +14,12 @@ const FEATURES_MAX: usize = 1_000_000;
 const HAN_WEIGHT: f32 = 2.0;
 /// The weight of a whole unit, compared with a pair or a run of letters.
 const UNIT_WEIGHT: f32 = 2.0;
+const COURTESY_WEIGHT: f32 = 0.15;
+/// A small knowledge base has too few phrasings for IDF to find the function words, so they start with a lower weight.
+/// It rises with the number of texts.
+const FUNCTION_WEIGHT_MIN: f32 = 0.5;
+const FUNCTION_WEIGHT_PER_TEXT: f32 = 0.0007;
+const FUNCTION_WEIGHT_MAX: f32 = 0.9;
 /// Lengths of the words in which a typo is corrected. Shorter words are too often one letter away from another word.
 const TYPO_LETTERS: std::ops::RangeInclusive<usize> = 5..=20;
 
@@ -26,6 +32,7 @@ pub(crate) struct Vocabulary {
     pub hashes: Vec<u32>,
     pub idf: Vec<f32>,
     pub unknown_idf: f32,
+    pub function_weight: f32,
 }
 
 impl Vocabulary {
@@ -34,7 +41,7 @@ impl Vocabulary {
         let mut texts = 0;
         for text in normalized {
             texts += 1;
-            for (hash, _) in extract(&text::units(text)) {
+            for (hash, _) in extract(&text::units(text), 1.0) {
                 *counts.entry(hash).or_default() += 1;
             }
         }
@@ -47,6 +54,7 @@ impl Vocabulary {
             hashes: counts.iter().map(|&(hash, _)| hash).collect(),
             idf: counts.iter().map(|&(_, count)| idf(count)).collect(),
             unknown_idf: idf(0),
+            function_weight: (FUNCTION_WEIGHT_MIN + FUNCTION_WEIGHT_PER_TEXT * texts as f32).min(FUNCTION_WEIGHT_MAX),
         }
     }
 
@@ -56,12 +64,12 @@ impl Vocabulary {
         let corrections: Vec<_> = units.iter().map(|unit| self.correct_typo(unit)).collect();
         for (unit, correction) in units.iter_mut().zip(&corrections) {
             if let Some(word) = correction {
-                *unit = Unit { text: word, weight: text::units(word)[0].weight };
+                *unit = Unit { text: word, role: text::units(word)[0].role };
             }
         }
         let mut vector = Sparse::new();
         let mut squares = 0.0;
-        for (hash, weight) in extract(&units) {
+        for (hash, weight) in extract(&units, self.function_weight) {
             let index = self.hashes.binary_search(&hash).ok();
             let value = weight * index.map_or(self.unknown_idf, |index| self.idf[index]);
             squares += value * value;
@@ -78,7 +86,7 @@ impl Vocabulary {
         let word = unit.text.as_bytes();
         let find = |word: &[u8]| self.hashes.binary_search(&hash(Kind::Unit, word)).ok();
         let is_plain = TYPO_LETTERS.contains(&word.len()) && word.iter().all(u8::is_ascii_lowercase);
-        if !is_plain || unit.weight < 1.0 || find(word).is_some() {
+        if !is_plain || unit.role != Role::Content || find(word).is_some() {
             return None;
         }
         let mut best: Option<(f32, Vec<u8>)> = None;
@@ -130,12 +138,16 @@ fn hash(kind: Kind, bytes: &[u8]) -> u32 {
 }
 
 /// Returns each feature's hash, in ascending order, and its weight in the text.
-fn extract(units: &[Unit<'_>]) -> Vec<(u32, f32)> {
+fn extract(units: &[Unit<'_>], function_weight: f32) -> Vec<(u32, f32)> {
     let mut found = Vec::new();
     let mut previous: Option<(&str, f32)> = None;
     for unit in units {
-        let is_han = unit.text.starts_with(text::is_han_or_kana);
-        let weight = if is_han { unit.weight * HAN_WEIGHT } else { unit.weight };
+        let weight = match unit.role {
+            Role::Content => 1.0,
+            Role::Function => function_weight,
+            Role::Courtesy => COURTESY_WEIGHT,
+        };
+        let weight = if unit.text.starts_with(text::is_han_or_kana) { weight * HAN_WEIGHT } else { weight };
         found.push((hash(Kind::Unit, unit.text.as_bytes()), weight * UNIT_WEIGHT));
         if let Some((text, other)) = previous.replace((unit.text, weight)) {
             found.push((hash(Kind::Pair, [text, unit.text].join(" ").as_bytes()), (weight * other).sqrt()));

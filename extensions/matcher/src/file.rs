@@ -29,6 +29,7 @@ impl Model {
 
         let WordHead { vocabulary, starts, weights } = &self.words;
         out.extend(vocabulary.unknown_idf.to_le_bytes());
+        out.extend(vocabulary.function_weight.to_le_bytes());
         write_list(&mut out, &vocabulary.hashes, u32::to_le_bytes);
         write_list(&mut out, &vocabulary.idf, f32::to_le_bytes);
         write_list(&mut out, starts, u32::to_le_bytes);
@@ -75,6 +76,8 @@ impl Model {
 
 fn read_words(reader: &mut Reader<'_>, classes: usize) -> Result<WordHead, Error> {
     let unknown_idf = f32::from_le_bytes(reader.array()?);
+    let function_weight = f32::from_le_bytes(reader.array()?);
+    check((0.1..=1.0).contains(&function_weight), "invalid number")?;
     let hashes = reader.list(u32::from_le_bytes)?;
     let idf = reader.list(f32::from_le_bytes)?;
     check(hashes.is_sorted() && idf.len() == hashes.len(), "invalid vocabulary")?;
@@ -84,7 +87,7 @@ fn read_words(reader: &mut Reader<'_>, classes: usize) -> Result<WordHead, Error
     let is_complete = starts.len() == hashes.len() + 1 && starts.last() == Some(&(weights.len() as u32));
     check(is_complete && starts.is_sorted(), "invalid word index")?;
     check(weights.iter().all(|&(class, _)| usize::from(class) < classes), "invalid word weights")?;
-    Ok(WordHead { vocabulary: Vocabulary { hashes, idf, unknown_idf }, starts, weights })
+    Ok(WordHead { vocabulary: Vocabulary { hashes, idf, unknown_idf, function_weight }, starts, weights })
 }
 
 fn read_vectors(reader: &mut Reader<'_>, classes: usize) -> Result<VectorHead, Error> {

@@ -6,6 +6,8 @@ use crate::{Embed, text};
 
 pub const DEFAULT_THRESHOLD: f32 = 0.3;
 
+/// The encoder runs only if the words are unsure, so its score counts a little more.
+const ENCODER_SHARE: f32 = 0.6;
 const MATCHES_MAX: usize = 10;
 const SUGGESTIONS_MAX: usize = 3;
 /// A suggestion needs this score, and this share of the best score.
@@ -61,7 +63,7 @@ impl Model {
             self.vectors.as_ref().zip(embed).and_then(|(head, embed)| head.scores(text::truncate(text), embed));
         let Some(by_vector) = by_vector else { return by_words };
         for (score, other) in scores.iter_mut().zip(by_vector) {
-            *score = (*score + other) / 2.0;
+            *score = (1.0 - ENCODER_SHARE) * *score + ENCODER_SHARE * other;
         }
         self.ranking(&scores, true)
     }

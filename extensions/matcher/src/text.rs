@@ -1,4 +1,4 @@
-//! Normalizes text and splits it into weighted units: words, Han characters and emoji.
+//! Normalizes text and splits it into units: words, Han characters and emoji.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -10,17 +10,14 @@ use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};
 /// Only this many characters of a question or phrasing are matched.
 const TEXT_CHARS_MAX: usize = 1000;
 
-/// A small knowledge base has too few phrasings to show which words are common, so these lists lower their weight.
 const FUNCTION_WORDS: &str = include_str!("../data/function-words.txt");
-const FUNCTION_WEIGHT: f32 = 0.6;
 const COURTESY_WORDS: &str = include_str!("../data/courtesy-words.txt");
-const COURTESY_WEIGHT: f32 = 0.15;
 /// The most units in an item of those lists.
 const LISTED_UNITS_MAX: usize = 4;
 
-static LISTED: LazyLock<HashMap<&str, f32>> = LazyLock::new(|| {
-    let items = |list: &'static str, weight| list.split([',', '\n']).map(move |item| (item.trim(), weight));
-    items(FUNCTION_WORDS, FUNCTION_WEIGHT).chain(items(COURTESY_WORDS, COURTESY_WEIGHT)).collect()
+static LISTED: LazyLock<HashMap<&str, Role>> = LazyLock::new(|| {
+    let items = |list: &'static str, role| list.trim().split([',', '\n']).map(move |item| (item.trim(), role));
+    items(FUNCTION_WORDS, Role::Function).chain(items(COURTESY_WORDS, Role::Courtesy)).collect()
 });
 
 /// Returns the text in NFKC and lower case, with one space in place of any punctuation and spacing.
@@ -60,8 +57,16 @@ pub(crate) fn key(text: &str) -> String {
 
 pub(crate) struct Unit<'a> {
     pub text: &'a str,
-    /// 1, or less for a function word or a greeting.
-    pub weight: f32,
+    pub role: Role,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum Role {
+    Content,
+    /// Such as "the", "can" or "的".
+    Function,
+    /// Such as "hello", "please" or "请问".
+    Courtesy,
 }
 
 pub(crate) fn units(normalized: &str) -> Vec<Unit<'_>> {
@@ -82,8 +87,8 @@ pub(crate) fn units(normalized: &str) -> Vec<Unit<'_>> {
         let listed = (1..=rest.len().min(LISTED_UNITS_MAX))
             .rev()
             .find_map(|count| Some((count, *LISTED.get(&normalized[rest[0].0..rest[count - 1].1])?)));
-        let (count, weight) = listed.unwrap_or((1, 1.0));
-        units.extend(rest[..count].iter().map(|&(start, end)| Unit { text: &normalized[start..end], weight }));
+        let (count, role) = listed.unwrap_or((1, Role::Content));
+        units.extend(rest[..count].iter().map(|&(start, end)| Unit { text: &normalized[start..end], role }));
         rest = &rest[count..];
     }
     units
@@ -117,11 +122,14 @@ mod tests {
     }
 
     #[test]
-    fn greetings_and_function_words_weigh_less() {
-        let found: Vec<_> = units("good morning my sofa请问退货").iter().map(|unit| (unit.text, unit.weight)).collect();
-        let (courtesy, function) = (COURTESY_WEIGHT, FUNCTION_WEIGHT);
-        let english = [("good", courtesy), ("morning", courtesy), ("my", function), ("sofa", 1.0)];
-        assert_eq!(found, [english, [("请", courtesy), ("问", courtesy), ("退", 1.0), ("货", 1.0)]].concat());
+    fn greetings_and_function_words_are_recognized() {
+        let found: Vec<_> = units("good morning my sofa请问退货").iter().map(|unit| (unit.text, unit.role)).collect();
+        let (courtesy, function) = (Role::Courtesy, Role::Function);
+        let english = [("good", courtesy), ("morning", courtesy), ("my", function), ("sofa", Role::Content)];
+        assert_eq!(
+            found,
+            [english, [("请", courtesy), ("问", courtesy), ("退", Role::Content), ("货", Role::Content)]].concat()
+        );
     }
 
     #[test]

@@ -4,11 +4,13 @@ use crate::svm::{self, Row};
 use crate::{Embed, Error};
 
 pub(crate) const DIMENSIONS_MAX: usize = 4096;
+/// An encoder is crowded if unrelated texts have this similarity on average, as with the E5 models.
+const CROWDED_SIMILARITY: f32 = 0.5;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct VectorHead {
     pub encoder_hash: String,
-    /// The mean vector of the off-topic texts. Some encoders put all texts close together, so it is subtracted.
+    /// Subtracted from every vector: the mean of the off-topic texts for a crowded encoder, and otherwise zeros.
     pub center: Vec<f32>,
     /// For each class, the factor of its weights.
     pub scales: Vec<f32>,
@@ -27,6 +29,9 @@ impl VectorHead {
         }
         for vector in off_topic {
             vector.add_to(&mut center, 1.0 / off_topic.len() as f32);
+        }
+        if svm::dot(&center, &center) < CROWDED_SIMILARITY {
+            center.fill(0.0);
         }
         let head = Self { encoder_hash: embed.hash().to_owned(), center, scales: Vec::new(), weights: Vec::new() };
         let rows = vectors.into_iter().map(|vector| head.centered(vector)).collect::<Result<_, _>>()?;

@@ -2,13 +2,14 @@
 
 mod questions;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::io::{Read, Write};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use encoder::Encoder;
+use icu_normalizer::ComposingNormalizerBorrowed;
 
 use crate::{Class, DEFAULT_THRESHOLD, Embed, MODEL_BYTES_MAX, Model, Question, Report, evaluate};
 
@@ -69,16 +70,21 @@ pub fn train(args: TrainArgs) -> Result<()> {
 }
 
 pub fn try_model(args: TryArgs) -> Result<()> {
-    let questions = read_questions(&args.test)?;
+    let mut questions = read_questions(&args.test)?;
     let encoder = open_encoder(args.encoder.as_deref())?;
     let model = match (&args.model, &args.train) {
         (Some(file), _) => read_model(file, encoder.as_deref())?,
         (None, Some(file)) => Model::train(&read_classes(file, args.per_label)?, encoder.as_deref())?,
         (None, None) => bail!("pass --train or --model"),
     };
-    let known: HashSet<_> = model.classes().iter().collect();
-    let labels = questions.iter().filter_map(|question| question.label.as_ref());
-    let unknown: Vec<_> = labels.filter(|label| !known.contains(label)).collect();
+    let known: HashMap<_, _> = model.classes().iter().map(|name| (label_key(name), name)).collect();
+    let mut unknown = Vec::new();
+    for label in questions.iter_mut().filter_map(|question| question.label.as_mut()) {
+        match known.get(&label_key(label)) {
+            Some(name) => label.clone_from(name),
+            None => unknown.push(&*label),
+        }
+    }
     if let Some(example) = unknown.first() {
         let count = unknown.len();
         eprintln!(
@@ -139,8 +145,8 @@ fn read_classes(file: &Path, per_label: Option<NonZeroUsize>) -> Result<Vec<Clas
     let mut positions = HashMap::new();
     for Question { text, label } in read_questions(file)? {
         let Some(label) = label else { continue };
-        let position = *positions.entry(label).or_insert_with_key(|name| {
-            classes.push(Class { name: name.clone(), phrasings: Vec::new() });
+        let position = *positions.entry(label_key(&label)).or_insert_with(|| {
+            classes.push(Class { name: label, phrasings: Vec::new() });
             classes.len() - 1
         });
         let phrasings = &mut classes[position].phrasings;
@@ -150,6 +156,11 @@ fn read_classes(file: &Path, per_label: Option<NonZeroUsize>) -> Result<Vec<Clas
     }
     ensure!(!classes.is_empty(), "{} has no labeled questions; add a \"label\" column or field", file.display());
     Ok(classes)
+}
+
+/// Labels that differ only in case, character width or a final period are the same label.
+fn label_key(label: &str) -> String {
+    ComposingNormalizerBorrowed::new_nfkc().normalize(label).trim_end_matches(['.', '。']).to_lowercase()
 }
 
 fn read_questions(file: &Path) -> Result<Vec<Question>> {

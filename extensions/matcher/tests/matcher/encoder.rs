@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use matcher::{Error, Model, VectorCache};
+use matcher::{Embed, Error, Model, VectorCache};
 
-use crate::{FakeEncoder, shop};
+use crate::{FakeEncoder, class, shop};
 
 #[test]
 fn encoder_runs_only_if_the_words_are_unsure() {
@@ -29,6 +29,24 @@ fn words_decide_if_the_encoder_differs_or_fails() {
     for encoder in [FakeEncoder::new("b"), failing] {
         assert_eq!(model.rank("is there a size chart", 1.0, Some(&encoder)), by_words);
     }
+}
+
+#[test]
+fn crowded_encoder_does_not_match_everything() {
+    struct Crowded(FakeEncoder);
+    impl Embed for Crowded {
+        fn hash(&self) -> &str {
+            self.0.hash()
+        }
+
+        fn encode(&self, text: &str) -> Result<Vec<f32>, Error> {
+            Ok(self.0.encode(text)?.iter().map(|value| 0.3 * value + 0.095).collect())
+        }
+    }
+    let encoder = Crowded(FakeEncoder::new("a"));
+    let model = Model::train(&[class("warranty", &["How long is the warranty?"])], Some(&encoder)).unwrap();
+    assert!(model.rank("保修期", 0.3, Some(&encoder)).answer(0.3).is_some());
+    assert_eq!(model.rank("讲个笑话", 0.3, Some(&encoder)).plausible(), []);
 }
 
 #[test]
