@@ -227,6 +227,10 @@ bench-encoder: setup-build ## measure the encoder against onnxruntime on the sam
 	  test -e '$(ENCODER_CACHE)'/converted/$$model/encoder.json || ./encoder install sentence-transformers/$$model --out '$(ENCODER_CACHE)'/converted/$$model; done
 	@scripts/encoder-python.sh bench/encoder.py '$(CARGO_TARGET_DIR)/release/examples/encoder' '$(ENCODER_CACHE)'/converted/*
 
+.PHONY: bot-accuracy
+bot-accuracy: build-server ## measure the bots' matcher on public data sets: make bot-accuracy CORPORA=DIR [ENCODER=DIR]
+	@python3 scripts/bot-accuracy.py '$(CORPORA)' '$(ENCODER)'
+
 .PHONY: docs
 docs: setup-build ## build the API documentation of the crates and check the links of the guides
 	$(CARGO) doc $(CARGO_FLAGS) --no-deps

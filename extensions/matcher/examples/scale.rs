@@ -1,6 +1,7 @@
 //! Measures training and ranking with 10,000 generated entries of three phrasings each.
 //!
 //! The second run adds the encoder's classifier, with random vectors, so it excludes the time of the encoder itself.
+//! Random vectors are noise, so fewer of its answers are correct.
 
 use std::time::Instant;
 
