@@ -5,7 +5,7 @@ use super::document::{self, Part, Parts};
 use super::table::{Merged, Row, Table};
 use super::text::{self, regex};
 use super::{Collector, Result, json};
-use crate::markdown::is_safe_url;
+use crate::markdown::{is_safe_url, to_plain};
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 use regex::Regex;
 use std::sync::LazyLock;
@@ -36,6 +36,11 @@ pub fn to_answer(text: &str, out: &mut Collector) -> Result<String> {
         true => convert(&text.replace('\n', "<br>"), Writer { is_markdown: true, ..Writer::default() }, out).map(join),
         false => Ok(text.to_owned()),
     }
+}
+
+/// Removes the HTML from a question or title, if it contains any.
+pub fn to_question(text: &str, out: &mut Collector) -> Result<String> {
+    Ok(if has_tags(text) { to_plain(&to_answer(text, out)?) } else { text.to_owned() })
 }
 
 pub fn to_markdown(html: &str, out: &mut Collector) -> Result<String> {

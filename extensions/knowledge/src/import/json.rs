@@ -163,14 +163,16 @@ fn record(object: &Object, place: &str, key: &str, out: &mut Collector) -> Resul
     if (has_list || !is_article && questions.is_empty()) && texts(Role::Answer).is_empty() {
         return Ok(None);
     }
-    draft.title = texts(Role::Title).into_iter().next().unwrap_or_default();
+    draft.title = html::to_question(texts(Role::Title).first().map_or("", String::as_str), out)?;
     if draft.title.is_empty() && questions.is_empty() {
         key.clone_into(&mut draft.title);
     }
     if questions.is_empty() && (has(Role::Answer) || is_question(&draft.title)) {
         draft.entry.questions.push(draft.title.clone());
     }
-    draft.entry.questions.extend(questions.iter().chain(&similar).flat_map(|it| text::phrasings(it)).map(String::from));
+    for cell in questions.iter().chain(&similar) {
+        draft.entry.questions.extend(text::phrasings(&html::to_question(cell, out)?).map(String::from));
+    }
     out.count(0, draft.entry.questions.len().saturating_sub(questions.len() + similar.len()), 0)?;
     let answer = texts(if has(Role::Answer) { Role::Answer } else { Role::Content }).join("\n\n");
     draft.entry.answer = html::to_answer(&answer, out)?;

@@ -150,13 +150,7 @@ impl Table {
             let mut draft = Draft { place: self.place(row), ..Draft::default() };
             let (mut similar, mut is_cut) = (Vec::new(), false);
             for (column, cell) in &row.cells {
-                let mut plain = || -> Result<String> {
-                    Ok(match self.is_markdown {
-                        true => to_plain(cell),
-                        false if html::has_tags(cell) => to_plain(&html::to_answer(cell, out)?),
-                        false => cell.to_string(),
-                    })
-                };
+                let mut plain = || if self.is_markdown { Ok(to_plain(cell)) } else { html::to_question(cell, out) };
                 match role_at(layout, header, *column) {
                     Some(Role::Title) => draft.title = plain()?,
                     Some(Role::Question) => draft.entry.questions.extend(text::phrasings(&plain()?).map(String::from)),

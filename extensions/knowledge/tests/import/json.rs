@@ -31,7 +31,7 @@ fn an_export_is_imported_unchanged() {
 #[test]
 fn usual_shapes_give_the_same_entries() {
     for file in [
-        r#"[{"question": "Open?", "answer": "Yes"}, {"Question": "Cost?", "Answer": 5}]"#,
+        r#"[{"question": "Open?", "answer": "Yes"}, {"Question": "<b>Cost?</b>", "Answer": 5}]"#,
         "{\"q\": \"Open?\", \"a\": \"Yes\"}\r\n\r\n{\"问题\": \"Cost?\", \"答案\": \"5\"}\r\n",
         r#"{"Open?": "Yes", "Cost?": "5"}"#,
         r#"{"Shop": {"Open?": "Yes"}, "Prices": [{"Cost?": ["5"]}]}"#,
