@@ -12,7 +12,9 @@ use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use openraft::storage::Snapshot;
 use proto::codec::{self, Frozen};
-use proto::peer::{AppendReply, AppliedRow, LostCall, LostReply, SnapshotCall, SnapshotReply, TransferCall, VoteCall};
+use proto::peer::{
+    AppendReply, AppliedRow, LostCall, LostReply, SnapshotCall, SnapshotReply, TransferCall, VoteCall, VoteRow,
+};
 use proto::testing::failpoints::FailPoint;
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,6 +25,8 @@ use tokio::sync::mpsc;
 const APPENDS_WAITING_MAX: usize = 256;
 /// How long a voter waits for its own link to the leader to break before it answers that the leader is alive.
 const LOST_WITHIN: Duration = Duration::from_millis(40);
+/// After this long without a part, the receiver of a snapshot checks whether its sender still leads.
+const SNAPSHOT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Removes and returns the replica id at the start of every raft call.
 pub fn take_replica(message: &mut Message) -> Option<u32> {
@@ -169,6 +173,7 @@ impl SnapshotFeed {
 
 /// A snapshot of which some parts have arrived.
 struct PartialSnapshot {
+    from: VoteRow,
     applied: AppliedRow,
     installer: Installer,
     chunks: u32,
@@ -176,7 +181,7 @@ struct PartialSnapshot {
 
 async fn receive(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>) {
     let mut arriving: Option<PartialSnapshot> = None;
-    while let Some((caller, message)) = waiting.recv().await {
+    while let Some((caller, message)) = next_part(&group, &mut waiting, &mut arriving).await {
         let (next, reply) = match take_part(&group, arriving.take(), message.body.clone()).await {
             Ok((next, reply)) => (next, reply),
             Err(reason) => {
@@ -189,6 +194,24 @@ async fn receive(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message
     }
 }
 
+/// Waits for the next part of a snapshot, and drops the partial one if its sender is deposed meanwhile.
+/// A deposed leader stops sending but keeps its link, and a replica can install only one snapshot at a time.
+async fn next_part<T>(
+    group: &Group,
+    waiting: &mut mpsc::Receiver<T>,
+    arriving: &mut Option<PartialSnapshot>,
+) -> Option<T> {
+    while let Some(from) = arriving.as_ref().map(|partial| vote(&partial.from)) {
+        if let Ok(part) = tokio::time::timeout(SNAPSHOT_CHECK_INTERVAL, waiting.recv()).await {
+            return part;
+        }
+        if group.raft.with_raft_state(move |state| from < *state.vote_ref()).await.unwrap_or(true) {
+            *arriving = None;
+        }
+    }
+    waiting.recv().await
+}
+
 async fn take_part(
     group: &Arc<Group>,
     arriving: Option<PartialSnapshot>,
@@ -196,7 +219,8 @@ async fn take_part(
 ) -> Result<(Option<PartialSnapshot>, SnapshotReply), String> {
     let part: SnapshotCall = codec::decode(&body).map_err(|error| error.to_string())?;
     match (part, arriving) {
-        (SnapshotCall::Begin { vote: from, applied }, _) => {
+        (SnapshotCall::Begin { vote: from, applied }, earlier) => {
+            drop(earlier);
             let current =
                 group.raft.with_raft_state(|state| *state.vote_ref()).await.map_err(|error| error.to_string())?;
             if vote(&from) < current {
@@ -205,7 +229,7 @@ async fn take_part(
             let table = group.core.table.clone();
             let installer = blocking(move || table.install()).await?;
             FailPoint::SnapshotBegins.pass();
-            Ok((Some(PartialSnapshot { applied, installer, chunks: 0 }), SnapshotReply::Next))
+            Ok((Some(PartialSnapshot { from, applied, installer, chunks: 0 }), SnapshotReply::Next))
         }
         (SnapshotCall::Chunk { number, rows }, Some(mut arriving)) if number == arriving.chunks => {
             let arriving = blocking(move || {
@@ -232,4 +256,43 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, storage::StorageError> + Send + 'static,
 ) -> Result<T, String> {
     crate::blocking(work).await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::test_node::start_alone;
+    use proto::peer::LogPoint;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn deposed_leaders_partial_snapshot_does_not_block_the_next() {
+        let data = tempfile::tempdir().unwrap();
+        let node = start_alone(data.path(), Default::default()).await;
+        let group = node.meta_group().unwrap();
+        let old = group.raft.with_raft_state(|state| vote_row(state.vote_ref())).await.unwrap();
+        let new = VoteRow { term: old.term + 1_000, replica: old.replica + 1, committed: true };
+        let begin = |vote| {
+            let body = codec::encode(&SnapshotCall::Begin { vote, applied: AppliedRow::default() });
+            take_part(&group, None, body.into())
+        };
+        let (mut arriving, _) = begin(old).await.unwrap();
+        assert!(begin(new).await.is_err(), "the partial snapshot holds the installer");
+
+        let (vote, last) = (
+            VoteRow { committed: false, term: old.term + 1, ..new },
+            Some(LogPoint { term: old.term, index: 1 << 40 }),
+        );
+        group.raft.vote(wire::vote_request(&VoteCall { vote, last, leadership_transfer: true })).await.unwrap();
+        let (_link, mut waiting) = mpsc::channel::<()>(1);
+        let accepted = async {
+            while begin(new).await.is_err() {
+                tokio::time::sleep(Duration::from_millis(50)).await;
+            }
+        };
+        tokio::select! {
+            _ = next_part(&group, &mut waiting, &mut arriving) => panic!("the link is still up"),
+            done = tokio::time::timeout(Duration::from_secs(20), accepted) => done.unwrap(),
+        }
+        node.stop().await;
+    }
 }
