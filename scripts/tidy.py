@@ -31,7 +31,8 @@ BESIDE = {
     "llm": [],
     "knowledge": [],
     "matcher": ["encoder"],
-    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher"],
+    "bots": ["proto", "knowledge", "matcher", "llm"],
+    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

@@ -25,7 +25,8 @@ use crate::state::rows::{
 use crate::state::state_hash::{Journal, Note};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, WebhookId};
-use proto::log::command::{Command, Event, Mail, Target};
+use proto::log::command::{Command, Event, Mail, Party, Target};
+use proto::model::bot::HandoffReason;
 use proto::model::resources::ItemKind;
 use proto::peer::report::hour_of;
 use proto::testing::mutants::Mutant;
@@ -196,11 +197,27 @@ impl Shard {
     fn run(&mut self, rows: &dyn Rows, now_ms: u64, command: Command) -> Result<Reply, ApplyError> {
         self.check_target(&command)?;
         self.begin(now_ms);
-        let reply = match command {
+        let reply = self.dispatch(rows, command)?;
+        self.roll_up(rows)?;
+        self.work.note_refusal(&reply);
+        self.work.journal.end();
+        Ok(reply)
+    }
+
+    fn dispatch(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        Ok(match command {
             Command::Send { session, from, device, n, cid, text, reply_to, attachments } => {
-                let sender = Sender { from, site: None, device, n, cid };
-                self.send(rows, session, sender, SendContent::Message { text, reply_to, attachments })?
+                let content = SendContent::Message { text, reply_to, attachments, bots: [].into() };
+                self.send(rows, session, Sender { from, site: None, device, n, cid }, content)?
             }
+            Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots } => {
+                let sender = Sender { from: Party::Visitor, site: None, device, n, cid };
+                self.send(rows, session, sender, SendContent::Message { text, reply_to, attachments, bots })?
+            }
+            Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer)?,
+            Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
+            Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items)?,
+            Command::CountTokens { site, connector, tokens } => self.count_tokens(rows, site, connector, tokens)?,
             Command::Act { session, site, from, device, n, cid, act } => {
                 self.send(rows, session, Sender { from, site, device, n, cid }, SendContent::Act(act))?
             }
@@ -225,9 +242,7 @@ impl Shard {
             Command::PutSite { site, rules } => self.desk_put_site(rows, site, rules)?,
             Command::Accept { site, agent, session, offer } => self.desk_accept(rows, site, agent, session, offer)?,
             Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer)?,
-            Command::Take { site, agent, session, conversation } => {
-                self.desk_take(rows, site, agent, session, conversation)?
-            }
+            Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n)?,
             Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::About { session, about } => self.about(rows, session, about)?,
@@ -261,11 +276,7 @@ impl Shard {
             Command::Agent { agent, change } => self.agent_change(rows, agent, *change)?,
             #[cfg(feature = "next")]
             Command::Tally { session } => self.tally(rows, session)?,
-        };
-        self.roll_up(rows)?;
-        self.work.note_refusal(&reply);
-        self.work.journal.end();
-        Ok(reply)
+        })
     }
 
     /// Begins a command. The clock never goes back, even if a new leader's clock is behind.
@@ -325,6 +336,8 @@ impl Shard {
                     unsent += UNSENT_PER_COMMAND_MAX / SWEEPS_PER_COMMAND_MAX;
                     self.sweep(rows, due.site)?;
                 }
+                DueRow::Bot { .. } => self.bot_due(rows, due.session)?,
+                DueRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
                 DueRow::AgentTime => self.agent_time_due(rows, due)?,
                 DueRow::Missed { .. } | DueRow::Again | DueRow::Absent { .. } => self.desk_due(rows, due, what)?,
             }
@@ -371,6 +384,9 @@ impl Shard {
                 self.desk_requeued(rows, site, session, (conversation, part), &ask)?;
             }
             Mail::Prompted { site, trigger, answered } => self.count_prompt(rows, site, trigger, answered)?,
+            Mail::Review { site, session, question_seq, closed_seq } => {
+                self.add_review(rows, site, session, (question_seq, closed_seq))?;
+            }
             Mail::Absent { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

@@ -53,6 +53,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
-        OutreachRow,
+        OutreachRow, BotRow,
     )
 }

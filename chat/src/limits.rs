@@ -242,3 +242,16 @@ pub const EMAIL_ADDRESS_BYTES_MAX: usize = 254;
 pub const EMAIL_WHY_BYTES_MAX: usize = 256;
 /// The secret that proves that a click on a link came from an e-mail, in bytes.
 pub const EMAIL_SECRET_BYTES: usize = 16;
+
+/// Most labels, notes and attributes that go with one answer of a bot, and most entries that it names.
+pub const BOT_ACTS_MAX: usize = 48;
+/// Most unanswered questions of one conversation that are kept for review.
+pub const BOT_MISSES_MAX: usize = 2;
+/// Most entries of a site's knowledge base, and their bytes.
+pub const KNOWLEDGE_MAX: (u64, u64) = (10_000, 16 << 20);
+/// Bytes of one piece of a bot's model file, in Base64.
+pub const BOT_MODEL_PIECE_BYTES_MAX: usize = 256 << 10;
+/// Bytes of all model files of a site, in Base64: two of the largest, so that one can replace the other.
+pub const BOT_MODELS_BYTES_MAX: u64 = 130 << 20;
+/// Bytes after which a page of resources ends.
+pub const RESOURCE_PAGE_BYTES: usize = 256 << 10;

@@ -175,6 +175,8 @@ pub enum Effect {
     LoggedOut { session: SessionId, gone: Vec<TokenHash> },
     /// These logins of the agent have ended.
     AgentLoggedOut { agent: AgentId, gone: Vec<TokenHash> },
+    /// The session's bot has a new question, or has lost the conversation.
+    Bot { session: SessionId },
     /// New mail waits in the outbox for this shard.
     Outbox { to: ShardId },
 }

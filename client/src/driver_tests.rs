@@ -37,6 +37,7 @@ struct Log {
     hide: Option<u64>,
 }
 
+#[expect(clippy::large_enum_variant, reason = "a test holds one value at a time")]
 enum Told {
     Frame(ServerFrame<'static>),
     Broken,
@@ -63,6 +64,7 @@ impl Log {
             };
             let cid = Some(send.cid.clone().into_owned().into());
             self.events.push(Event {
+                bot: None,
                 session: S,
                 seq,
                 ts: seq,

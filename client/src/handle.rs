@@ -390,6 +390,13 @@ impl ChatClient {
         self.ask(Verb::Dismiss(Dismiss { session, seq })).await.map(drop)
     }
 
+    /// Asks for a person instead of the bot that has the visitor's conversation.
+    /// # Errors
+    /// The node refuses, or the client has stopped.
+    pub async fn handoff(&self, session: SessionId) -> Result<(), ClientError> {
+        self.ask(Verb::Handoff(proto::client::Handoff { session })).await.map(drop)
+    }
+
     /// Watches another agent's conversation, or stops that. Continues after a reconnect.
     /// # Errors
     /// `Refused` when our agent is not a supervisor, or `Stopped`.

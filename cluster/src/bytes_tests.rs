@@ -4,9 +4,10 @@
 mod golden;
 
 use crate::meta::{
-    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ErasureRow, FounderRow,
-    IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow, ReplicaRow, ReplicaRowV1, SettingRow,
-    SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
+    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow,
+    ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
+    VersionsRow, WebhookRow, WebhookSecretRow,
 };
 use crate::node::Identity;
 use crate::raft::types::{Data, Entry, TypeConfig, from_log, log_id, membership, to_log, vote};
@@ -124,6 +125,12 @@ fn rows_of_meta_are_stored_as_their_golden_bytes() {
     is_golden("lineage-row", vec![("restored", lineage)]);
     is_golden("erasure-row", vec![("erased", ErasureRow { at_ms: 1_763_700_000_000 })]);
     is_golden("founder-row", vec![("founder", FounderRow { node: Some(NodeId(3)), void: vec![[0xab; 32]] })]);
+}
+
+#[test]
+fn rows_of_connectors_are_stored_as_their_golden_bytes() {
+    is_golden("connector-row", vec![("connector", ConnectorRow { settings: r#"{"on":true}"#.into() })]);
+    is_golden("connector-secret-row", vec![("secret", ConnectorSecretRow { secret: SecretBytes(vec![7; 3]) })]);
 }
 
 #[test]

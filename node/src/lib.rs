@@ -10,6 +10,7 @@ mod attachments;
 pub mod audit;
 mod auth;
 pub mod backup;
+pub mod bots;
 mod calls;
 pub mod cli;
 pub mod connection;

@@ -84,6 +84,10 @@ number_id!(
     WebhookId, u64, "w", "webhook id"
 );
 number_id!(
+    /// A bot of a site. The id is a hash of the bot's name. Text form `b1`.
+    BotId, u64, "b", "bot id"
+);
+number_id!(
     /// One leadership of a shard: the Raft term. It grows with every new leader.
     Epoch, u64, "e", "epoch"
 );

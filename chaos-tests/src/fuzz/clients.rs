@@ -90,7 +90,7 @@ fn check_limits(frame: &ClientFrame<'_>) {
         Verb::Close(close) => {
             assert!(close.reason.as_ref().is_none_or(|reason| reason.len() <= REASON_BYTES_MAX));
         }
-        Verb::Cursor(_) | Verb::Dismiss(_) | Verb::Watch(_) | Verb::Inbox(_) => {}
+        Verb::Cursor(_) | Verb::Dismiss(_) | Verb::Watch(_) | Verb::Inbox(_) | Verb::Handoff(_) => {}
         Verb::Accept(_) | Verb::Decline(_) | Verb::Take(_) | Verb::Transfer(_) => {}
     }
 }

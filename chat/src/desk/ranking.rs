@@ -29,7 +29,7 @@ impl Desk {
     /// The route that is used for a conversation, with its position in the rules.
     pub(super) fn route(&self, ask: &Ask, version: u16) -> Option<(usize, &Route)> {
         let is_there = |route: &Route| route.team.is_none_or(|team| self.teams.contains_key(&team));
-        let holds = |route: &Route| is_there(route) && route.when.iter().all(|when| holds(when, ask, version));
+        let holds = |route: &Route| is_there(route) && matches_all(&route.when, ask, version);
         self.rules.routes.iter().enumerate().find(|(_, route)| holds(route))
     }
 
@@ -114,6 +114,10 @@ pub(super) fn need_in(team: TeamId, ask: &Ask, route: Option<&Route>) -> NeedRow
     // An unknown channel counts as the web, as everywhere.
     let channel = if ask.channel.0 <= CHANNEL_MAX { ask.channel } else { Channel::WEB };
     NeedRow { team, priority, channel, skills }
+}
+
+pub(crate) fn matches_all(conditions: &[Condition], ask: &Ask, version: u16) -> bool {
+    conditions.iter().all(|when| holds(when, ask, version))
 }
 
 fn holds(when: &Condition, ask: &Ask, version: u16) -> bool {

@@ -8,7 +8,6 @@ use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::state::keys;
 use crate::state::rows::{self, Changes, InboxRow, Rows};
-use crate::state::session_scan::standing;
 use proto::ids::{SessionId, SiteId};
 use proto::model::action::Whose;
 use proto::peer::search::Standing;
@@ -98,7 +97,7 @@ impl Session {
     }
 
     pub(crate) fn current_row(&self) -> InboxRow {
-        let standing = standing(self.open);
+        let standing = self.standing();
         InboxRow {
             last_ms: self.log.last_ms(),
             waits_ms: self.waits_since_ms(standing),
@@ -146,7 +145,7 @@ impl Session {
             Standing::Open => asked_ms,
             Standing::Waiting if asked_ms > 0 && queued_ms > 0 => asked_ms.min(queued_ms),
             Standing::Waiting => asked_ms.max(queued_ms),
-            Standing::Snoozed | Standing::Closed => 0,
+            Standing::Snoozed | Standing::Closed | Standing::Bot => 0,
         }
     }
 }

@@ -48,7 +48,7 @@ fn line(rows: &dyn Rows, id: SessionId, session: &Session, row: InboxRow) -> Res
         limit => history::read(rows, id, log, HistoryRange::Latest, limit, BYTES_MAX)?.events,
     };
     let said = LastMessage::of(&events, session.agent_cursor.read);
-    let is_open = row.standing != Standing::Closed;
+    let needs_agent = !matches!(row.standing, Standing::Closed | Standing::Bot);
     Ok(InboxLine {
         session: id,
         visitor: session.visitor,
@@ -66,7 +66,7 @@ fn line(rows: &dyn Rows, id: SessionId, session: &Session, row: InboxRow) -> Res
         by: said.from.map(|from| match from {
             Party::Visitor => SaidBy::Visitor,
             Party::Agent(_) => SaidBy::Agent,
-            Party::System => SaidBy::System,
+            Party::System | Party::Bot(_) => SaidBy::System,
         }),
         author: match said.from {
             Some(Party::Agent(agent)) => Some(agent),
@@ -74,7 +74,7 @@ fn line(rows: &dyn Rows, id: SessionId, session: &Session, row: InboxRow) -> Res
         },
         at_ms: row.last_ms,
         waits_since_ms: (row.waits_ms > 0).then_some(row.waits_ms),
-        unread: if is_open { said.unread } else { 0 },
+        unread: if needs_agent { said.unread } else { 0 },
         score: session.rating.map(|rating| rating.score),
         comment: said.comment,
         snoozed_until_ms: session.open.and_then(|open| open.snoozed).map(|snoozed| snoozed.until_ms),
@@ -109,7 +109,7 @@ impl LastMessage {
                         Party::Visitor => unread += u64::from(event.seq > read),
                         // An agent who answers has read the messages before.
                         Party::Agent(_) => unread = 0,
-                        Party::System => {}
+                        Party::System | Party::Bot(_) => {}
                     }
                     let file = attachments.first().map_or("", |file| file.name.as_str());
                     last = Some((event.seq, *from, if text.is_empty() { file } else { text }));

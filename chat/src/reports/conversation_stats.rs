@@ -8,7 +8,7 @@ use crate::reports::rollup::{Scope, Tally};
 use crate::session::Session;
 use crate::state::cache::Mark;
 use crate::state::keys;
-use crate::state::rows::{self, Changes, DurationsRow, OpenRow, RatedRow, Rows, TalkRow};
+use crate::state::rows::{self, BotRow, Changes, DurationsRow, OpenRow, RatedRow, Rows, TalkRow};
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::Party;
 
@@ -47,6 +47,10 @@ impl ConversationStats {
     /// Since when the visitor has waited for an answer, and for an agent, in milliseconds since 1970; 0: they do not wait.
     pub(crate) fn waits(&self) -> (u64, u64) {
         (self.row.asked_ms, self.row.waits_ms)
+    }
+
+    pub(crate) fn has_agent_message(&self) -> bool {
+        self.row.from_agents > 0
     }
 
     /// The team and the agent for whom a rating counts.
@@ -103,7 +107,7 @@ impl Session {
         let now_ms = work.clock_ms;
         let holder = self.holder();
         match from {
-            Party::System => work.tally(self.scope(None), Tally::FromSystem),
+            Party::System | Party::Bot(_) => work.tally(self.scope(None), Tally::FromSystem),
             Party::Visitor => {
                 let talk = self.talk.change();
                 talk.from_visitors += 1;
@@ -169,6 +173,12 @@ impl Session {
         self.talk.change().waits_ms = work.clock_ms;
     }
 
+    /// Records that a bot handed the conversation off. Waiting and response times begin now.
+    pub(crate) fn count_handed_off(&mut self, work: &Work) {
+        let talk = self.talk.change();
+        (talk.first_ms, talk.asked_ms, talk.waits_ms) = (work.clock_ms, work.clock_ms, work.clock_ms);
+    }
+
     pub(crate) fn count_reopened(&mut self, work: &mut Work, agent: AgentId) {
         let now_ms = work.clock_ms;
         let talk = self.talk.change();
@@ -183,11 +193,13 @@ impl Session {
         let is_abandoned = had_it.is_none() && open.part == 0;
         let end = if is_abandoned { Tally::Abandoned(lasted_ms) } else { Tally::Resolution(lasted_ms) };
         let is_unanswered = !is_abandoned && row.first_ms > 0;
+        // A bot's resolution is neither an abandonment nor part of the agents' resolution time.
+        let is_timed = row.opened_ms > 0 && !self.bot.active().is_some_and(BotRow::is_resolved);
         let scope = self.scope(had_it);
         let label_scopes: Vec<Scope> = self.labels.iter().map(|label| work.label_scope(self.site, label)).collect();
         for scope in std::iter::once(scope).chain(label_scopes.iter().copied()) {
             work.tally(scope, Tally::Closed);
-            if row.opened_ms > 0 {
+            if is_timed {
                 work.tally(scope, end);
             }
             if is_unanswered {

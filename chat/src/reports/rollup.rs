@@ -10,7 +10,7 @@ use crate::state::keys;
 use crate::state::rows::{self, DueRow, DurationsRow, QuartersRow, RollupRow, Rows, corrupt};
 use crate::state::timers::Due;
 use proto::codec::Frozen;
-use proto::ids::{AgentId, SessionId, SiteId, TeamId};
+use proto::ids::{AgentId, BotId, SessionId, SiteId, TeamId};
 use proto::peer::report::{Figures, HOUR_MS, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_128;
@@ -75,7 +75,8 @@ impl QuartersRow {
     }
 }
 
-pub(crate) fn label_id(label: &str) -> u128 {
+/// The id in the reports of a label or a knowledge base entry.
+pub fn label_id(label: &str) -> u128 {
     xxh3_128(label.as_bytes())
 }
 
@@ -171,11 +172,24 @@ impl Scope {
 pub(crate) struct Tallies {
     pending: Vec<(Scope, Tally)>,
     labels: Vec<String>,
+    /// The figures of bots and knowledge base entries.
+    keyed: Vec<(RollupKey, Tally)>,
 }
 
 impl Work {
     pub(crate) fn tally(&mut self, scope: Scope, tally: Tally) {
         self.tallies.pending.push((scope, tally));
+    }
+
+    pub(crate) fn tally_bot(&mut self, site: SiteId, bot: BotId, tally: Tally) {
+        let key = RollupKey { site, kind: ReportKind::Bot, hour: hour_of(self.clock_ms), id: u128::from(bot.0) };
+        self.tallies.keyed.push((key, tally));
+    }
+
+    /// Counts by the day, because a site has up to 10,000 entries.
+    pub(crate) fn tally_entry(&mut self, site: SiteId, entry: &str, tally: Tally) {
+        let hour = hour_of(self.clock_ms) / 24 * 24;
+        self.tallies.keyed.push((RollupKey { site, kind: ReportKind::Entry, hour, id: label_id(entry) }, tally));
     }
 
     /// True if the quarters of an hour are told apart.
@@ -198,6 +212,10 @@ impl Work {
 impl Shard {
     /// Adds everything that the command counted to the roll-ups.
     pub(crate) fn roll_up(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
+        while let Some((key, tally)) = self.work.tallies.keyed.pop() {
+            let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };
+            self.change_rollup(rows, key, |row| add(row.quarter(quarter), tally))?;
+        }
         if self.work.tallies.pending.is_empty() {
             self.work.tallies.labels.clear();
             return Ok(());
@@ -276,7 +294,8 @@ impl Shard {
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
         let first_kept = hour_of(self.work.clock_ms).saturating_sub(ROLLUP_HOURS_KEPT);
         let mut old = BTreeSet::new();
-        for kind in [ReportKind::Site, ReportKind::Team, ReportKind::Agent, ReportKind::Label] {
+        use ReportKind::{Agent, Bot, Entry, Label, Site, Team};
+        for kind in [Site, Team, Agent, Label, Bot, Entry] {
             let room = ROLLUP_SWEEP_MAX.saturating_sub(old.len());
             old.extend(self.oldest(rows, site, kind, first_kept, room)?);
         }

@@ -254,7 +254,7 @@ impl Session {
                     self.wake(id, work, dues);
                 } else if let Party::Agent(agent) = party {
                     match conversation {
-                        0 => self.begin(id, work, seq, Some(agent)),
+                        0 => self.begin(id, work, seq, Some(agent), &[]),
                         _ => self.reopen(id, work, (conversation, seq), agent),
                     }
                 }
@@ -310,7 +310,7 @@ impl Session {
     }
 }
 
-fn check_choices(choices: &[String]) -> Option<Rejection> {
+pub(crate) fn check_choices(choices: &[String]) -> Option<Rejection> {
     let is_choice = |text: &String| {
         !text.trim().is_empty() && text.len() <= CHOICE_BYTES_MAX && !text.chars().any(char::is_control)
     };

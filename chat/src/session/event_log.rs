@@ -46,6 +46,9 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
         }
         EventBody::Act { device, cid, act, .. } => device.len() + cid.len() + act.text_bytes(),
         EventBody::Closed { reason, .. } => reason.len(),
+        EventBody::BotRecord { record, .. } => {
+            size_of_val(&**record) + record.entries.iter().map(String::len).sum::<usize>()
+        }
         EventBody::Assigned { .. } | EventBody::Queued { .. } | EventBody::Gone | EventBody::Erased { .. } => 0,
     };
     size_of::<Event>() + text

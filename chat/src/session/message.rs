@@ -10,10 +10,12 @@ use crate::session::dedup::Devices;
 use crate::session::{self, Session};
 use crate::state::rows::{OpenRow, Rows, SentRow, corrupt};
 use crate::state::state_hash::Note;
+use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, Whose};
 use proto::model::attachment::Attachment;
+use proto::model::bot::Candidate;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
 
@@ -36,6 +38,8 @@ pub(crate) enum SendContent {
         text: Text,
         reply_to: Option<u64>,
         attachments: Vec<AttachmentId>,
+        /// The bots that may take the conversation, if the message opens one.
+        bots: Box<[Candidate]>,
     },
     Act(Act),
     /// The visitor's node blocked the message.
@@ -94,11 +98,11 @@ impl Shard {
         }
         let dues = &mut self.dues;
         self.attachments.sent(rows, work, dues, (id, sent.seq), &attachments)?;
-        let (body, act) = match said {
-            SendContent::Message { text, reply_to, .. } => {
-                (EventBody::Message { from, device, n, cid, text, reply_to, attachments }, None)
+        let (body, act, bots) = match said {
+            SendContent::Message { text, reply_to, bots, .. } => {
+                (EventBody::Message { from, device, n, cid, text, reply_to, attachments }, None, bots)
             }
-            SendContent::Act(act) => (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act)),
+            SendContent::Act(act) => (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act), [].into()),
             SendContent::Barred => return Ok(Reply::Rejected(Rejection::Blocked)),
         };
         let event = session.log.append(sent.ts_ms, body);
@@ -110,7 +114,7 @@ impl Shard {
                     self.attachments.remove(rows, work, dues, &mut self.objects, (id, gone))?;
                 }
             }
-            None => session.said(id, work, from, sent.seq),
+            None => session.said(id, work, dues, (from, sent.seq), &bots),
         }
         Ok(Reply::Sent { seq: sent.seq, ts_ms: sent.ts_ms, dup: false })
     }
@@ -118,16 +122,33 @@ impl Shard {
 
 impl Session {
     /// Counts a message that was appended. A visitor's message opens a conversation if none is open.
-    fn said(&mut self, id: SessionId, work: &mut Work, from: Party, seq: u64) {
-        if from == Party::Visitor && self.open.is_none() {
-            self.begin(id, work, seq, None);
+    fn said(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        dues: &mut TimerQueue,
+        (from, seq): (Party, u64),
+        bots: &[Candidate],
+    ) {
+        if from == Party::Visitor {
+            if self.open.is_none() {
+                self.begin(id, work, seq, None, bots);
+            }
+            self.ask_bot(id, work, dues, seq);
         }
         self.count_message(work, from);
     }
 
     /// Opens a conversation that begins with the event at `first_seq`, usually the visitor's message. `by`: the agent who opens it to write first,
-    /// and who gets it.
-    pub(crate) fn begin(&mut self, id: SessionId, work: &mut Work, first_seq: u64, by: Option<AgentId>) {
+    /// and who gets it. Otherwise the first of `bots` that matches gets it, or else the desk.
+    pub(crate) fn begin(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        first_seq: u64,
+        by: Option<AgentId>,
+        bots: &[Candidate],
+    ) {
         self.conversations += 1;
         self.labels.clear();
         self.attributes.retain(|row| row.whose == Whose::Visitor);
@@ -148,7 +169,9 @@ impl Session {
         };
         self.open = Some(open);
         self.count_begun(work, by);
-        work.mail(Mail::Want { site: self.site, session: id, conversation, ask });
+        if !self.start_bot(work, &ask, bots) {
+            work.mail(Mail::Want { site: self.site, session: id, conversation, ask });
+        }
     }
 
     /// Visitors and the system may always write. An agent may only write in an open conversation that is theirs.
@@ -174,7 +197,7 @@ fn validate_send(
     let (text, reply_to, ids) = match said {
         SendContent::Barred => return Ok(Err(Rejection::Blocked)),
         SendContent::Act(act) => return Ok(session.check_act(rows, id, doer, act)?.map_or(Ok(Vec::new()), Err)),
-        SendContent::Message { text, reply_to, attachments } => (text, *reply_to, attachments),
+        SendContent::Message { text, reply_to, attachments, .. } => (text, *reply_to, attachments),
     };
     // A message with files needs no text.
     let of_text = if text.is_empty() && !ids.is_empty() { None } else { check_text(text) };

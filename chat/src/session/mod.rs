@@ -2,6 +2,7 @@
 //! Invariant: at most one conversation is open, with at most one agent.
 
 pub(crate) mod actions;
+pub(crate) mod bot;
 pub(crate) mod dedup;
 pub(crate) mod erase;
 pub(crate) mod event_log;
@@ -20,6 +21,7 @@ use crate::inbox::index::Indexed;
 use crate::limits::{REASON_BYTES_MAX, TOKENS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::conversation_stats::ConversationStats;
+use crate::session::bot::BotState;
 use crate::session::dedup::Devices;
 use crate::session::event_log::Log;
 use crate::session::proactive::Outreach;
@@ -30,7 +32,9 @@ use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId, VisitorId};
 use proto::log::command::{EventBody, Mail, Party, TokenHash};
 use proto::model::action::Whose;
+use proto::model::bot::HandoffReason;
 use proto::model::desk::Ask;
+use proto::peer::search::Standing;
 use std::ops::{Deref, DerefMut};
 
 /// A visitor's session in memory: its own row, and the parts that have rows of their own.
@@ -43,6 +47,7 @@ pub(crate) struct Session {
     pub talk: ConversationStats,
     /// Prompts and invitations to the visitor.
     pub reach: Outreach,
+    pub bot: BotState,
     /// The session's entry in the index of the inbox.
     pub indexed: Indexed,
     #[cfg(feature = "next")]
@@ -78,6 +83,7 @@ impl Weight for Session {
             + self.proofs.capacity() * size_of::<ProofRow>()
             + self.merged.capacity() * size_of::<SessionId>()
             + self.reach.bytes()
+            + self.bot.bytes()
             + self.log.bytes()
             + self.devices.bytes()
     }
@@ -123,6 +129,7 @@ impl Session {
             devices: Devices::default(),
             talk: ConversationStats::default(),
             reach: Outreach::default(),
+            bot: BotState::default(),
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
             tally: 0,
@@ -159,6 +166,7 @@ impl Session {
             devices: Devices::with_total(row.devices),
             talk: ConversationStats::load(rows, id)?,
             reach: Outreach::load(rows, id)?,
+            bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
             tally: 0,
@@ -173,6 +181,7 @@ impl Session {
         self.devices.save(id, out);
         self.talk.save(id, out);
         self.reach.save(id, out);
+        self.bot.save(id, out);
         (self.row.head, self.row.block_first) = (self.log.head(), self.log.block_first());
         self.row.devices = self.devices.total;
         #[cfg(feature = "next")]
@@ -188,6 +197,7 @@ impl Session {
         self.devices.saved(written);
         self.talk.saved(written);
         self.reach.saved(written);
+        self.bot.saved(written);
         self.index_saved(written);
     }
 
@@ -198,6 +208,10 @@ impl Session {
         ask.facts.extend(known.map(|row| (format!("attribute.{}", row.name), row.value.clone())));
         ask.facts.sort();
         ask
+    }
+
+    pub(crate) fn standing(&self) -> Standing {
+        if self.bot.active().is_some() { Standing::Bot } else { crate::state::session_scan::standing(self.open) }
     }
 
     /// True if the agent may move the agents' cursor: they have the open conversation, or had the last one.
@@ -273,7 +287,7 @@ impl Shard {
         let before = match party {
             Party::Visitor => session.visitor_cursor,
             Party::Agent(agent) if session.is_agent(agent) => session.agent_cursor,
-            Party::Agent(_) | Party::System => return Ok(Reply::Rejected(Rejection::NotYours)),
+            Party::Agent(_) | Party::System | Party::Bot(_) => return Ok(Reply::Rejected(Rejection::NotYours)),
         };
         let head = session.log.head();
         let read = before.read.max(read.min(head));
@@ -311,6 +325,7 @@ impl Shard {
         }
         let session = session.change();
         session.unsnooze(id, work, &mut self.dues);
+        let (is_with_bot, has_reply) = (session.bot.active().is_some(), session.talk.has_agent_message());
         session.count_closed(work, &open, had_it);
         session.open = None;
         session.reach.close();
@@ -322,7 +337,10 @@ impl Shard {
         let event = session.log.append(work.clock_ms, EventBody::Closed { by, conversation, reason });
         let seq = event.seq;
         work.event(session.site, id, event);
-        work.mail(Mail::Done { site: session.site, session: id, conversation, agent: open.agent });
+        session.end_bot(id, work, &mut self.dues, has_reply);
+        if !is_with_bot {
+            work.mail(Mail::Done { site: session.site, session: id, conversation, agent: open.agent });
+        }
         if let Some(agent) = open.agent {
             work.mail(Mail::Unassigned { agent, session: id, conversation });
         }
@@ -335,6 +353,10 @@ impl Shard {
         let Some(mut session) = hold(&mut self.sessions, rows, id, work.tick)? else {
             return Ok(Reply::Rejected(Rejection::UnknownSession));
         };
+        if session.bot.active().is_some() {
+            // The desk queues the conversation, and the reassignment takes it from there.
+            session.change().hand_off(id, work, &mut self.dues, HandoffReason::TakenOver, None);
+        }
         let Some(open) = session.open else { return Ok(Reply::Rejected(Rejection::ConversationClosed)) };
         if open.agent == Some(agent) {
             return Ok(Reply::Done);
@@ -395,7 +417,12 @@ impl Shard {
         let before = match (by, open.agent) {
             (Party::Agent(agent), held) if held != Some(agent) => return Ok(Reply::Rejected(Rejection::NotYours)),
             (Party::Visitor, _) => return Ok(Reply::Rejected(Rejection::NotYours)),
-            (_, None) => return Ok(Reply::Done),
+            (_, None) => {
+                if session.bot.active().is_some() {
+                    session.change().hand_off(id, work, &mut self.dues, HandoffReason::TakenOver, team);
+                }
+                return Ok(Reply::Done);
+            }
             (_, Some(before)) => before,
         };
         let (site, conversation) = (session.site, open.number);

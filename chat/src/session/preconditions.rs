@@ -135,6 +135,8 @@ impl Shard {
             match event.body {
                 EventBody::Closed { .. } => changes.push(Change::Closed),
                 EventBody::Assigned { agent, .. } => changes.push(Change::Assigned(agent)),
+                // A handoff leaves the conversation without an agent, as the caller saw it.
+                EventBody::Queued { by: Party::Bot(_), .. } | EventBody::BotRecord { .. } => {}
                 EventBody::Queued { .. } => changes.push(Change::Queued),
                 EventBody::Act { act: Act::Snooze { .. }, .. } => changes.push(Change::Snoozed),
                 EventBody::Act { .. } | EventBody::Message { .. } | EventBody::Gone | EventBody::Erased { .. } => {}
@@ -151,6 +153,6 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         EventBody::Message { from: Party::System, .. } => None,
         EventBody::Message { .. } | EventBody::Assigned { .. } | EventBody::Queued { .. } => Some(true),
         EventBody::Act { act: Act::Reopen { .. } | Act::Snooze { .. }, .. } => Some(true),
-        EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } => None,
+        EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } => None,
     }
 }

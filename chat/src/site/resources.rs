@@ -3,8 +3,9 @@
 
 use crate::apply::Shard;
 use crate::limits::{
-    ALL_PERSONAL_RESOURCES_MAX, PERSONAL_RESOURCES_MAX, RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX,
-    RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX, RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX,
+    ALL_PERSONAL_RESOURCES_MAX, BOT_MODEL_PIECE_BYTES_MAX, BOT_MODELS_BYTES_MAX, KNOWLEDGE_MAX, PERSONAL_RESOURCES_MAX,
+    RESOURCE_BYTES_MAX, RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_NAME_BYTES_MAX, RESOURCE_PAGE_BYTES,
+    RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX,
 };
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::state::cache::Weight;
@@ -12,6 +13,7 @@ use crate::state::keys;
 use crate::state::rows::{self, ItemRow, ResourceUsageRow, Rows};
 use crate::state::state_hash::Note;
 use proto::ids::{AgentId, SiteId};
+use proto::model::bot::ResourcePage;
 use proto::model::resources::{Item, ItemKind};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_128;
@@ -38,17 +40,19 @@ fn key_of(site: SiteId, kind: ItemKind, name: &str) -> ItemKey {
     (site, kind, xxh3_128(name.as_bytes()))
 }
 
-/// How often a trigger has spoken, and how often it was answered.
-fn counts_of(text: &str) -> (u64, u64) {
+/// Reads a resource that is a pair of numbers, such as how often a trigger has spoken and was answered.
+pub(super) fn counts_of(text: &str) -> (u64, u64) {
     let mut numbers = text.trim_matches(['[', ']']).split(',').map(|number| number.parse().unwrap_or(0));
     (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0))
 }
 
-/// The size limits of one resource of a kind, and of all of them, in bytes.
-fn bytes_max(kind: ItemKind) -> (usize, u64) {
+/// The limits of a kind: the bytes of one resource, their number, and the bytes of all of them.
+fn limits_of(kind: ItemKind) -> (usize, u64, u64) {
     match kind {
-        ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_PICTURES_BYTES_MAX),
-        _ => (RESOURCE_ITEM_BYTES_MAX, RESOURCE_BYTES_MAX),
+        ItemKind::Picture => (RESOURCE_PICTURE_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_PICTURES_BYTES_MAX),
+        ItemKind::Knowledge => (RESOURCE_ITEM_BYTES_MAX, KNOWLEDGE_MAX.0, KNOWLEDGE_MAX.1),
+        ItemKind::BotModel => (BOT_MODEL_PIECE_BYTES_MAX, RESOURCE_ITEMS_MAX, BOT_MODELS_BYTES_MAX),
+        _ => (RESOURCE_ITEM_BYTES_MAX, RESOURCE_ITEMS_MAX, RESOURCE_BYTES_MAX),
     }
 }
 
@@ -95,7 +99,7 @@ impl Shard {
         text: Option<String>,
     ) -> Result<Reply, ApplyError> {
         let is_name = (1..=RESOURCE_NAME_BYTES_MAX).contains(&name.len()) && !name.chars().any(char::is_control);
-        let (item_bytes_max, all_bytes_max) = bytes_max(kind);
+        let (item_bytes_max, items_max, all_bytes_max) = limits_of(kind);
         if !is_name || text.as_ref().is_some_and(|text| text.len() > item_bytes_max) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("a resource of the site")));
         }
@@ -108,7 +112,7 @@ impl Shard {
         }
         let count = usage.items + u64::from(item.is_some()) - u64::from(before.is_some());
         let bytes = usage.bytes + item.as_ref().map_or(0, item_bytes) - before.as_ref().map_or(0, item_bytes);
-        if item.is_some() && (count > RESOURCE_ITEMS_MAX || bytes > all_bytes_max) {
+        if item.is_some() && (count > items_max || bytes > all_bytes_max) {
             return Ok(Reply::Rejected(Rejection::LimitReached("what a site keeps")));
         }
         if self.work.version >= PERSONAL_LIMITS_SINCE
@@ -125,6 +129,24 @@ impl Shard {
         let tick = self.work.tick;
         self.resource_usage.put((site, kind), tick, ResourceUsageRow { items: count, bytes });
         self.items.put(key, tick, item.map(|item| ItemRow { item }));
+        if kind == ItemKind::Knowledge {
+            self.raise_revision(rows, site)?;
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn put_resources(
+        &mut self,
+        rows: &dyn Rows,
+        site: SiteId,
+        kind: ItemKind,
+        items: Vec<(String, Option<String>)>,
+    ) -> Result<Reply, ApplyError> {
+        for (name, text) in items {
+            if let refusal @ Reply::Rejected(_) = self.put_resource(rows, site, kind, name, text)? {
+                return Ok(refusal);
+            }
+        }
         Ok(Reply::Done)
     }
 
@@ -152,7 +174,12 @@ impl Shard {
         }
     }
 
-    fn resource_usage(&self, rows: &dyn Rows, site: SiteId, kind: ItemKind) -> Result<ResourceUsageRow, ApplyError> {
+    pub(super) fn resource_usage(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        kind: ItemKind,
+    ) -> Result<ResourceUsageRow, ApplyError> {
         if let Some(known) = self.resource_usage.peek(&(site, kind)) {
             return Ok(*known);
         }
@@ -175,12 +202,56 @@ impl Shard {
         self.item(rows, key_of(site, kind, name))
     }
 
+    /// The resources of one kind whose names have a hash of at least `from`, up to about [`RESOURCE_PAGE_BYTES`].
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn resource_page(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        kind: ItemKind,
+        from: u128,
+    ) -> Result<ResourcePage, ApplyError> {
+        let (mut found, mut bytes, mut next, mut failed) = (BTreeMap::new(), 0, None, None);
+        rows.scan(&keys::items(site, kind), Some(&keys::item((site, kind, from))), false, &mut |_, value| {
+            match rows::decode::<ItemRow>("item", value) {
+                Ok(row) if bytes >= RESOURCE_PAGE_BYTES => next = Some(key_of(site, kind, &row.item.name).2),
+                Ok(row) => {
+                    bytes += value.len();
+                    found.insert(key_of(site, kind, &row.item.name).2, row.item);
+                }
+                Err(error) => failed = Some(error),
+            }
+            next.is_none() && failed.is_none()
+        })?;
+        failed.map_or(Ok(()), Err)?;
+        bytes = 0;
+        for (&(of, is, hash), row) in self.items.range((site, kind, from)) {
+            if (of, is) != (site, kind) || next.is_some_and(|next| hash >= next) {
+                break;
+            }
+            if bytes >= RESOURCE_PAGE_BYTES {
+                next = Some(hash);
+                found.split_off(&hash);
+                break;
+            }
+            match row {
+                Some(row) => {
+                    bytes += row.item.text.len();
+                    found.insert(hash, row.item.clone());
+                }
+                None => drop(found.remove(&hash)),
+            }
+        }
+        Ok(ResourcePage { items: found.into_values().collect(), next })
+    }
+
     /// All resources of a site of one kind, ascending by name.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn items(&self, rows: &dyn Rows, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, ApplyError> {
         let mut found: BTreeMap<ItemKey, Item> = BTreeMap::new();
-        rows::each(rows, "item", &keys::items(site, kind), RESOURCE_ITEMS_MAX as usize, |_, row: ItemRow| {
+        rows::each(rows, "item", &keys::items(site, kind), limits_of(kind).1 as usize, |_, row: ItemRow| {
             found.insert(key_of(site, kind, &row.item.name), row.item);
             Ok(())
         })?;

@@ -5,7 +5,7 @@ use crate::attachments::archived::LocalFileKey;
 use crate::attachments::{AttachmentKey, ChunkKey};
 use crate::delivery::email::EmailKey;
 use crate::reports::rollup::RollupKey;
-use proto::ids::{AgentId, AttachmentId, SessionId, ShardId, SiteId, TeamId, WebhookId};
+use proto::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, WebhookId};
 use proto::log::command::Party;
 use proto::model::resources::ItemKind;
 use proto::peer::report::ReportKind;
@@ -35,6 +35,11 @@ fn party_bytes(party: Party) -> ([u8; 9], usize) {
         Party::System => {
             bytes[0] = 2;
             (bytes, 1)
+        }
+        Party::Bot(BotId(id)) => {
+            bytes[0] = 3;
+            bytes[1..].copy_from_slice(&id.to_be_bytes());
+            (bytes, 9)
         }
     }
 }
@@ -145,6 +150,11 @@ pub(crate) const AGENT_TIMES: &[u8] = b"b";
 /// Counters of a session's last conversation, for reports: `TalkRow`.
 pub(crate) fn talk(session: SessionId) -> Vec<u8> {
     key(b'c', &[&session.0.to_be_bytes()])
+}
+
+/// The bot of a session's open conversation: `BotRow`.
+pub(crate) fn bot(session: SessionId) -> Vec<u8> {
+    key(b'd', &[&session.0.to_be_bytes()])
 }
 
 /// Prompts and invitations to a session's visitor: `OutreachRow`.

@@ -8,9 +8,9 @@ use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::dedup::Device;
 use crate::session::message::REFUSED_SEQ;
+use crate::state::keys;
 use crate::state::rows::{self, AgentRow, CursorRow, Rows};
-use crate::state::{keys, session_scan};
-use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId, VisitorId};
+use proto::ids::{AgentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::{Mail, Party, TokenHash};
 use proto::model::action::Whose;
 use proto::model::agent::Login;
@@ -27,6 +27,8 @@ pub struct SessionView {
     pub head: u64,
     pub open: Option<OpenView>,
     pub standing: Standing,
+    /// Set while a bot has the open conversation.
+    pub bot: Option<BotView>,
     /// The labels of the open conversation, or of the last one; ascending.
     pub labels: Vec<String>,
     /// What each attribute belongs to, its name and its value; ascending.
@@ -76,6 +78,20 @@ pub struct OpenView {
     pub part: u64,
     /// The agent who snoozed it, and until when in milliseconds since 1970.
     pub snoozed: Option<(AgentId, u64)>,
+}
+
+/// The bot that has a conversation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BotView {
+    pub bot: BotId,
+    pub name: String,
+    /// The visitor's messages after `answered_seq`, up to `asked_seq`, wait for an answer.
+    pub asked_seq: u64,
+    pub answered_seq: u64,
+    /// Their deadline, in milliseconds since 1970.
+    pub due_ms: u64,
+    /// Whether the bot found no answer to the previous question.
+    pub has_missed: bool,
 }
 
 /// The seqs up to which a party has received and read a session.
@@ -197,12 +213,31 @@ impl Shard {
             invite: session.reach.invite(),
             conversations: session.conversations,
             last_agent: session.last_agent,
-            standing: session_scan::standing(session.open),
+            standing: session.standing(),
+            bot: session.bot.active().map(|row| BotView {
+                bot: row.terms.bot,
+                name: row.terms.name.clone(),
+                asked_seq: row.asked_seq,
+                answered_seq: row.answered_seq,
+                due_ms: row.due_ms,
+                has_missed: !row.missed.is_empty(),
+            }),
             team: session.team(),
             visitor_cursor: session.visitor_cursor.into(),
             agent_cursor: session.agent_cursor.into(),
             tokens: session.tokens.clone(),
         })
+    }
+
+    /// A session's site, and whether it has an open conversation.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn is_open(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<(SiteId, bool)>, ApplyError> {
+        if let Some(session) = self.sessions.peek(&id) {
+            return Ok(Some((session.site, session.open.is_some())));
+        }
+        let row = rows.get(&keys::session(id))?.map(|bytes| Session::facts(&bytes)).transpose()?;
+        Ok(row.map(|row| (row.site, row.open.is_some())))
     }
 
     /// # Errors

@@ -10,6 +10,7 @@ use crate::attachments::OF_ATTACHMENTS;
 use crate::desk::Desk;
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::session::bot::BotState;
 use crate::session::event_log::Log;
 use crate::state::keys;
 use crate::state::rows::{
@@ -35,6 +36,8 @@ pub struct Reconciliation {
     sessions: u64,
     /// Snoozed conversations.
     snoozed: Vec<Snoozed>,
+    /// Conversations that bots have. They are handed off, because a backup holds no keys of LLMs.
+    with_bots: Vec<SessionId>,
     /// All agents must log in again.
     ends_logins: bool,
 }
@@ -91,6 +94,7 @@ impl Reconciliation {
             agents: BTreeSet::new(),
             sessions: 0,
             snoozed: Vec::new(),
+            with_bots: Vec::new(),
             ends_logins: false,
         }
     }
@@ -131,6 +135,10 @@ impl Reconciliation {
             Ok(())
         })?;
         for (site, first_seq, talk) in waiting {
+            if BotState::load(rows, talk.session)?.active().is_some() {
+                self.with_bots.push(talk.session);
+                continue;
+            }
             let since_ms = Log::time_of(rows, talk.session, first_seq)?;
             self.talks.entry(site).or_default().push(OpenConversation { since_ms, ..talk });
         }
@@ -215,6 +223,11 @@ impl Reconciliation {
         for one in self.snoozed.iter().filter(|one| here(one.session)) {
             let key = keys::due(one.until_ms, crate::session::snooze::NO_SITE, one.session);
             out.insert(key, Some(proto::codec::encode(&one.wake)));
+        }
+        for session in self.with_bots.iter().filter(|session| here(**session)) {
+            let key = keys::due(0, crate::session::snooze::NO_SITE, *session);
+            out.insert(key, Some(proto::codec::encode(&DueRow::BotRestored)));
+            told.waiting += 1;
         }
         if let Some(header) = rows::read::<HeaderRow>(rows, "header", keys::HEADER)? {
             // The seqs of mails begin again at 1 on both sides.
@@ -341,6 +354,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Merged { .. } => {}
         // Only a counter loses a few of the last events before the backup.
         Mail::Prompted { .. } => {}
+        // Only a suggestion for the knowledge base is lost.
+        Mail::Review { .. } => {}
     }
 }
 

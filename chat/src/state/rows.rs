@@ -6,7 +6,7 @@ use crate::outcome::ApplyError;
 pub(crate) use crate::state::side_rows::*;
 use bincode::{Decode, Encode};
 use proto::codec::{self, Frozen};
-use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId, VisitorId};
+use proto::ids::{AgentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::{Event, SecretBytes, TokenHash};
 use proto::model::action::Whose;
 use proto::model::desk::{About, Channel, SeatRules, SeatState, SiteRules, TeamRules};
@@ -352,6 +352,10 @@ pub(crate) enum DueRow {
     Sweep,
     /// An agent has been in the same state for long: their time is counted. The key has the agent's id, and one that no session has.
     AgentTime,
+    /// A bot hands off its pending question or, without one, closes the idle conversation. Since version 4.
+    Bot { bot: BotId, has_question: bool },
+    /// A bot had the conversation when a backup was made, and hands it off. Since version 4.
+    BotRestored,
 }
 
 /// A resource of a site.

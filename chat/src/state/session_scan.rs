@@ -4,6 +4,7 @@
 use crate::apply::Shard;
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::session::bot::BotState;
 use crate::state::keys;
 use crate::state::rows::{self, OpenRow, Rows, SessionRow};
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
@@ -29,6 +30,7 @@ impl SessionBrief {
     }
 }
 
+/// The state of a conversation that no bot has.
 pub(crate) fn standing(open: Option<OpenRow>) -> Standing {
     match open {
         Some(open) if open.agent.is_some() => Standing::Open,
@@ -78,6 +80,11 @@ impl Shard {
         if let Some(error) = broken {
             return Err(error);
         }
+        for brief in found.values_mut().filter(|brief| brief.standing == Standing::Waiting) {
+            if BotState::load(rows, brief.session)?.active().is_some() {
+                brief.standing = Standing::Bot;
+            }
+        }
         let last = found.keys().next_back().copied().filter(|_| is_cut);
         // A session in memory is newer than its row, or has none yet.
         let in_memory = self.sessions.range(from).take_while(|(id, _)| last.is_none_or(|last| **id <= last));
@@ -88,7 +95,7 @@ impl Shard {
                 site: session.site,
                 visitor: session.visitor,
                 head: session.log.head(),
-                standing: standing(session.open),
+                standing: session.standing(),
                 agent: session.open.map_or(session.last_agent, |open| open.agent),
             };
             found.insert(*id, brief);

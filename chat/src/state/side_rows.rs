@@ -8,6 +8,7 @@ use proto::model::agent::Login;
 use proto::model::archive::{ArchivedRange, FileObject};
 use proto::model::attachment::{Attachment, Variant};
 use proto::model::audit::{AuditLine, ChainPoint};
+use proto::model::bot::BotTerms;
 use proto::model::desk::{Channel, SeatState};
 use proto::peer::report::Figures;
 use proto::peer::search::Standing;
@@ -286,7 +287,29 @@ pub(crate) struct LegacyEmailRow {
     pub until_ms: u64,
 }
 
+/// The bot that took the open conversation. The row is deleted when the conversation closes. Since version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct BotRow {
+    pub terms: BotTerms,
+    /// False after the handoff. It never becomes true again.
+    pub is_active: bool,
+    /// The team that the visitor or a trigger chose.
+    pub team: Option<TeamId>,
+    /// The seq of the visitor's last message, and of the last one that has an answer.
+    pub asked_seq: u64,
+    pub answered_seq: u64,
+    /// The time of the bot's timer, in milliseconds since 1970.
+    pub due_ms: u64,
+    /// Whether the bot has given an answer other than a greeting or suggestions.
+    pub has_answered: bool,
+    /// The questions since the last answer for which the bot found none.
+    pub missed: Vec<u64>,
+    /// The entries of the last answer.
+    pub entries: Vec<String>,
+}
+
 proto::frozen!(
+    BotRow = 192,
     EmailKeyRow = 190,
     LegacyEmailRow = 191,
     AuditRow = 121,

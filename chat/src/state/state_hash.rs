@@ -131,6 +131,10 @@ impl Journal {
                 self.bytes.push(6);
                 self.number(*upto);
             }
+            EventBody::BotRecord { .. } => {
+                self.bytes.push(7);
+                self.text(&proto::codec::encode_bare(&event.body));
+            }
         }
     }
 
@@ -193,14 +197,14 @@ impl Journal {
                 self.about_agent(15, *session, *seq, *agent);
                 self.number(u64::from(site.0));
             }
-            Mail::Merged { .. } | Mail::Prompted { .. } => self.mail_of_visitors(mail),
+            Mail::Merged { .. } | Mail::Prompted { .. } | Mail::Review { .. } => self.mail_of_visitors(mail),
             Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Absent { .. } => {
                 self.mail_of_parts(mail);
             }
         }
     }
 
-    /// Adds mails about merged sessions and triggers.
+    /// Adds mails about merged sessions, triggers and bots.
     fn mail_of_visitors(&mut self, mail: &Mail) {
         match mail {
             Mail::Merged { session, from, site, upto, carried } => {
@@ -216,6 +220,10 @@ impl Journal {
                 self.number(u64::from(site.0));
                 self.text(trigger.as_bytes());
                 self.bytes.push(u8::from(*answered));
+            }
+            Mail::Review { .. } => {
+                self.bytes.push(19);
+                self.text(&proto::codec::encode_bare(mail));
             }
             // The caller adds the others.
             _ => {}
@@ -274,6 +282,7 @@ impl Journal {
             Party::Visitor => (0, 0),
             Party::Agent(agent) => (1, agent.0),
             Party::System => (2, 0),
+            Party::Bot(bot) => (3, bot.0),
         };
         self.bytes.push(kind);
         self.number(id);

@@ -61,6 +61,11 @@ impl TimerQueue {
         if self.is_loaded { self.first().map(|(due, _)| due.due_ms) } else { Some(0) }
     }
 
+    /// All timers. `None` before the rows are loaded.
+    pub(crate) fn all(&self) -> Option<impl Iterator<Item = (Due, DueRow)>> {
+        self.is_loaded.then(|| self.table.range(self.from).filter_map(|(due, what)| Some((*due, (*what)?))))
+    }
+
     fn first(&self) -> Option<(Due, DueRow)> {
         self.table.range(self.from).find_map(|(due, what)| Some((*due, (*what)?)))
     }

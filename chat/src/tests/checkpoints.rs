@@ -1,7 +1,7 @@
 //! Proves that checkpoints, evictions, failed writes and restarts never change an outcome. The model is a shard that never writes.
 
 use super::world::*;
-use super::{attachments, inbox, reports};
+use super::{attachments, bots, inbox, reports};
 use crate::desk::SEAT_DEFAULT;
 use crate::limits::ATTACHMENT_UNSENT_MS;
 use crate::{Changes, HistoryRange, Outcome, Shard};
@@ -75,6 +75,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         8 => (session(), 0..4_u8, 0..40_u64, act()).prop_map(|(s, p, cid, act)| Step::Act(s, p, cid, act)),
         6 => desk_command().prop_map(Step::Desk),
         3 => ending().prop_map(Step::Desk),
+        8 => bots::commands(SESSIONS).prop_map(Step::Desk),
         6 => attachment_command().prop_map(Step::Desk),
         2 => prop_oneof![Just(5), Just(900), Just(21_000), Just(ATTACHMENT_UNSENT_MS)].prop_map(Step::Wait),
         6 => Just(Step::Deliver),
@@ -367,7 +368,14 @@ impl Pair {
             inbox::check(real, SESSIONS);
         }
         assert_eq!(real.shard.desk(&real.rows, SITE).unwrap(), model.shard.desk(&model.rows, SITE).unwrap());
-        for kind in [ReportKind::Site, ReportKind::Team, ReportKind::Agent, ReportKind::Label] {
+        for kind in [
+            ReportKind::Site,
+            ReportKind::Team,
+            ReportKind::Agent,
+            ReportKind::Label,
+            ReportKind::Bot,
+            ReportKind::Entry,
+        ] {
             let report = |world: &World| reports::of_hours(world, kind);
             assert_eq!(report(real), report(model));
         }

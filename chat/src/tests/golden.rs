@@ -179,7 +179,7 @@ fn golden_text() -> String {
     ];
     let lines = lines.into_iter().chain(attachment_lines()).chain(report_lines()).chain(archive_lines());
     let lines = lines.chain(email_lines()).chain(reach_lines()).chain(version_2_lines()).chain(version_3_lines());
-    lines.map(|(name, bytes)| format!("{name}: {}\n", hex::encode(bytes))).collect()
+    lines.chain(bot_lines()).map(|(name, bytes)| format!("{name}: {}\n", hex::encode(bytes))).collect()
 }
 
 #[test]
@@ -330,6 +330,7 @@ proptest! {
         let place = if assigned { PlaceRow::Assigned { agent, offer: turn, turn: front } } else { PlaceRow::Queued { lane: place } };
         round_trips(&WantRow { conversation, need, ticket: front, since_ms: queued, part: turn, place });
         round_trips(&DueRow::Missed { offer: turn });
+        round_trips(&BotRow { asked_seq: turn, due_ms: front, missed: vec![front; queued as usize % 3], ..bot_row() });
         round_trips(&ItemRow { item: Item { name: "n".repeat(turn as usize % 9), text: "t".into() } });
         round_trips(&ResourceUsageRow { items: turn, bytes: front });
         round_trips(&ChainRow { ts_ms: turn, seen: vec![SeenRow { act: front.into(), is_end: nudged, seq: turn }; queued as usize % 9], ..chain_row() });

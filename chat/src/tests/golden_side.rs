@@ -5,14 +5,16 @@ use crate::reports::rollup::RollupKey;
 use crate::state::keys;
 use crate::state::rows::*;
 use proto::codec::encode;
-use proto::ids::{AttachmentId, SiteId, TeamId};
-use proto::log::command::SecretBytes;
+use proto::ids::{AttachmentId, BotId, SiteId, TeamId};
+use proto::log::command::{Party, SecretBytes};
 use proto::model::agent::Login;
 use proto::model::archive::{ArchivedObject, ArchivedRange, FileObject};
 use proto::model::attachment::{Attachment, UrlSecret, Variant};
 use proto::model::audit::{AuditAct, AuditEntry, AuditLine, AuditPhase, ChainPoint};
+use proto::model::bot::BotTerms;
 use proto::model::desk::{Channel, SeatState};
 use proto::model::email::{Email, EmailKind, EmailStage};
+use proto::model::resources::ItemKind;
 use proto::model::webhook::{DeadLetter, Lag, WebhookState};
 use proto::peer::report::{Figures, ReportKind};
 use proto::peer::search::Standing;
@@ -193,6 +195,38 @@ pub(super) fn reach_lines() -> [(&'static str, Vec<u8>); 2] {
 
 pub(super) fn quarters_row() -> QuartersRow {
     QuartersRow { row: rollup_row(), later: vec![(2, Figures { opened: 1, ..Figures::default() })] }
+}
+
+pub(super) fn bot_row() -> BotRow {
+    let (bot, team) = (BotId(300), Some(TeamId(2)));
+    BotRow {
+        terms: BotTerms { bot, name: "Ada".into(), answer_ms: 30_000, idle_ms: 900_000, team },
+        is_active: true,
+        team: Some(TeamId(3)),
+        asked_seq: 251,
+        answered_seq: 250,
+        due_ms: 1_763_700_000_000,
+        has_answered: false,
+        missed: vec![9],
+        entries: vec!["Returns".into()],
+    }
+}
+
+/// The rows and keys of bots, which were introduced with version 4.
+pub(super) fn bot_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let rollup = |kind| keys::rollup(RollupKey { site: SiteId(7), kind, hour: 489_916, id: 300 });
+    let usage = |kind| keys::resource_usage(SiteId(7), kind);
+    vec![
+        ("bot key", keys::bot(SESSION)),
+        ("bot", encode(&bot_row())),
+        ("due bot", encode(&DueRow::Bot { bot: BotId(300), has_question: true })),
+        ("due bot restored", encode(&DueRow::BotRestored)),
+        ("bot device key", keys::device(SESSION, Party::Bot(BotId(300)), "d")),
+        ("bot rollup key", rollup(ReportKind::Bot)),
+        ("entry rollup key", rollup(ReportKind::Entry)),
+        ("knowledge usage key", usage(ItemKind::Knowledge)),
+        ("token count usage key", usage(ItemKind::TokenCount)),
+    ]
 }
 
 /// The rows that were introduced with version 3.

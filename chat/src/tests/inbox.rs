@@ -83,7 +83,7 @@ pub(super) fn check(world: &World, sessions: u128) {
         }
     }
     let counted: u64 = world.shard.inbox_counts(&world.rows, SITE).unwrap().iter().map(|count| count.count).sum();
-    let open = filter(&[Standing::Open, Standing::Waiting, Standing::Snoozed]);
+    let open = filter(&[Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot]);
     assert_eq!(counted, looked_through(world, sessions, &open, InboxOrder::Activity).len() as u64);
 }
 

@@ -283,6 +283,7 @@ impl Cluster {
                         moved += usize::from(owner.replace(*agent).is_some());
                     }
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
+                    EventBody::BotRecord { .. } => panic!("there are no bots"),
                     EventBody::Closed { conversation, .. } => {
                         assert_eq!(*conversation, closed + 1);
                         (owner, closed, aside) = (None, *conversation, false);

@@ -7,6 +7,7 @@ mod archive;
 mod attachments;
 mod audit;
 mod balance;
+mod bots;
 mod checkpoints;
 mod desk;
 mod dry_run;

@@ -157,13 +157,13 @@ impl Told {
             }
             EventBody::Closed { .. } => self.closed(hand, now),
             EventBody::Act { from, act, .. } => self.act(hand, now, *from, act),
-            EventBody::Gone | EventBody::Erased { .. } => {}
+            EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } => {}
         }
     }
 
     fn message(&mut self, hand: &mut ByHand, now: u64, from: Party) {
         match from {
-            Party::System => hand.add(now, None, |figures| figures.from_system += 1),
+            Party::System | Party::Bot(_) => hand.add(now, None, |figures| figures.from_system += 1),
             Party::Visitor => {
                 if !self.is_open {
                     let (first_ms, waits_ms) = (Some(now), Some(now));

@@ -4,6 +4,7 @@
 mod access;
 mod accounts;
 mod api_keys;
+mod connectors;
 mod erasures;
 mod machine;
 mod names;
@@ -25,8 +26,9 @@ pub use plan::{GroupPlan, missing_replicas, next_move, preferred_leaders, replic
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
 pub use restore::{Ended, NewClusterParams};
 pub use rows::{
-    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ErasureRow, FounderRow,
-    IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow, ReplicaRow, ReplicaRowV1, SettingRow,
-    SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
+    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow,
+    ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
+    VersionsRow, WebhookRow, WebhookSecretRow,
 };
 pub use state::{MetaState, SECRET_KINDS, is_valid_name};

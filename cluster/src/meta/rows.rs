@@ -294,6 +294,19 @@ pub struct WebhookSecretRow {
     pub before: Option<(SecretBytes, u64)>,
 }
 
+/// A bot or an outside service of a site. Since version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ConnectorRow {
+    /// JSON.
+    pub settings: String,
+}
+
+/// The key with which a connector calls its service. Since version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ConnectorSecretRow {
+    pub secret: SecretBytes,
+}
+
 /// How visitors see an agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AgentProfileRow {
@@ -339,5 +352,7 @@ proto::frozen!(
     SiteRulesRow = 153,
     FounderRow = 160,
     ErasureRow = 161,
-    AgentProfileRow = 170
+    AgentProfileRow = 170,
+    ConnectorRow = 193,
+    ConnectorSecretRow = 194
 );

@@ -3,14 +3,15 @@
 use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
 use super::rows::{
-    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ErasureRow, FounderRow,
-    IdentityKeysRow, LineageRow, NodeRow, OnceRow, ReplicaRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow,
-    SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
+    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, NodeRow, OnceRow, ReplicaRow, SettingRow,
+    SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
 use super::stored::{agent_key, node_key, replica_key, site_key, token_key};
 use crate::config::SHARDS_MAX;
 use proto::ids::{AgentId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{MetaCommand, NodeAddress, NodeState, TokenHash};
+use proto::model::connector::ConnectorKey;
 use proto::peer::MetaReply;
 use proto::version::Versions;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,7 +29,7 @@ const FIRST_SITE: &str = "demo";
 
 /// Row kinds (first bytes of their keys) that contain unencrypted secrets. Backups leave them out: a restored cluster creates its own, so that a copy of a
 /// cluster cannot act as the original.
-pub const SECRET_KINDS: &[u8] = b"KXI";
+pub const SECRET_KINDS: &[u8] = b"KXIs";
 
 /// The whole state of the meta group. It is small enough to stay in memory.
 #[derive(Debug, Default, Clone)]
@@ -55,6 +56,8 @@ pub struct MetaState {
     pub webhooks: BTreeMap<WebhookId, WebhookRow>,
     /// A webhook without a secret delivers nothing.
     pub webhook_secrets: BTreeMap<WebhookId, WebhookSecretRow>,
+    pub connectors: BTreeMap<ConnectorKey, ConnectorRow>,
+    pub connector_secrets: BTreeMap<ConnectorKey, ConnectorSecretRow>,
     pub(super) once: BTreeMap<TokenHash, OnceRow>,
     pub lineage: Option<LineageRow>,
     /// `None` until the founder's token was replaced.
@@ -134,6 +137,8 @@ impl MetaState {
             MetaCommand::UseLink { link, password } => self.use_link(now_ms, link, password),
             MetaCommand::SetOperatorPassword { password } => self.set_operator_password(password),
             MetaCommand::SetFounderToken { token } => self.set_founder_token(token),
+            MetaCommand::PutConnector { key, settings, secret } => self.put_connector(key, settings, secret),
+            MetaCommand::RemoveConnector { key } => self.remove_connector(&key),
             MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
         }
     }

@@ -7,6 +7,7 @@ use crate::raft::state_machine::RowChanges;
 use proto::codec::{self, Frozen};
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, SiteId, WebhookId};
 use proto::log::command::TokenHash;
+use proto::model::connector::{ConnectorKey, ConnectorKind};
 
 impl MetaState {
     /// Returns the rows that changed since the last call.
@@ -62,6 +63,8 @@ impl MetaState {
             b'Y' => put(self.api_keys.get::<TokenHash>(id.try_into().ok()?)),
             b'W' => put(self.webhooks.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
             b'X' => put(self.webhook_secrets.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
+            b'c' => put(self.connectors.get(&connector_key(id)?)),
+            b's' => put(self.connector_secrets.get(&connector_key(id)?)),
             _ => None,
         }
     }
@@ -90,7 +93,8 @@ impl MetaState {
         let erasures = self.erasures.keys().map(|id| key(b'e', &id.0.to_be_bytes()));
         let profiles = self.profiles.keys().map(|id| key(b'p', &id.0.to_be_bytes()));
         let tokens = tokens.chain(profiles).chain(api_keys).chain(configs).chain(rules).chain(identity).chain(emails);
-        let tokens = tokens.chain(erasures);
+        let connectors = self.connectors.keys().flat_map(|id| [b'c', b's'].map(|kind| key(kind, &connector_id(id))));
+        let tokens = tokens.chain(erasures).chain(connectors);
         let of_admin = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(of_admin);
@@ -158,12 +162,23 @@ impl MetaState {
                     _ => drop(self.webhook_secrets.insert(id, get(value)?)),
                 }
             }
+            b'c' => drop(self.connectors.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
+            b's' => drop(self.connector_secrets.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
             _ => return Err(unknown()),
         }
         Ok(())
     }
 }
 
+pub(super) fn connector_id(ConnectorKey { site, kind, name }: &ConnectorKey) -> Vec<u8> {
+    [&site.0.to_be_bytes()[..], &[*kind as u8], name.as_bytes()].concat()
+}
+fn connector_key(id: &[u8]) -> Option<ConnectorKey> {
+    let (site, rest) = id.split_first_chunk()?;
+    let (kind, name) = rest.split_first()?;
+    let (kind, name) = (*ConnectorKind::ALL.get(usize::from(*kind))?, std::str::from_utf8(name).ok()?.to_owned());
+    Some(ConnectorKey { site: SiteId(u32::from_be_bytes(*site)), kind, name })
+}
 fn key(kind: u8, id: &[u8]) -> Vec<u8> {
     [&[kind], id].concat()
 }

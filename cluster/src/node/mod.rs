@@ -15,7 +15,7 @@ mod reconciler;
 mod start;
 mod status;
 #[cfg(test)]
-mod test_node;
+pub(crate) mod test_node;
 pub(crate) mod versions;
 
 pub use backup_reads::{CutError, OpenCut};

@@ -34,7 +34,7 @@ impl Hooks for NoHooks {
     fn lost(&self, _: &str) {}
 }
 
-pub(super) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<ClusterNode> {
+pub(crate) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<ClusterNode> {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let peer = listener.local_addr().unwrap().to_string();
     let config = NodeConfig {

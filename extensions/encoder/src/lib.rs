@@ -17,7 +17,7 @@ mod tokenizer;
 use std::path::Path;
 
 pub use error::Error;
-pub use folder::installed_hash;
+pub use folder::{MANIFEST, installed_hash};
 
 use folder::Package;
 use progress::Progress;

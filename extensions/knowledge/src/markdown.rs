@@ -259,6 +259,8 @@ fn escape(text: &str, html: &mut String) {
             '&' => html.push_str("&amp;"),
             '<' => html.push_str("&lt;"),
             '>' => html.push_str("&gt;"),
+            // HTML does not allow control characters.
+            _ if c.is_control() && !matches!(c, '\n' | '\t') => html.push('\u{fffd}'),
             _ => html.push(c),
         }
     }

@@ -38,3 +38,4 @@ pub use call::{Action, Call, Reply};
 pub use endpoint::{Endpoint, Format};
 pub use error::{Error, should_retry_plain, status_error};
 pub use prompt::{Question, Source, Style, Task, Turn};
+pub use text::TEXT_BYTES_MAX;

@@ -24,7 +24,8 @@ pub struct Question {
 }
 
 /// A percentage is `None` if there was nothing to count.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, utoipa::ToSchema)]
+#[schema(as = BotEvaluation)]
 pub struct Report {
     /// All questions, with or without a label.
     pub questions: usize,
@@ -36,7 +37,8 @@ pub struct Report {
     pub confused: Vec<Confusion>,
 }
 
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, utoipa::ToSchema)]
+#[schema(as = BotThresholdRow)]
 pub struct ThresholdRow {
     pub threshold: f64,
     /// Of the labeled questions, those that get an answer.
@@ -45,7 +47,8 @@ pub struct ThresholdRow {
     pub precision_percent: Option<f64>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, utoipa::ToSchema)]
+#[schema(as = BotConfusion)]
 pub struct Confusion {
     pub expected: String,
     pub got: String,

@@ -80,6 +80,13 @@ async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
         let change = |change: SiteChange| MetaCommand::ConfigureSite { site, change };
         let commands: Vec<MetaCommand> = webhooks
             .map(|(webhook, _)| MetaCommand::RemoveWebhook { webhook: *webhook })
+            .chain(
+                state
+                    .connectors
+                    .keys()
+                    .filter(|key| key.site == site)
+                    .map(|key| MetaCommand::RemoveConnector { key: key.clone() }),
+            )
             .chain(api_keys.map(|row| MetaCommand::RevokeApiKey { site, name: row.name.clone() }))
             .chain(identity_keys.map(|(name, _)| change(SiteChange::IdentityKey { name: name.clone(), secret: None })))
             .chain([change(SiteChange::Email { rules: EmailRules::default() })])

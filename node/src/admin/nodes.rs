@@ -3,6 +3,7 @@
 use super::shards::{ShardView, gather};
 use super::verdict::{Verdict, WarningView, assess};
 use crate::app::App;
+use crate::bots::encoder::EncoderStatus;
 use crate::calls::ask::{Ask, ask_responsive};
 use crate::calls::meta::{propose, unexpected};
 use crate::http::extractors::Answer;
@@ -84,6 +85,16 @@ pub struct ClusterView {
     pub health: Verdict,
     pub nodes: Vec<NodeView>,
     pub shards: Vec<ShardView>,
+    /// The encoder of each node that responded.
+    pub encoders: Vec<NodeEncoder>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeEncoder {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    #[serde(flatten)]
+    pub status: EncoderStatus,
 }
 
 fn view(node: NodeStatus) -> NodeView {
@@ -103,8 +114,10 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let warnings = ask_responsive::<Vec<Warning>>(&app, || Ask::WarningCauses, WARNINGS_TIMEOUT);
     let of_earlier = ask_responsive::<Vec<String>>(&app, || Ask::Warnings, WARNINGS_TIMEOUT);
     let unreachable_nodes = ask_responsive::<Vec<NodeId>>(&app, || Ask::Unheard, WARNINGS_TIMEOUT);
-    let (gathered, told, of_earlier, unreachable_nodes) =
-        futures_util::future::join4(gather(&app), warnings, of_earlier, unreachable_nodes).await;
+    let encoders = ask_responsive::<EncoderStatus>(&app, || Ask::Encoder, WARNINGS_TIMEOUT);
+    let (gathered, told, of_earlier, unreachable_nodes, encoders) =
+        futures_util::future::join5(gather(&app), warnings, of_earlier, unreachable_nodes, encoders).await;
+    let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
     let (nodes, shards) = gathered?;
     let nodes: Vec<NodeView> = nodes.into_iter().map(view).collect();
     let of_earlier = of_earlier.into_iter().filter(|(node, _)| told.iter().all(|(known, _)| known != node));
@@ -124,7 +137,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     }
     let (node, cluster) = (app.cluster.me, app.cluster.cluster.to_string());
     let name = app.cluster.with_meta(|state| state.name()).flatten().map(|name| name.to_string());
-    Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards }))
+    Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards, encoders }))
 }
 
 /// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.

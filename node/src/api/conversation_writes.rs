@@ -319,7 +319,7 @@ impl<'a> SessionWriter<'a> {
         if !may_all && !self.is_own() {
             return Err(not_assignee_error());
         }
-        if to.is_none() && holder.is_none() {
+        if to.is_none() && holder.is_none() && self.view.bot.is_none() {
             return Err(Problem::refused("the conversation is not assigned: it is queued or snoozed"));
         }
         if let Some(text) = note {
@@ -335,10 +335,7 @@ impl<'a> SessionWriter<'a> {
             done(reply)?;
             return Err(crate::calls::meta::unexpected());
         }
-        self.becomes = Some(match to {
-            Some(to) => Holder::Is(to),
-            None => Holder::IsNot(holder),
-        });
+        self.becomes = to.map(Holder::Is).or(holder.map(|holder| Holder::IsNot(Some(holder))));
         Ok(())
     }
 }

@@ -60,7 +60,10 @@ impl Guard for Access {
         if route.writes_conversation() {
             let (limit, key) = match caller.who {
                 Who::Agent { agent, .. } => {
-                    app.hub.notices.acts(agent);
+                    // Pages ask for suggestions without the agent, who may be away.
+                    if !route.path.ends_with("/suggestions") {
+                        app.hub.notices.acts(agent);
+                    }
                     (Limit::AgentSends, Key::from(agent))
                 }
                 Who::Key { .. } => (Limit::KeySends, Key::from(&caller.hash)),

@@ -181,6 +181,8 @@ pub struct InboxCounts {
     pub open: u64,
     pub waiting: u64,
     pub snoozed: u64,
+    /// Conversations that bots are handling.
+    pub bot: u64,
     /// Counts for each agent who has conversations, sorted by ID.
     pub agents: Vec<AgentCount>,
     /// Counts for each team that has conversations, sorted by ID.
@@ -226,6 +228,7 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
                 counts.snoozed += found.count;
                 of_agent.into_iter().for_each(|(_, snoozed)| *snoozed += found.count);
             }
+            SessionState::Bot => counts.bot += found.count,
             SessionState::Closed => {}
         }
     }

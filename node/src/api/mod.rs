@@ -18,6 +18,7 @@ mod profile;
 /// Texts, actions and settings that a site stores.
 mod attributes;
 mod blocklist;
+mod bots;
 mod canned;
 pub(crate) mod conversations;
 mod inbox;

@@ -99,6 +99,10 @@ struct CheckedQuery {
 }
 
 impl ReportQuery {
+    pub(super) fn of_period(from: Option<QueryTime>, to: Option<QueryTime>, zone: Option<String>) -> ReportQuery {
+        ReportQuery { from, to, zone, ..ReportQuery::default() }
+    }
+
     /// Replaces the names of team and agent by their ids.
     async fn with_ids(self, app: &App, site: SiteId) -> Result<ReportQuery, Problem> {
         let team = team_filter(app, site, self.team.as_deref()).await?.map(|team| team.to_string());
@@ -184,12 +188,7 @@ pub async fn summary(
         asked.label = Some(labels::canonical_label(&app, site, label).await);
     }
     let now_ms = cluster::shard::now_ms();
-    let zone = zone_of(&app, site, &query, &asked).await?;
-    let tz = crate::site::business_hours::zone(&zone)
-        .ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))?;
-    if app.cluster.version() >= QUARTERS_SINCE && (asked.by == By::Day || query.has_dates()) {
-        asked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
-    }
+    let (zone, tz) = choose_zone(&app, site, &query, &mut asked, now_ms).await?;
     let (first, end) = query.range(&asked, now_ms, &tz)?;
     let starts = starts(asked.by, asked.unit, (first, end), &tz);
     if starts.len() > STRETCHES_MAX {
@@ -229,6 +228,40 @@ fn wants_csv(query: &ReportQuery, request: &HttpRequest) -> bool {
         .split(',')
         .any(|range| range.split(';').next().is_some_and(|kind| kind.trim().eq_ignore_ascii_case("text/csv")));
     query.format.map_or(named, |format| format == Format::Csv)
+}
+
+/// Finds the report's time zone, and sets the unit of time that its days need.
+async fn choose_zone(
+    app: &Data<App>,
+    site: SiteId,
+    query: &ReportQuery,
+    asked: &mut CheckedQuery,
+    now_ms: u64,
+) -> Result<(String, TimeZone), Problem> {
+    let zone = zone_of(app, site, query, asked).await?;
+    let tz = crate::site::business_hours::zone(&zone)
+        .ok_or_else(|| Problem::bad_request("unknown time zone: use a name like Asia/Shanghai"))?;
+    if app.cluster.version() >= QUARTERS_SINCE && (asked.by == By::Day || query.has_dates()) {
+        asked.unit = Unit::of_days(&tz, query.times(now_ms, &tz));
+    }
+    Ok((zone, tz))
+}
+
+/// The figures of each bot or entry over the query's whole period, and whether those of a shard are missing.
+pub(super) async fn totals(
+    app: &Data<App>,
+    site: SiteId,
+    kind: ReportKind,
+    query: ReportQuery,
+) -> Result<(BTreeMap<u128, Figures>, bool), Problem> {
+    let (mut asked, now_ms) = (query.read()?, cluster::shard::now_ms());
+    let (_, tz) = choose_zone(app, site, &query, &mut asked, now_ms).await?;
+    let (first, end) = query.range(&asked, now_ms, &tz)?;
+    if app.cluster.version() < proto::model::bot::BOTS_SINCE {
+        return Ok(Default::default());
+    }
+    let (sums, missing) = gather(app, site, &CheckedQuery { kind, ..asked }, &[first], end, now_ms).await?;
+    Ok((sums.into_iter().map(|((_, id), (_, figures))| (id, figures)).collect(), !missing.is_empty()))
 }
 
 async fn zone_of(app: &Data<App>, site: SiteId, query: &ReportQuery, asked: &CheckedQuery) -> Result<String, Problem> {
@@ -368,7 +401,7 @@ fn rows_of(
             let mut row =
                 RowView::new(asked.unit.begins_ms(from), asked.unit.begins_ms(to), time(at), asked.kind, &figures);
             match asked.kind {
-                ReportKind::Site => {}
+                ReportKind::Site | ReportKind::Bot | ReportKind::Entry => {}
                 ReportKind::Team => row.team = u32::try_from(id).ok().map(TeamId),
                 ReportKind::Agent => {
                     row.agent = u64::try_from(id).ok().map(AgentId);

@@ -10,6 +10,7 @@ use chat::text::known;
 use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{Command, Target};
+use proto::model::bot::BOTS_SINCE;
 use proto::model::resources::{Item, ItemKind};
 use proto::peer::{ShardCall, ShardReply};
 use serde::Serialize;
@@ -17,6 +18,10 @@ use serde::de::DeserializeOwned;
 
 /// Longest name that people give. With an agent's id before it, it must fit what a shard takes.
 const TITLE_BYTES_MAX: usize = 100;
+
+/// A command with many resources ends after this many bytes, or this many resources.
+const BATCH_BYTES: usize = 128 << 10;
+const BATCH_ITEMS_MAX: usize = 256;
 
 /// All entries of a kind, by name.
 /// # Errors
@@ -26,7 +31,7 @@ pub async fn all<T: DeserializeOwned>(app: &App, site: SiteId, kind: ItemKind) -
     Ok(items(app, site, kind).await?.into_iter().filter_map(read).collect())
 }
 
-async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
+pub async fn items(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<Item>, Problem> {
     let shard = app.cluster.router.shard_of(Target::Desk(site));
     match done(call_shard(app, shard, ShardCall::Resources { site, kind }).await)? {
         ShardReply::Resources(items) => Ok(items),
@@ -99,9 +104,60 @@ async fn remove_orphans(app: &App, site: SiteId, kind: ItemKind) -> Result<Vec<I
 /// The shard of the site's desk has no leader.
 pub async fn remove_all(app: &App, site: SiteId) -> Result<(), Problem> {
     for kind in ItemKind::ALL.into_iter().filter(|kind| kind.version() <= app.cluster.version()) {
+        if kind.version() >= BOTS_SINCE {
+            remove_where(app, site, kind, |_| true).await?;
+            continue;
+        }
         for Item { name, .. } in items(app, site, kind).await? {
             write(app, site, kind, name, None).await?;
         }
+    }
+    Ok(())
+}
+
+/// Removes the resources of a large kind whose names `is_gone` accepts.
+/// # Errors
+/// The shard of the site's desk has no leader.
+pub async fn remove_where(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    is_gone: impl Fn(&str) -> bool,
+) -> Result<(), Problem> {
+    let (shard, mut next) = (app.cluster.router.shard_of(Target::Desk(site)), Some(0));
+    while let Some(from) = next {
+        let ShardReply::ResourcePage(page) =
+            done(call_shard(app, shard, ShardCall::ResourcePage { site, kind, from }).await)?
+        else {
+            return Err(crate::calls::meta::unexpected());
+        };
+        let gone = page.items.into_iter().filter(|item| is_gone(&item.name));
+        write_many(app, site, kind, gone.map(|item| (item.name, None)).collect()).await?;
+        next = page.next;
+    }
+    Ok(())
+}
+
+/// Stores or removes many resources, in commands that are small enough not to delay messages.
+/// # Errors
+/// The site cannot store any more, or the shard of its desk has no leader. Earlier resources stay stored.
+pub async fn write_many(
+    app: &App,
+    site: SiteId,
+    kind: ItemKind,
+    all: Vec<(String, Option<String>)>,
+) -> Result<(), Problem> {
+    if app.cluster.version() < BOTS_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+    }
+    let (shard, mut all) = (app.cluster.router.shard_of(Target::Desk(site)), all.into_iter().peekable());
+    while all.peek().is_some() {
+        let (mut items, mut bytes) = (Vec::new(), 0);
+        while let Some(item) = all.next_if(|_| bytes < BATCH_BYTES && items.len() < BATCH_ITEMS_MAX) {
+            bytes += item.1.as_ref().map_or(0, String::len);
+            items.push(item);
+        }
+        done(call_shard(app, shard, ShardCall::Propose(Command::PutResources { site, kind, items })).await)?;
     }
     Ok(())
 }

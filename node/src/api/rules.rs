@@ -117,17 +117,8 @@ fn told<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Option<Option<Hours
 impl RulesBody {
     /// Gives the addresses in conditions the form in which browsers say them. Only in new routes: those that are stored are compared letter by letter.
     fn with_normalized_hosts(mut self) -> RulesBody {
-        let conditions = self.routes.iter_mut().flatten().flat_map(|route| &mut route.when);
-        for ConditionView { is, starts_with, .. } in conditions {
-            for address in is.iter_mut().flatten() {
-                *address = with_usual_host(address).into_owned();
-            }
-            if let Some(start) = starts_with {
-                // The host may go on, as in `https://shop`, so no slash ends it.
-                let usual = with_usual_host(start);
-                let usual = if start.ends_with('/') { &usual } else { usual.strip_suffix('/').unwrap_or(&usual) };
-                *start = usual.to_owned();
-            }
+        for route in self.routes.iter_mut().flatten() {
+            route.when = route.when.drain(..).map(ConditionView::with_normalized_host).collect();
         }
         self
     }
@@ -186,7 +177,20 @@ impl ConditionView {
         view
     }
 
-    fn condition(self) -> Result<Condition, Problem> {
+    pub(crate) fn with_normalized_host(mut self) -> ConditionView {
+        for address in self.is.iter_mut().flatten() {
+            *address = with_usual_host(address).into_owned();
+        }
+        if let Some(start) = &mut self.starts_with {
+            // The host may go on, as in `https://shop`, so no slash ends it.
+            let usual = with_usual_host(start);
+            let usual = if start.ends_with('/') { &usual } else { usual.strip_suffix('/').unwrap_or(&usual) };
+            *start = usual.to_owned();
+        }
+        self
+    }
+
+    pub(crate) fn condition(self) -> Result<Condition, Problem> {
         let test = match (self.is, self.starts_with, self.contains) {
             (Some(any), None, None) => Test::Is(sorted(any)),
             (None, Some(start), None) => Test::StartsWith(start),

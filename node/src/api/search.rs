@@ -220,6 +220,8 @@ impl Filters {
             label: self.label.clone(),
             // Shards look for one state, or for all.
             standing: match states(self.state.as_deref())?[..] {
+                // Nodes of earlier versions cannot read this state.
+                [SessionState::Bot] if app.cluster.version() < proto::model::bot::BOTS_SINCE => None,
                 [one] => Some(one.into()),
                 _ => None,
             },
@@ -321,7 +323,7 @@ fn view(hit: SearchHit) -> HitView {
         },
         author: match hit.from {
             Party::Agent(agent) => Some(agent),
-            Party::Visitor | Party::System => None,
+            Party::Visitor | Party::System | Party::Bot(_) => None,
         },
         state: hit.standing.into(),
         agent: hit.agent,

@@ -80,6 +80,22 @@ pub struct Line {
     pub files: Vec<String>,
     /// Whether this is a private note.
     pub note: bool,
+    /// The name of the bot that wrote the message. Its text is Markdown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub bot: Option<String>,
+}
+
+impl Line {
+    /// The name to show for the author.
+    pub fn author(&self) -> &str {
+        self.bot.as_deref().unwrap_or(&self.from)
+    }
+
+    /// The text as HTML, if it is a bot's Markdown.
+    pub fn markdown_html(&self) -> Option<String> {
+        let text = self.text.as_deref().filter(|_| self.bot.is_some() && !self.note)?;
+        Some(format!("<div dir=\"auto\">{}</div>\n", knowledge::markdown::to_html(text)))
+    }
 }
 
 /// The messages among the events, oldest first. `name` gives the name of a party.
@@ -108,7 +124,8 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
             .then(|| edits.get(&event.seq).map_or(text, |edited| *edited).to_owned());
         let at = i64::try_from(event.ts_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
         let at = at.map(|at| at.to_string()).unwrap_or_default();
-        Some(Line { seq: event.seq, at, from: name(from), text, files, note })
+        let bot = event.body.sent_by().filter(|_| matches!(from, Party::Bot(_))).map(|(_, name, _)| name.to_owned());
+        Some(Line { seq: event.seq, at, from: name(from), text, files, note, bot })
     };
     events.iter().filter_map(line).collect()
 }
@@ -168,7 +185,8 @@ impl Transcript {
                     format!("<p dir=\"auto\"{}>{}</p>", if line.note { " class=\"note\"" } else { "" }, escaped(text))
                 },
             );
-            let (from, at) = (escaped(&line.from), escaped(&line.at));
+            let text = line.markdown_html().unwrap_or(text);
+            let (from, at) = (escaped(line.author()), escaped(&line.at));
             let time = escaped(&clock.written(&line.at, TIME_FORM));
             let file = |name: &String| format!("<p dir=\"auto\" class=\"file\">[{}]</p>", escaped(name));
             let files: String = line.files.iter().map(file).collect();
@@ -213,7 +231,7 @@ pub async fn transcript(
     let (site, lines) = read_meta(&app, |state| {
         let name = |party| match party {
             Party::Visitor => "visitor".to_owned(),
-            Party::System => "system".to_owned(),
+            Party::System | Party::Bot(_) => "system".to_owned(),
             Party::Agent(agent) => state.agents.get(&agent).map_or(agent.to_string(), |row| row.name.clone()),
         };
         let site = state.sites.get(&site).map(|row| row.name.clone()).unwrap_or_default();
@@ -330,6 +348,7 @@ mod tests {
             text: Some("x".into()),
             files: vec!["n".into()],
             note: false,
+            bot: None,
         };
         let page = |line: Line, site: &str| {
             Transcript { site: site.into(), session: SessionId(1), cut: false, lines: vec![line] }
@@ -345,6 +364,7 @@ mod tests {
                 text: Some(text.into()),
                 files: vec![file.into()],
                 note: false,
+                bot: None,
             };
             for html in [
                 page(of("f", hostile, "n"), "s"),
@@ -364,6 +384,7 @@ mod tests {
                 text: Some("a < b && \"c\"\n你好 🙂".into()),
                 files: Vec::new(),
                 note: true,
+                bot: None,
             },
             "s",
         );

@@ -32,7 +32,12 @@ const COUNTED_PAGES_MAX: usize = 16;
 const LAGS_MAX: usize = 100;
 
 fn kinds() -> RefOr<Schema> {
-    words(EVENT_KINDS.into_iter(), 0, "The kinds of events to send. If empty, all events are sent.")
+    let about = "The kinds of events to send. If empty, all events are sent. Questions for custom bots are sent only if `question` is listed.";
+    words(all_kinds().collect::<Vec<_>>().into_iter(), 0, about)
+}
+
+fn all_kinds() -> impl Iterator<Item = &'static str> {
+    EVENT_KINDS.into_iter().chain([crate::bots::QUESTION_KIND])
 }
 
 /// A webhook's URL and the events it subscribes to.
@@ -249,10 +254,10 @@ pub async fn set(
     app.outbound.allowed_for(&name).check(&parsed).map_err(|why| Problem::refused(format!("url: {why}")))?;
     kinds.sort_unstable();
     kinds.dedup();
-    if let Some(unknown) = kinds.iter().find(|kind| !EVENT_KINDS.contains(&kind.as_str())) {
+    if let Some(unknown) = kinds.iter().find(|kind| !all_kinds().any(|known| known == *kind)) {
         return Err(Problem::refused(format!(
             "kinds: unknown kind {unknown:?}: choose from {}",
-            EVENT_KINDS.join(", ")
+            all_kinds().collect::<Vec<_>>().join(", ")
         )));
     }
     let rules = WebhookRules { url, kinds, give_up_s, on };

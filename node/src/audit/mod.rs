@@ -170,10 +170,13 @@ async fn begin<A>(
     request: &mut ServiceRequest,
 ) -> Result<(AuditAct, u64), Problem> {
     let mut act = build_entry(app, actor, route, request)?;
-    let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
-    // No hash of a body with a password: with it, readers of the log could test passwords.
-    act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
-    restore_body(request, body);
+    // An import or a model is too large to read twice. Its handler reads it under a limit of its own.
+    if !(route.has_file && route.is_once) {
+        let Ok(body) = request.extract::<Bytes>().await else { return Err(too_large()) };
+        // No hash of a body with a password: with it, readers of the log could test passwords.
+        act.body = (!body.is_empty() && !route.has_password).then(|| Sha256::digest(&body).into());
+        restore_body(request, body);
+    }
     let (cluster, chain, first) = (app.cluster.clone(), actor.chain, act.clone());
     match app.on_raft(async move { write(&cluster, chain, first).await }).await {
         Some(Ok(seq)) => Ok((act, seq)),

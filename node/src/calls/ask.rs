@@ -26,6 +26,8 @@ pub enum Ask {
     Warnings,
     /// The same with their causes.
     WarningCauses,
+    /// Which encoder the node has loaded.
+    Encoder,
     /// The nodes that it does not hear.
     Unheard,
     /// The node's time, in milliseconds since 1970.

@@ -125,8 +125,12 @@ pub async fn take(
         let Some(view) = view else { return taken.and(Err(ShardReply::Unknown)) };
         let is_this_one = view.site == site && view.conversation == Some(conversation);
         match view.agent {
-            // The desk does not have what is snoozed.
-            _ if !is_this_one || view.state == sessions::SessionState::Snoozed => return taken,
+            // The desk does not have what is snoozed or with a bot.
+            _ if !is_this_one
+                || matches!(view.state, sessions::SessionState::Snoozed | sessions::SessionState::Bot) =>
+            {
+                return taken;
+            }
             Some(holder) if holder == agent => return Ok(()),
             Some(_) => return taken,
             None if pause > longest => return taken.and(Err(ShardReply::Unknown)),
@@ -225,7 +229,7 @@ fn is_refusal(reply: &ShardReply) -> bool {
 /// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed, reopened or closed.
 fn stays_in_part(body: &EventBody) -> bool {
     match body {
-        EventBody::Message { .. } => true,
+        EventBody::Message { .. } | EventBody::BotRecord { .. } => true,
         EventBody::Act { act, .. } => !matches!(act, Act::Snooze { .. } | Act::Reopen { .. }),
         EventBody::Assigned { .. }
         | EventBody::Closed { .. }

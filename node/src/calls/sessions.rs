@@ -8,7 +8,7 @@ use crate::calls::shards::{led, read_as_leader};
 use crate::http::problem::Problem;
 use crate::shard_calls::Local;
 use cluster::node::ClusterNode;
-use proto::ids::{AgentId, NodeId, SessionId, ShardId, SiteId, TeamId, VisitorId};
+use proto::ids::{AgentId, BotId, NodeId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::Target;
 use proto::model::action::Whose;
 use proto::peer::search::Standing;
@@ -29,6 +29,8 @@ pub enum SessionState {
     Snoozed,
     /// No conversation is open.
     Closed,
+    /// A conversation is open and handled by a bot. It is neither assigned nor queued.
+    Bot,
 }
 
 impl From<Standing> for SessionState {
@@ -38,6 +40,7 @@ impl From<Standing> for SessionState {
             Standing::Waiting => SessionState::Waiting,
             Standing::Snoozed => SessionState::Snoozed,
             Standing::Closed => SessionState::Closed,
+            Standing::Bot => SessionState::Bot,
         }
     }
 }
@@ -49,6 +52,7 @@ impl From<SessionState> for Standing {
             SessionState::Waiting => Standing::Waiting,
             SessionState::Snoozed => Standing::Snoozed,
             SessionState::Closed => Standing::Closed,
+            SessionState::Bot => Standing::Bot,
         }
     }
 }
@@ -118,6 +122,14 @@ pub struct InvitationView {
     pub until_ms: u64,
 }
 
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ConversationBot {
+    #[schema(value_type = String, example = "b17")]
+    pub id: BotId,
+    /// The name that the visitor sees.
+    pub name: String,
+}
+
 /// A visitor's session, with its open or last conversation.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct Conversation {
@@ -169,6 +181,9 @@ pub struct Conversation {
     pub invitation: Option<InvitationView>,
     /// When the snooze ends, in milliseconds since 1970.
     pub snoozed_until_ms: Option<u64>,
+    /// The bot that has the open conversation.
+    #[serde(default)]
+    pub bot: Option<ConversationBot>,
     pub visitor_cursor: CursorView,
     pub agent_cursor: CursorView,
 }
@@ -251,6 +266,7 @@ impl Conversation {
             channel: ChannelName::of(view.channel),
             prompts: view.prompts.into_iter().map(prompt).collect(),
             invitation: view.invite.map(|(agent, seq, until_ms)| InvitationView { agent, seq, until_ms }),
+            bot: view.bot.map(|bot| ConversationBot { id: bot.bot, name: bot.name }),
             visitor_cursor: cursor(view.visitor_cursor),
             agent_cursor: cursor(view.agent_cursor),
         }

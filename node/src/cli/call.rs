@@ -65,6 +65,15 @@ fn resolve_target(target: &Target) -> anyhow::Result<(String, String)> {
     Ok((url.trim_end_matches('/').to_owned(), token))
 }
 
+/// Returns error statuses as responses. The TLS settings are required: without them, an `https` URL or proxy panics.
+pub(super) fn http_agent(timeout: Option<Duration>) -> ureq::Agent {
+    let tls = ureq::tls::TlsConfig::builder()
+        .root_certs(ureq::tls::RootCerts::PlatformVerifier)
+        .unversioned_rustls_crypto_provider(rustls::crypto::ring::default_provider().into());
+    let config = ureq::Agent::config_builder().tls_config(tls.build());
+    config.http_status_as_error(false).timeout_global(timeout).build().into()
+}
+
 fn send_request(
     target: &Target,
     method: &str,
@@ -74,8 +83,7 @@ fn send_request(
     within: Option<Duration>,
 ) -> anyhow::Result<ureq::http::Response<ureq::Body>> {
     let (base, token) = resolve_target(target)?;
-    let agent: ureq::Agent =
-        ureq::Agent::config_builder().http_status_as_error(false).timeout_global(within).build().into();
+    let agent = http_agent(within);
     let mut request = ureq::http::Request::builder()
         .method(method)
         .uri(format!("{base}{path}"))

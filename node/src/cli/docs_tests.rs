@@ -3,7 +3,7 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 11] = [
+const GUIDES: [&str; 12] = [
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
@@ -15,6 +15,7 @@ const GUIDES: [&str; 11] = [
     "docs/MAIL.md",
     "docs/ARCHIVE.md",
     "docs/PROXIES.md",
+    "docs/BOTS.md",
 ];
 
 /// The words after `everdesk` in a line of a code block, as a shell takes them: up to a comment, pipe or redirection.

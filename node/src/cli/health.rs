@@ -27,11 +27,7 @@ pub struct HealthArgs {
 pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
     let word = if args.live { "live" } else { "ready" };
     let address = reachable(args.listen);
-    let agent: ureq::Agent = ureq::Agent::config_builder()
-        .http_status_as_error(false)
-        .timeout_global(Some(Duration::from_millis(args.within_ms)))
-        .build()
-        .into();
+    let agent = super::call::http_agent(Some(Duration::from_millis(args.within_ms)));
     let answer = agent.get(format!("http://{address}/health/{word}")).call();
     let mut response = answer.with_context(|| {
         format!("{address} is not responding; check that the node is running and that --listen is its client address")

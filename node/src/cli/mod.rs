@@ -9,6 +9,7 @@ mod configuration_tests;
 #[cfg(test)]
 mod docs_tests;
 mod health;
+mod knowledge;
 mod new_directory;
 mod output;
 mod recover;
@@ -74,6 +75,11 @@ enum Command {
     Audit {
         #[command(subcommand)]
         command: audit::AuditCommand,
+    },
+    /// Import a knowledge base, train and test bots' models, and install the encoder.
+    Knowledge {
+        #[command(subcommand)]
+        command: knowledge::KnowledgeCommand,
     },
     /// Check whether a node can serve clients. Exits with status 0 if it can; otherwise prints the reason and exits with status 1.
     Health(health::HealthArgs),
@@ -227,6 +233,7 @@ fn run(line: Cli) -> anyhow::Result<()> {
         Command::Backup { command } => backup::main(command),
         Command::Recover(args) => recover::main(args),
         Command::Audit { command } => audit::main(command),
+        Command::Knowledge { command } => knowledge::main(command),
         Command::Health(args) => health::check(&args),
         Command::Chat(args) => chat(args),
         Command::Version => {
@@ -327,6 +334,7 @@ fn status(target: &Target, json: bool) -> anyhow::Result<()> {
             replicas.join(", ")
         );
     }
+    knowledge::print_encoders(&body["encoders"]);
     Ok(())
 }
 

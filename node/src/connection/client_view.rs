@@ -1,7 +1,7 @@
 //! Turns stored events into the form that clients see. Invariant: visitors see nothing that is internal to agents.
 
 use crate::push::Hub;
-use proto::client::{Event, EventKind};
+use proto::client::{Act, Bot, Event, EventKind};
 use proto::ids::{AgentId, SessionId, VisitorId};
 use proto::log::command::{EventBody, Party};
 use proto::model::attachment::Attachment;
@@ -11,7 +11,8 @@ pub fn client_party(party: Party, visitor: VisitorId) -> proto::client::Party {
     match party {
         Party::Visitor => proto::client::Party::Visitor(visitor),
         Party::Agent(agent) => proto::client::Party::Agent(agent),
-        Party::System => proto::client::Party::System,
+        // Released clients know only three kinds of author.
+        Party::System | Party::Bot(_) => proto::client::Party::System,
     }
 }
 
@@ -43,8 +44,25 @@ pub fn client_event(
         EventBody::Queued { by, .. } => EventKind::Queued { by: client_party(*by, visitor) },
         EventBody::Gone => EventKind::Gone,
         EventBody::Erased { upto } => EventKind::Erased { upto: *upto },
+        // Clients that do not know bots show the record as a note.
+        EventBody::BotRecord { record, .. } => {
+            let act = Act::Note { text: record.text(), mentions: Vec::new() };
+            EventKind::Act { from: proto::client::Party::System, act, cid: None }
+        }
     };
-    Event { session, seq: event.seq, ts: event.ts_ms, kind }
+    let bot = if kind == EventKind::Hidden { None } else { bot_of(&event.body) };
+    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot }
+}
+
+fn bot_of(body: &EventBody) -> Option<Box<Bot>> {
+    let (id, name, record) = match body {
+        EventBody::BotRecord { bot, name, record } => (*bot, &**name, Some((**record).clone())),
+        body => match body.sent_by()? {
+            (Party::Bot(bot), name, _) => (bot, name, None),
+            _ => return None,
+        },
+    };
+    Some(Box::new(Bot { id, name: name.to_owned(), record }))
 }
 
 /// Adds the names under which visitors know agents. Only the meta group has these names; a session stores agent ids.

@@ -163,7 +163,7 @@ impl Subscription {
             match body {
                 EventBody::Assigned { agent, .. } => self.agent = Some(*agent),
                 EventBody::Closed { .. } | EventBody::Queued { .. } => self.agent = None,
-                EventBody::Message { .. } | EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } => {}
+                _ => {}
             }
         }
         match body {
@@ -171,7 +171,7 @@ impl Subscription {
             EventBody::Act { act: Act::Reopen { .. }, .. } => {
                 self.set_state(seq, ConversationState::Waits { told: None })
             }
-            EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } => {}
+            EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
             EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waits { told: None }),

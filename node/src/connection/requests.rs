@@ -24,6 +24,7 @@ use proto::client::{
 };
 use proto::ids::{SessionId, ShardId, VisitorId};
 use proto::log::command::{Command, Target};
+use proto::model::bot::{BOTS_SINCE, HandoffReason};
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use std::borrow::Cow;
@@ -99,6 +100,7 @@ fn dispatch(socket: &Arc<Socket>, frame: ClientFrame<'_>, now: Instant) {
         Verb::About(ask) => agent::about(socket, who, id, ask),
         Verb::Visit(ask) => visitor::visit(socket, who, id, ask),
         Verb::Trigger(ask) => visitor::trigger(socket, who, id, ask),
+        Verb::Handoff(ask) => handoff(socket, who, id, ask.session),
         Verb::Transfer(ask) => agent::transfer(socket, who, id, ask),
         Verb::Watch(ask) => watch::watch(socket, who, id, ask),
         Verb::Inbox(ask) => follow_inbox(socket, who, id, ask.on),
@@ -135,6 +137,18 @@ fn close(socket: &Arc<Socket>, who: Who, id: u64, ask: Close<'_>) {
     }
     let close = Command::CloseSeen { session, by: who.party(), seen, reason: String::new() };
     ask_shard(socket, who, id, session, ShardCall::Propose(close), |_| Reply::Ok);
+}
+
+fn handoff(socket: &Arc<Socket>, who: Who, id: u64, session: SessionId) {
+    if matches!(who, Who::Agent { .. }) {
+        return socket.error(Some(id), forbidden());
+    }
+    // Before the upgrade is finalized, no bot has a conversation.
+    if socket.hub.node().is_some_and(|node| node.version() < BOTS_SINCE) {
+        return socket.write(&ServerFrame { id: Some(id), body: Reply::Ok });
+    }
+    let (seen, reason) = (socket.with(|state| state.known(session)), HandoffReason::Requested);
+    ask_shard(socket, who, id, session, ShardCall::Propose(Command::Handoff { session, seen, reason }), |_| Reply::Ok);
 }
 
 fn handle_hello(socket: &Arc<Socket>, id: u64, ask: Hello<'_>, hello_said: bool) {

@@ -195,7 +195,7 @@ impl Socket {
         });
         let draft = (sees_draft && !draft.is_empty()).then(|| draft.to_owned());
         self.send_from_other_party(session, party, |_, from| {
-            Some(Reply::Typing(TypingNotice { session, from, on, draft }))
+            Some(Reply::Typing(TypingNotice { session, from, on, draft, offset: None, bot: None }))
         });
     }
 

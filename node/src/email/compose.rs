@@ -193,13 +193,18 @@ pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, ev
         subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
         paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
         paragraphs.extend(lines(events, false, names(&name, texts.visitor)).iter().map(|line| {
-            let (time, body) = (site.clock.written(&line.at, texts.time_form), line.text.as_deref());
+            let (time, body) = (site.clock.written(&line.at, texts.time_form), plain_text(line, texts));
             let files: String = line.files.iter().map(|name| file_label(name)).collect();
-            format!("{} {time}\n{}\n{files}", line.from, body.unwrap_or(texts.taken_back))
+            format!("{} {time}\n{body}\n{files}", line.author())
         }));
     }
     let address = from.map(|from| from.to_string().to_ascii_lowercase()).unwrap_or_default();
     SentText { address, name, session: session.to_string(), paragraphs, subjects }
+}
+
+fn plain_text(line: &Line, texts: &Texts) -> String {
+    let text = line.text.as_deref().unwrap_or(texts.taken_back);
+    if line.bot.is_some() { knowledge::markdown::to_plain(text) } else { text.to_owned() }
 }
 
 fn paragraph(text: &str) -> String {
@@ -238,11 +243,11 @@ fn render_messages(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email
         html.push_str(&paragraph(texts.cut));
     }
     for line in &lines[lines.len() - kept..] {
-        let body = line.text.as_deref().unwrap_or(texts.taken_back);
+        let body = &plain_text(line, texts);
         let time = site.clock.written(&line.at, texts.time_form);
-        text.push_str(&format!("{}, {time}\n{body}\n", line.from));
-        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.from), escaped(&time)));
-        html.push_str(&paragraph(body));
+        text.push_str(&format!("{}, {time}\n{body}\n", line.author()));
+        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(line.author()), escaped(&time)));
+        html.push_str(&line.markdown_html().unwrap_or_else(|| paragraph(body)));
         for (name, url) in files(line) {
             text.push_str(&url.as_ref().map_or_else(|| format!("{name}\n"), |url| format!("{name} {url}\n")));
             html.push_str(&url.map_or_else(|| paragraph(&name), |url| link(&name, &url)));
@@ -255,7 +260,7 @@ fn render_messages(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email
 /// The messages of one side among the events of an email, without recalled ones.
 fn messages(email: &Email, facts: &Facts, of_agents: bool, name: impl Fn(Party) -> String) -> Vec<Line> {
     let is_theirs = |event: &&Event| match event.body.sent_by() {
-        Some((Party::Agent(_), _, _)) => of_agents,
+        Some((Party::Agent(_) | Party::Bot(_), _, _)) => of_agents,
         Some((Party::Visitor, _, _)) => !of_agents,
         _ => false,
     };

@@ -181,13 +181,20 @@ impl EmailWorker {
                 return Ok((item.number - 1, missed, found));
             }
             let Some((_, rules)) = self.sites.get(&item.site) else { continue };
-            let EventBody::Message { from, .. } = &event.body else { continue };
+            let (from, seq) = match &event.body {
+                EventBody::Message { from, .. } => (from, event.seq),
+                // A question that a bot hands off is a message for the team from then on.
+                EventBody::BotRecord { record, .. } if record.handoff.is_some() => {
+                    (&Party::Visitor, record.question_seq)
+                }
+                _ => continue,
+            };
             if event.ts_ms < rules.since_ms {
                 continue;
             }
             let Some(view) = self.shard.peek(|state, rows| state.session(rows, item.session))? else { continue };
             let (kind, after_s) = match from {
-                Party::Agent(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
+                Party::Agent(_) | Party::Bot(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
                     (EmailKind::Missed, rules.missed_after_s)
                 }
                 Party::Visitor if !rules.forms_to.is_empty() && has_no_recipient(&view) => {
@@ -200,8 +207,8 @@ impl EmailWorker {
                 }
                 _ => continue,
             };
-            let (site, session, seq) = (item.site, item.session, event.seq);
-            found.push(EmailFound { site, session, kind, seq, due_ms: event.ts_ms + u64::from(after_s) * 1_000 });
+            let (site, session, due_ms) = (item.site, item.session, event.ts_ms + u64::from(after_s) * 1_000);
+            found.push(EmailFound { site, session, kind, seq, due_ms });
         }
         Ok((page.next, missed, found))
     }
@@ -434,9 +441,9 @@ fn is_of_visitor(event: &Event) -> bool {
     matches!(event.body, EventBody::Message { from: Party::Visitor, .. })
 }
 
-/// Whether no agent has the conversation.
+/// Whether neither an agent nor a bot has the conversation.
 fn has_no_recipient(view: &SessionView) -> bool {
-    view.open.is_none_or(|open| open.agent.is_none())
+    view.bot.is_none() && view.open.is_none_or(|open| open.agent.is_none())
 }
 
 fn dead(why: String) -> EmailOutcome {

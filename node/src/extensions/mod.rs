@@ -2,7 +2,7 @@
 
 mod outbound;
 
-pub(crate) use outbound::Outbound;
+pub(crate) use outbound::{Attempt, Outbound};
 
 use crate::api::done;
 use crate::app::App;

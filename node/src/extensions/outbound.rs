@@ -1,13 +1,13 @@
 //! Sends the HTTP requests of extensions, with a circuit breaker for each site and receiver.
 
 use crate::util::circuit_breaker::{Breaker, State};
-use crate::util::egress::{ANSWER_WITHIN, Allowed, Senders};
+use crate::util::egress::{self, ANSWER_WITHIN, Allowed, Egress, Senders};
 use host::{FetchError, Request, Response};
 use lru::LruCache;
 use parking_lot::Mutex;
 use std::num::NonZeroUsize;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// Receivers whose failures are remembered.
 const BREAKERS_MAX: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
@@ -22,6 +22,23 @@ pub struct Outbound {
     breakers: Mutex<LruCache<(String, String), Breaker>>,
 }
 
+/// A request that the circuit breaker has let through.
+pub struct Attempt {
+    egress: Arc<Egress>,
+    request: reqwest::Request,
+    key: (String, String),
+    is_trial: bool,
+}
+
+impl Attempt {
+    /// Sends the request. `within` also limits the reading of the response.
+    pub(crate) async fn send(&self, within: Duration) -> Result<reqwest::Response, FetchError> {
+        let mut request = self.request.try_clone().expect("the body is in memory");
+        *request.timeout_mut() = Some(within);
+        self.egress.send(request).await
+    }
+}
+
 impl Outbound {
     pub fn new(allowed: Arc<Allowed>) -> Outbound {
         Outbound { allowed, senders: Mutex::default(), breakers: Mutex::new(LruCache::new(BREAKERS_MAX)) }
@@ -32,7 +49,19 @@ impl Outbound {
         self.allowed.of_site(site).unwrap_or_else(|| self.allowed.clone())
     }
 
-    pub(super) async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
+    pub(crate) async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
+        let attempt = self.admit(site, request)?;
+        let response = async { egress::read_whole(attempt.send(ANSWER_WITHIN).await?, RESPONSE_BYTES_MAX).await }.await;
+        let is_healthy = match &response {
+            Ok(response) => !response.status().is_server_error(),
+            Err(error) => matches!(error, FetchError::Refused(_)),
+        };
+        self.record(&attempt, is_healthy);
+        response
+    }
+
+    /// Asks the receiver's circuit breaker. Callers that stream the response use this, and then [`Outbound::record`].
+    pub(crate) fn admit(&self, site: &str, request: Request) -> Result<Attempt, FetchError> {
         let request =
             reqwest::Request::try_from(request).map_err(|_| FetchError::Refused("the URL is invalid".into()))?;
         let egress = self.senders.lock().of_site(site, &self.allowed);
@@ -43,13 +72,11 @@ impl Outbound {
             State::Trial => Ok(breaker.try_once(now, ANSWER_WITHIN)),
             State::Closed => Ok(false),
         })?;
-        let response = egress.fetch(request, RESPONSE_BYTES_MAX).await;
-        let is_healthy = match &response {
-            Ok(response) => !response.status().is_server_error(),
-            Err(error) => matches!(error, FetchError::Refused(_)),
-        };
-        self.with_breaker(&key, |breaker, now| breaker.record_result(now, is_healthy, is_trial));
-        response
+        Ok(Attempt { egress, request, key, is_trial })
+    }
+
+    pub(crate) fn record(&self, attempt: &Attempt, is_healthy: bool) {
+        self.with_breaker(&attempt.key, |breaker, now| breaker.record_result(now, is_healthy, attempt.is_trial));
     }
 
     fn with_breaker<T>(&self, key: &(String, String), work: impl FnOnce(&mut Breaker, Instant) -> T) -> T {

@@ -129,7 +129,7 @@ mod tests {
     fn the_document_allows_the_scopes_and_kinds_that_the_server_takes() {
         let document = serde_json::to_value(crate::api::document()).unwrap();
         let scopes: Vec<&str> = crate::api::SCOPES.iter().map(|(_, name)| *name).collect();
-        let kinds = proto::client::EVENT_KINDS.to_vec();
+        let kinds = [&proto::client::EVENT_KINDS[..], &[crate::bots::QUESTION_KIND]].concat();
         for (form, field, all) in [("NewKey", "scopes", scopes), ("Webhook", "kinds", kinds)] {
             let list = &document["components"]["schemas"][form]["properties"][field];
             assert_eq!(list["items"]["enum"], serde_json::json!(all), "{list}");

@@ -4,6 +4,7 @@ use super::body_budget::limit_body;
 use super::listener::{KEEP_ALIVE, protect};
 use super::upgraded;
 use crate::app::App;
+use crate::bots::Bots;
 use actix_http::{HttpService, Request, Response};
 use actix_service::{ServiceFactoryExt, map_config};
 use actix_web::body::BoxBody;
@@ -25,14 +26,16 @@ const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The listener cannot be used.
 pub fn start(
     app: &Data<App>,
+    bots: &Data<Bots>,
     listener: TcpListener,
     (workers, connections): (usize, usize),
 ) -> std::io::Result<Server> {
     let server =
         Server::build().workers(workers).max_concurrent_connections(connections).disable_signals().shutdown_timeout(2);
     let (stops, address, app) = (server.graceful_shutdown_signal(), listener.local_addr()?, app.clone());
+    let bots = bots.clone();
     let server = server.listen("clients", listener, move || {
-        let (stops, for_sockets) = (stops.clone(), app.clone());
+        let (stops, for_sockets) = (stops.clone(), (app.clone(), bots.clone()));
         let sockets = fn_factory(move || {
             let routes = routes(for_sockets.clone()).new_service(());
             async move {
@@ -50,7 +53,7 @@ pub fn start(
             .local_addr(address)
             .on_connect_ext(|client: &TcpStream, _| configure(client))
             .upgrade(sockets)
-            .finish(routes(app.clone()))
+            .finish(routes((app.clone(), bots.clone())))
             .tcp()
     })?;
     Ok(server.run())
@@ -67,10 +70,10 @@ fn configure(client: &TcpStream) {
 
 /// All routes for clients, for one thread.
 fn routes(
-    app: Data<App>,
+    (app, bots): (Data<App>, Data<Bots>),
 ) -> impl ServiceFactory<Request, Config = (), Response = Response<BoxBody>, Error = Response<BoxBody>, InitError = ()>
 {
-    let routes = HttpApp::new().app_data(app).wrap(from_fn(limit_body)).wrap(from_fn(protect));
+    let routes = HttpApp::new().app_data(app).app_data(bots).wrap(from_fn(limit_body)).wrap(from_fn(protect));
     let routes = routes.configure(crate::gateway::routes);
     let routes = map_config(routes, |()| AppConfig::default());
     routes

@@ -23,7 +23,7 @@ use crate::util::sparse_map::shrink_if_sparse;
 use crate::webhooks::DeliveryLog;
 use cluster::router::ReplyTo;
 use parking_lot::{Mutex, RwLock};
-use proto::client::{CloseCode, ErrorCode, ErrorInfo, Presence, Reply, Seat, ServerFrame};
+use proto::client::{CloseCode, ErrorCode, ErrorInfo, Presence, Reply, Seat, ServerFrame, TypingNotice};
 use proto::ids::{AgentId, NodeId, SessionId, ShardId};
 use proto::log::command::{Party, Target, TokenHash};
 use proto::peer::{Push, Pushes, ShardCall};
@@ -380,6 +380,13 @@ impl Hub {
                     for socket in self.sockets_of(session) {
                         socket.send_typing(session, party, on, &draft);
                     }
+                }
+                Push::BotTyping { session, bot, name, offset, text } => {
+                    let bot = Some(Box::new(proto::client::Bot { id: bot, name, record: None }));
+                    self.to_others(session, Party::System, |from| {
+                        let (draft, offset) = (Some(text.clone()), Some(offset));
+                        Reply::Typing(TypingNotice { session, from, on: true, draft, offset, bot: bot.clone() })
+                    });
                 }
                 Push::Agent { agent, state } => self.agent_changed(agent, state),
                 Push::Presence { agent, online, open } => {

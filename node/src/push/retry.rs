@@ -58,7 +58,7 @@ impl Missed {
                 Push::Agent { agent, .. } => Subject::Agent(*agent),
                 Push::LoggedOut { session, .. } => Subject::Tokens(*session),
                 Push::AgentLoggedOut { agent, .. } => Subject::Logins(*agent),
-                Push::Cursor { .. } | Push::Typing { .. } | Push::Presence { .. } => continue,
+                Push::Cursor { .. } | Push::Typing { .. } | Push::BotTyping { .. } | Push::Presence { .. } => continue,
             };
             let is_newer = kept.get(&about).is_none_or(|(_, known)| sequence_of(known) <= sequence_of(&push));
             self.wake.notify_one();
@@ -107,6 +107,7 @@ fn sequence_of(push: &Push) -> u64 {
         Push::Agent { state, .. } => state.version,
         Push::Cursor { .. }
         | Push::Typing { .. }
+        | Push::BotTyping { .. }
         | Push::Presence { .. }
         | Push::LoggedOut { .. }
         | Push::AgentLoggedOut { .. } => 0,

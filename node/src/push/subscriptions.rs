@@ -130,7 +130,7 @@ impl Subscribers {
                 }
             }
             // Presence goes to every node, because only other shards know where the visitors' sockets are.
-            Effect::AgentPresence { .. } | Effect::Outbox { .. } => {}
+            Effect::AgentPresence { .. } | Effect::Outbox { .. } | Effect::Bot { .. } => {}
         }
         0
     }

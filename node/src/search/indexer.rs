@@ -446,6 +446,7 @@ impl Open {
             }
             EventBody::Act { .. }
             | EventBody::Assigned { .. }
+            | EventBody::BotRecord { .. }
             | EventBody::Closed { .. }
             | EventBody::Queued { .. } => {
                 return Ok(());
@@ -469,6 +470,6 @@ fn by_of(from: Party) -> SaidBy {
     match from {
         Party::Visitor => SaidBy::Visitor,
         Party::Agent(_) => SaidBy::Agent,
-        Party::System => SaidBy::System,
+        Party::System | Party::Bot(_) => SaidBy::System,
     }
 }

@@ -1,6 +1,7 @@
 //! The actor of one session at the shard's leader: it handles the session's calls in order and answers its reads.
 //! Invariant: commands are proposed in the order in which they arrived here.
 
+use crate::bots::{Bots, Opening};
 use crate::push::Subscribers;
 use crate::site::label_names::with_conversation_spelling;
 use cluster::node::ClusterNode;
@@ -41,12 +42,14 @@ pub struct SessionArguments {
     pub session: SessionId,
     pub shard: Arc<Shard>,
     pub subscribers: Arc<Subscribers>,
+    pub bots: Arc<Bots>,
     pub node: Weak<ClusterNode>,
 }
 
 pub struct SessionActorState {
     here: Arc<SessionArguments>,
     reads: TaskTracker,
+    opening: Opening,
 }
 
 impl Actor for Session {
@@ -59,7 +62,7 @@ impl Actor for Session {
         _: ActorRef<SessionMessage>,
         here: SessionArguments,
     ) -> Result<SessionActorState, ActorProcessingErr> {
-        Ok(SessionActorState { here: Arc::new(here), reads: TaskTracker::new() })
+        Ok(SessionActorState { here: Arc::new(here), reads: TaskTracker::new(), opening: Opening::default() })
     }
 
     async fn handle(
@@ -78,13 +81,15 @@ impl Actor for Session {
 }
 
 impl SessionActorState {
-    fn handle_call(&self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
+    fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
         let here = &self.here;
         #[cfg(test)]
         super::tests::panic_if_asked(&call, super::tests::Where::Actor);
         match call.as_ref() {
             ShardCall::Propose(command) => {
-                here.shard.propose(&with_conversation_spelling(&here.shard, command), reply.into_inner());
+                let opening = self.opening.with_bots(&here.bots, &here.shard, command);
+                let command = with_conversation_spelling(&here.shard, opening.as_ref().unwrap_or(command));
+                here.shard.propose(&command, reply.into_inner());
             }
             ShardCall::Detach { session } => {
                 here.subscribers.remove_session(*session, caller);

@@ -21,7 +21,12 @@ impl Bench {
     async fn start() -> Bench {
         let node = Node::start().await;
         let shard = node.cluster.router.local(ONE).unwrap();
-        let sessions = Sessions::start(Arc::default(), Arc::downgrade(&node.cluster), &Handle::current());
+        let sessions = Sessions::start(
+            Arc::default(),
+            crate::bots::Bots::new(None, Arc::default()),
+            Arc::downgrade(&node.cluster),
+            &Handle::current(),
+        );
         Bench { sessions, shard, node }
     }
 

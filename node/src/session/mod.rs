@@ -7,6 +7,7 @@ mod bounds_tests;
 #[cfg(test)]
 mod tests;
 
+use crate::bots::Bots;
 use crate::push::Subscribers;
 use crate::util::actors::{Active, Actors, Kind};
 use actor::{Session, SessionArguments, SessionMessage};
@@ -37,11 +38,17 @@ pub struct Sessions {
     actors: Arc<Actors<SessionId, SessionMessage>>,
     places: Arc<Semaphore>,
     subscribers: Arc<Subscribers>,
+    bots: Arc<Bots>,
     node: Weak<ClusterNode>,
 }
 
 impl Sessions {
-    pub fn start(subscribers: Arc<Subscribers>, node: Weak<ClusterNode>, runtime: &Handle) -> Arc<Sessions> {
+    pub fn start(
+        subscribers: Arc<Subscribers>,
+        bots: Arc<Bots>,
+        node: Weak<ClusterNode>,
+        runtime: &Handle,
+    ) -> Arc<Sessions> {
         let kind = Kind {
             name: "session",
             counted: |count| metrics::gauge!("chat_session_actors").set(count as f64),
@@ -49,7 +56,7 @@ impl Sessions {
         };
         let actors = Actors::start(kind, runtime);
         let places = Arc::new(Semaphore::new(CALLS_MAX));
-        let sessions = Arc::new(Sessions { actors, places, subscribers, node });
+        let sessions = Arc::new(Sessions { actors, places, subscribers, bots, node });
         runtime.spawn(sweep(Arc::downgrade(&sessions)));
         sessions
     }
@@ -91,6 +98,7 @@ impl Sessions {
                 session,
                 shard: shard.clone(),
                 subscribers: self.subscribers.clone(),
+                bots: self.bots.clone(),
                 node: self.node.clone(),
             };
             ractor::ActorRuntime::spawn_linked_instant(None, Session, arguments, supervisor).map(|(actor, _)| actor)

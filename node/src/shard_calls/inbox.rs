@@ -97,7 +97,7 @@ impl InboxRequest {
     /// The filters for conversations that are not closed, and for closed ones; `None`: they are not asked for.
     fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
         let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
-        let all = [Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Closed];
+        let all = [Standing::Open, Standing::Waiting, Standing::Snoozed, Standing::Bot, Standing::Closed];
         let (closed, open): (Vec<_>, Vec<_>) = all
             .into_iter()
             .filter(|standing| standings.is_empty() || standings.contains(standing))

@@ -10,6 +10,7 @@ pub(crate) mod reports;
 
 use crate::agent::Agents;
 use crate::archive::Archive;
+use crate::bots::Bots;
 use crate::push::{Hub, Missed, Subscribers};
 use crate::search::Indexes;
 use crate::session::Sessions;
@@ -40,6 +41,7 @@ pub struct NodeHooks {
     missed: Arc<Missed>,
     indexes: Arc<Indexes>,
     archive: Arc<Archive>,
+    bots: Arc<Bots>,
     runtime: Handle,
     allow_drills: bool,
 }
@@ -53,9 +55,11 @@ impl NodeHooks {
         allow_drills: bool,
         archive: Arc<Archive>,
         indexes: Arc<Indexes>,
+        bots: Arc<Bots>,
     ) -> Arc<NodeHooks> {
         let subscribers = Arc::new(Subscribers::default());
-        let sessions = Sessions::start(subscribers.clone(), node.clone(), &runtime);
+        bots.start(hub.handle.clone(), subscribers.clone());
+        let sessions = Sessions::start(subscribers.clone(), bots.clone(), node.clone(), &runtime);
         let agents = Agents::start(subscribers.clone(), node.clone(), &runtime);
         let missed = Missed::start(node.clone(), &hub);
         Arc::new(NodeHooks {
@@ -67,6 +71,7 @@ impl NodeHooks {
             missed,
             indexes,
             archive,
+            bots,
             runtime,
             allow_drills,
         })
@@ -137,6 +142,7 @@ impl Hooks for NodeHooks {
             }
             let message = self.note(at_ms, epoch, index, &effect);
             self.hub.notices.note(shard, &effect);
+            self.bots.on_effect(shard, &effect);
             let routed = self.subscribers.route(shard, told, effect, &mut rounds);
             if let Some((session, seq)) = message {
                 self.hub.trace.note_at(at_ms, session, seq, Step::Routed { nodes: routed });
@@ -181,6 +187,7 @@ impl Hooks for NodeHooks {
                 self.subscribers.forget_shard(shard.id);
                 self.sessions.left(shard.id);
                 self.agents.left(shard.id);
+                self.bots.left(shard.id);
             }
         }
     }

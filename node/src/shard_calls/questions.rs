@@ -40,6 +40,7 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
         Ask::Clock => told(&cluster::shard::now_ms()),
         Ask::Warnings => told(&crate::telemetry::warnings::all().iter().map(ToString::to_string).collect::<Vec<_>>()),
         Ask::WarningCauses => told(&crate::telemetry::warnings::all()),
+        Ask::Encoder => told(&crate::bots::encoder::status()),
         Ask::Unheard => told(&node.unreachable_nodes()),
         Ask::Figures => told(&local.hub.figures.all()),
         Ask::Leaders => told(&local.hub.leaders.remembered()),

@@ -3,7 +3,7 @@
 use super::{attachments, desk, reports};
 use crate::search::Indexes;
 use cluster::node::ClusterNode;
-use cluster::shard::Shard;
+use cluster::shard::{Shard, now_ms};
 use proto::peer::{ShardCall, ShardReply};
 use std::sync::{Arc, Weak};
 
@@ -15,6 +15,14 @@ pub async fn answer(shard: &Arc<Shard>, node: &Weak<ClusterNode>, indexes: &Inde
         ShardCall::Hours { site } => desk::hours(shard, *site),
         ShardCall::Feed { site, after, limit } => desk::feed(shard, *site, *after, *limit).await,
         ShardCall::Resources { site, kind } => desk::resources(shard, *site, *kind).await,
+        ShardCall::ResourcePage { site, kind, from } => {
+            shard
+                .read_or_halt(|state, rows| state.resource_page(rows, *site, *kind, *from), ShardReply::ResourcePage)
+                .await
+        }
+        ShardCall::BotDesk { site } => {
+            shard.read_or_halt(|state, rows| state.bot_desk(rows, *site, now_ms()), ShardReply::BotDesk).await
+        }
         ShardCall::Audit { site, after, limit } => desk::audit(shard, *site, *after, *limit).await,
         ShardCall::Webhook { webhook } => crate::webhooks::state(shard, *webhook).await,
         ShardCall::Emails { site, limit } => crate::email::waiting(shard, *site, *limit).await,

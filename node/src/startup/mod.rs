@@ -10,6 +10,7 @@ pub(crate) mod tasks;
 use crate::admin::settings;
 use crate::app::App;
 use crate::archive::retention::Aging;
+use crate::bots::{self, Bots};
 use crate::email::Mailer;
 use crate::gateway::LoginLimit;
 use crate::http::body_budget::{BodyBudget, limit_body};
@@ -66,10 +67,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     tracing::debug!(?config, "starting");
     let capacity = capacity();
     let metrics = crate::telemetry::metrics::install()?;
-    let geo = Geo::open(config.geo_file.as_deref()).map_err(|error| {
-        let file = config.geo_file.as_deref().unwrap_or(Path::new("")).display();
-        anyhow::anyhow!("--geo-file {file} {error}")
-    })?;
+    let geo = open_geo(config.geo_file.as_deref())?;
     let bind = |address: std::net::SocketAddr| {
         cluster::transport::listen(address).with_context(|| format!("cannot listen on {address}"))
     };
@@ -98,7 +96,8 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let mailer = Mailer::new(&config.smtp, &handle).map_err(anyhow::Error::msg)?;
     let aging = Aging::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
     let archive = aging.archive.clone();
-    let outside = ExternalServices { allowed: allowed.clone(), mailer: mailer.clone(), aging };
+    let bots = Bots::new(Some(config.data_dir.clone()), allowed.clone());
+    let outside = ExternalServices { allowed: allowed.clone(), mailer: mailer.clone(), aging, bots: bots.clone() };
     let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, outside)?;
     let app = Data::new(App {
         cluster,
@@ -125,10 +124,14 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         archive,
     });
     tasks::start_watchers(&app);
-    serve(&config, app.clone(), &address, clients, admin, capacity)?;
+    serve(&config, app.clone(), bots.into(), &address, clients, admin, capacity)?;
     let reason = app.cluster.watch_end().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
+}
+
+fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
+    Geo::open(file).map_err(|error| anyhow::anyhow!("--geo-file {} {error}", file.unwrap_or(Path::new("")).display()))
 }
 
 /// Raises the limit of open files as far as the system allows, and computes how many clients that allows.
@@ -182,6 +185,7 @@ fn start_cluster(
         admin_token: token.hash(),
     };
     peers.set_nonblocking(true)?;
+    let bots = outside.bots.clone();
     let indexes = Indexes::new(Some(config.data_dir.clone()));
     let make_hooks = tasks::start_with_hooks(hub.clone(), config.allow_drills, outside, indexes);
     let started = handle.block_on(async move {
@@ -195,6 +199,9 @@ fn start_cluster(
     }
     founding::announce(&node, &config.data_dir, &addresses, &password, handle)?;
     hub.attach(&node);
+    if node.founded() {
+        hub.spawn(bots::seed_demo(bots));
+    }
     Ok(node)
 }
 
@@ -227,6 +234,7 @@ fn admin_server(app: Data<App>, listener: TcpListener) -> std::io::Result<actix_
 fn serve(
     config: &Config,
     app: Data<App>,
+    bots: Data<Bots>,
     address: &NodeAddress,
     clients: TcpListener,
     admin: TcpListener,
@@ -240,7 +248,7 @@ fn serve(
         let signalled = catch_signals().context("cannot install signal handlers")?;
         print_addresses(address);
         let threads = (workers, capacity.per_worker(workers));
-        let server = clients_server::start(&app, clients, threads)?;
+        let server = clients_server::start(&app, &bots, clients, threads)?;
         let admin = admin_server(app.clone(), admin)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));

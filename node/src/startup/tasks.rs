@@ -4,6 +4,7 @@
 use super::{founding, setup_link};
 use crate::app::App;
 use crate::archive::retention::{self, Aging};
+use crate::bots::Bots;
 use crate::email::{self, Mailer};
 use crate::push::{self, Hub};
 use crate::search::{self, Indexes};
@@ -25,13 +26,15 @@ pub struct ExternalServices {
     /// `None`: no emails are sent.
     pub mailer: Option<Arc<Mailer>>,
     pub aging: Aging,
+    pub bots: Arc<Bots>,
 }
 
 impl ExternalServices {
     /// For tests: nothing is sent anywhere.
     #[cfg(any(test, feature = "sim"))]
     pub fn nowhere() -> ExternalServices {
-        ExternalServices { allowed: Default::default(), mailer: None, aging: Aging::nowhere() }
+        let bots = Bots::new(None, Arc::default());
+        ExternalServices { allowed: Default::default(), mailer: None, aging: Aging::nowhere(), bots }
     }
 }
 
@@ -44,9 +47,9 @@ pub fn start_with_hooks(
     indexes: Arc<Indexes>,
 ) -> impl FnOnce(Weak<ClusterNode>) -> Arc<dyn Hooks> {
     move |node| {
-        let ExternalServices { allowed, mailer, aging: Aging { day, archive } } = outside;
+        let ExternalServices { allowed, mailer, aging: Aging { day, archive }, bots } = outside;
         let hooks =
-            NodeHooks::new(node, hub.clone(), Handle::current(), allow_drills, archive.clone(), indexes.clone());
+            NodeHooks::new(node, hub.clone(), Handle::current(), allow_drills, archive.clone(), indexes.clone(), bots);
         let (weak_hub, handle) = (|| Arc::downgrade(&hub), || Arc::downgrade(&hub.handle));
         hub.watch_positions();
         hub.watch_inboxes();

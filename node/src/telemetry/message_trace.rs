@@ -118,6 +118,7 @@ pub fn party_text(party: Party) -> String {
         Party::Visitor => "visitor".into(),
         Party::Agent(agent) => agent.to_string(),
         Party::System => "system".into(),
+        Party::Bot(bot) => bot.to_string(),
     }
 }
 

@@ -8,10 +8,12 @@ use std::fmt::Write;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A histogram with fixed buckets and without labels.
+/// A histogram with fixed buckets, and at most one label.
 pub struct Buckets {
     name: &'static str,
     help: &'static str,
+    /// The label's name and value.
+    label: Option<(&'static str, &'static str)>,
     /// The upper bounds, ascending. A value on a bound belongs to its bucket.
     bounds: &'static [f64],
     /// One for each bound, and one for values above the last. Not cumulative.
@@ -23,20 +25,24 @@ pub struct Buckets {
 impl Buckets {
     pub fn new(name: &'static str, help: &'static str, bounds: &'static [f64]) -> Buckets {
         let counts = (0..=bounds.len()).map(|_| AtomicU64::new(0)).collect();
-        Buckets { name, help, bounds, counts, sum: AtomicU64::new(0.0_f64.to_bits()) }
+        Buckets { name, help, label: None, bounds, counts, sum: AtomicU64::new(0.0_f64.to_bits()) }
+    }
+
+    pub fn labeled(self, label: &'static str, value: &'static str) -> Buckets {
+        Buckets { label: Some((label, value)), ..self }
     }
 
     fn render(&self, out: &mut String) -> std::fmt::Result {
-        let Buckets { name, help, .. } = self;
-        writeln!(out, "# HELP {name} {help}\n# TYPE {name} histogram")?;
+        let (name, label) = (self.name, self.label.map(|(label, value)| format!("{label}=\"{value}\"")));
+        let (first, alone) = label.map(|label| (format!("{label},"), format!("{{{label}}}"))).unwrap_or_default();
         let bounds = self.bounds.iter().map(f64::to_string).chain(["+Inf".to_owned()]);
         let mut total = 0;
         for (bound, count) in bounds.zip(&self.counts) {
             total += count.load(Ordering::Relaxed);
-            writeln!(out, "{name}_bucket{{le=\"{bound}\"}} {total}")?;
+            writeln!(out, "{name}_bucket{{{first}le=\"{bound}\"}} {total}")?;
         }
         let sum = f64::from_bits(self.sum.load(Ordering::Relaxed));
-        writeln!(out, "{name}_sum {sum}\n{name}_count {total}\n")
+        writeln!(out, "{name}_sum{alone} {sum}\n{name}_count{alone} {total}")
     }
 }
 
@@ -62,8 +68,14 @@ impl Recorder {
     /// The text of `/metrics`.
     pub fn render(&self) -> String {
         let mut text = self.exporter.handle().render();
-        for histogram in &self.histograms {
-            histogram.render(&mut text).expect("writing to a string cannot fail");
+        for family in self.histograms.chunk_by(|one, other| one.name == other.name) {
+            let Buckets { name, help, .. } = &*family[0];
+            text.push_str(&format!("# HELP {name} {help}\n# TYPE {name} histogram\n"));
+            family
+                .iter()
+                .try_for_each(|histogram| histogram.render(&mut text))
+                .expect("writing to a string cannot fail");
+            text.push('\n');
         }
         text
     }
@@ -91,7 +103,8 @@ impl metrics::Recorder for Recorder {
     }
 
     fn register_histogram(&self, key: &Key, metadata: &Metadata<'_>) -> Histogram {
-        match self.histograms.iter().find(|histogram| histogram.name == key.name()) {
+        let label = key.labels().next().map(|label| (label.key(), label.value()));
+        match self.histograms.iter().find(|histogram| histogram.name == key.name() && histogram.label == label) {
             Some(histogram) => Histogram::from_arc(histogram.clone()),
             None => self.exporter.register_histogram(key, metadata),
         }

@@ -4,6 +4,7 @@
 use super::metric_recorder::{Buckets, Recorder};
 use metrics::Unit;
 use proto::client::ErrorCode;
+use proto::model::bot::{HandoffReason, Step};
 use std::sync::Arc;
 
 /// Upper bounds of the buckets of histograms in seconds: 50 us to 10 s.
@@ -15,6 +16,9 @@ const SECONDS: [f64; 18] = [
 const COUNTS: [f64; 10] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0];
 /// The histograms of counts.
 const WITH_COUNTS: [&str; 2] = ["chat_proposer_entry_commands", "chat_storage_sync_appends"];
+
+/// The one histogram with a label.
+const BOT_ANSWER_SECONDS: &str = "chat_bot_answer_seconds";
 
 enum Kind {
     Counter,
@@ -114,6 +118,13 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Counter, "chat_email_received_total", Unit::Count, "Inbound emails, by result"),
     (Counter, "chat_email_given_up_total", Unit::Count, "Emails abandoned as undeliverable"),
     (Counter, "chat_email_missed_total", Unit::Count, "Events that expired before the email worker processed them"),
+    (Counter, "chat_bot_answers_total", Unit::Count, "Answers of bots, by the step that gave them"),
+    (Histogram, BOT_ANSWER_SECONDS, Unit::Seconds, "Time from a question's commit to its answer's commit, by step"),
+    (Counter, "chat_bot_handoffs_total", Unit::Count, "Conversations that bots handed off, by reason"),
+    (Counter, "chat_bot_rejected_total", Unit::Count, "Answers dropped because the bot had lost the conversation"),
+    (Counter, "chat_bot_cache_hits_total", Unit::Count, "Questions answered from the answer cache"),
+    (Counter, "chat_bot_tokens_total", Unit::Count, "LLM tokens used by bots and agent assist"),
+    (Counter, "chat_assist_requests_total", Unit::Count, "Agent assist requests, by task"),
     (Counter, "chat_retention_erased_total", Unit::Count, "Erasures of expired data from sessions"),
     (
         Counter,
@@ -151,6 +162,9 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
 fn labeled_counters() -> Vec<(&'static str, &'static str, Vec<&'static str>)> {
     let codes = ErrorCode::ALL.iter().map(|code| code.as_str());
     vec![
+        ("chat_bot_answers_total", "step", vec!["knowledge", "llm", "suggestions", "webhook"]),
+        ("chat_bot_handoffs_total", "reason", HandoffReason::ALL.iter().map(|reason| reason.name()).collect()),
+        ("chat_assist_requests_total", "task", vec!["draft", "rewrite", "summary", "translate"]),
         ("chat_errors_sent_total", "code", codes.collect()),
         ("chat_gateway_logins_total", "outcome", vec!["ok", "unauthorized", "unavailable", "overloaded", "internal"]),
         ("chat_webhook_deliveries_total", "result", vec!["delivered", "failed"]),
@@ -196,8 +210,12 @@ pub fn install() -> anyhow::Result<Arc<Recorder>> {
 
 fn recorder() -> Recorder {
     let histograms = METRICS.iter().filter(|(kind, ..)| matches!(kind, Histogram));
-    Recorder::new(histograms.map(|(_, name, _, help)| {
-        Buckets::new(name, help, if WITH_COUNTS.contains(name) { &COUNTS } else { &SECONDS })
+    Recorder::new(histograms.flat_map(|(_, name, _, help)| {
+        let new = || Buckets::new(name, help, if WITH_COUNTS.contains(name) { &COUNTS } else { &SECONDS });
+        match *name {
+            BOT_ANSWER_SECONDS => Step::ALL.iter().map(|step| new().labeled("step", step.name())).collect(),
+            _ => vec![new()],
+        }
     }))
 }
 

@@ -250,22 +250,12 @@ impl Egress {
         self.allowed.check_secure(url)
     }
 
-    /// Sends any request, and reads a response of up to `bytes_max` bytes.
+    /// Sends any request, and returns once the response's headers have arrived.
     /// # Errors
     /// See `FetchError`.
-    pub async fn fetch(&self, request: reqwest::Request, bytes_max: usize) -> Result<host::Response, FetchError> {
+    pub async fn send(&self, request: reqwest::Request) -> Result<reqwest::Response, FetchError> {
         self.allowed.check(request.url()).map_err(|why| FetchError::Refused(why.to_owned()))?;
-        let failed = |error: reqwest::Error| FetchError::Failed(reason(&error));
-        let mut received = self.client.execute(request).await.map_err(failed)?;
-        let mut response = host::Response::default();
-        (*response.status_mut(), *response.headers_mut()) = (received.status(), received.headers().clone());
-        while let Some(part) = received.chunk().await.map_err(failed)? {
-            if response.body().len() + part.len() > bytes_max {
-                return Err(FetchError::Refused(format!("the response exceeds {bytes_max} bytes")));
-            }
-            response.body_mut().extend_from_slice(&part);
-        }
-        Ok(response)
+        self.client.execute(request).await.map_err(|error| FetchError::Failed(reason(&error)))
     }
 
     /// Posts a body. Only a success status counts as delivered.
@@ -291,6 +281,42 @@ impl Egress {
         let (why, is_gone) = (format!("status {}", status.as_u16()), status == StatusCode::GONE);
         Err(Failed { why, wait, is_gone, status: Some(status.as_u16()) })
     }
+}
+
+/// The next part of a response's body.
+/// # Errors
+/// The connection broke or timed out.
+pub async fn next_chunk(response: &mut reqwest::Response) -> Result<Option<bytes::Bytes>, FetchError> {
+    response.chunk().await.map_err(|error| FetchError::Failed(reason(&error)))
+}
+
+/// Reads a response of up to `bytes_max` bytes.
+/// # Errors
+/// See `FetchError`.
+pub async fn read_whole(mut received: reqwest::Response, bytes_max: usize) -> Result<host::Response, FetchError> {
+    let mut response = host::Response::default();
+    (*response.status_mut(), *response.headers_mut()) = (received.status(), received.headers().clone());
+    while let Some(part) = next_chunk(&mut received).await? {
+        if response.body().len() + part.len() > bytes_max {
+            return Err(FetchError::Refused(format!("the response exceeds {bytes_max} bytes")));
+        }
+        response.body_mut().extend_from_slice(&part);
+    }
+    Ok(response)
+}
+
+/// Whether all addresses of a URL's host are outside the internet, and so in the operator's own networks.
+pub async fn is_private(url: &str) -> bool {
+    let addresses: Vec<IpAddr> = match Url::parse(url).as_ref().ok().and_then(Url::host) {
+        Some(Host::Ipv4(address)) => vec![address.into()],
+        Some(Host::Ipv6(address)) => vec![address.into()],
+        Some(Host::Domain(name)) => {
+            let found = tokio::time::timeout(CONNECT_WITHIN, tokio::net::lookup_host((name, 0))).await;
+            found.into_iter().flatten().flatten().map(|address| address.ip()).collect()
+        }
+        None => Vec::new(),
+    };
+    !addresses.is_empty() && addresses.into_iter().all(|address| !is_public(plain(address)))
 }
 
 /// Follows a redirect only if it keeps the POST and leads to an address that is allowed itself.

@@ -9,7 +9,7 @@ mod signature;
 
 pub(crate) use delivery::is_subscribed;
 pub(crate) use delivery_log::DeliveryLog;
-pub use signature::{SECRET_BYTES, secret_text};
+pub use signature::{SECRET_BYTES, secret_text, sign};
 
 use crate::leader_tasks::LeaderTasks;
 use crate::push::Hub;

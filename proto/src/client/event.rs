@@ -8,8 +8,9 @@ use std::borrow::Cow;
 use super::acts::{self, AnyAct};
 use super::attachment::Attachment;
 use super::party::{Party, Text, text_id};
-use crate::ids::{AgentId, SessionId};
+use crate::ids::{AgentId, BotId, SessionId};
 use crate::model::action::{Act, Whose};
+use crate::model::bot::BotRecord;
 
 /// One numbered event. On the wire `{"session","seq","kind",...,"ts"}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +23,20 @@ pub struct Event<'a> {
     pub ts: u64,
     /// The content of the event.
     pub kind: EventKind<'a>,
+    /// Set if a bot is the author. `from` is then the system.
+    pub bot: Option<Box<Bot>>,
+}
+
+/// The bot that wrote an event or is typing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bot {
+    /// The bot's id, e.g. `b17`.
+    pub id: BotId,
+    /// The name that visitors see.
+    pub name: String,
+    /// Set in the note that explains an answer or a handoff to agents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<BotRecord>,
 }
 
 /// The content of an event.
@@ -137,7 +152,7 @@ impl Event<'_> {
             EventKind::Erased { upto } => EventKind::Erased { upto },
             EventKind::Hidden => EventKind::Hidden,
         };
-        Event { session: self.session, seq: self.seq, ts: self.ts, kind }
+        Event { session: self.session, seq: self.seq, ts: self.ts, kind, bot: self.bot }
     }
 }
 
@@ -188,6 +203,9 @@ impl Serialize for Event<'_> {
             EventKind::Erased { upto } => map.serialize_entry("upto", upto)?,
             EventKind::Gone | EventKind::Hidden => {}
         }
+        if let Some(bot) = &self.bot {
+            map.serialize_entry("bot", bot)?;
+        }
         map.serialize_entry("ts", &self.ts)?;
         map.end()
     }
@@ -237,6 +255,7 @@ struct AnyEvent<'a> {
     earlier: Option<Cow<'a, str>>,
     trigger: Option<Cow<'a, str>>,
     choices: Option<Vec<String>>,
+    bot: Option<Box<Bot>>,
 }
 
 impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
@@ -278,7 +297,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
                 EventKind::Act { from: any.from.ok_or_else(|| Error::missing_field("from"))?, act, cid: any.cid }
             }
         };
-        Ok(Event { session: any.session, seq: any.seq, ts: any.ts, kind })
+        Ok(Event { session: any.session, seq: any.seq, ts: any.ts, kind, bot: any.bot })
     }
 }
 

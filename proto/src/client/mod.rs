@@ -22,7 +22,7 @@ pub use crate::model::desk::SeatState;
 pub use acts::Content;
 pub use attachment::Attachment;
 pub use code::{CloseCode, ErrorCode};
-pub use event::{EVENT_KINDS, Event, EventKind};
+pub use event::{Bot, EVENT_KINDS, Event, EventKind};
 pub use inbox::{Inbox, InboxLine, InboxWatch};
 pub use parse::{FrameError, parse};
 pub use party::{Party, SessionHead, SessionSeq};
@@ -31,8 +31,8 @@ pub use reply::{
     ServerFrame, TriggerWaits, Triggers, TypingNotice, Waiting, Welcome,
 };
 pub use request::{
-    About, ClientFrame, Close, Cursor, Dismiss, Hello, History, HistoryFrom, Offer, PageSeen, Ping, QueueAsk, SeatSaid,
-    Send, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
+    About, ClientFrame, Close, Cursor, Dismiss, Handoff, Hello, History, HistoryFrom, Offer, PageSeen, Ping, QueueAsk,
+    SeatSaid, Send, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
 };
 
 #[cfg(test)]

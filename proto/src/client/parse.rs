@@ -91,6 +91,7 @@ fn body<'a>(reader: &mut Reader<'a>, name: &str) -> Result<Verb<'a>, Fault> {
         "visit" => visit::visit(reader),
         "trigger" => visit::trigger(reader),
         "dismiss" => dismiss(reader),
+        "handoff" => handoff(reader),
         "watch" => watch(reader),
         "inbox" => inbox(reader),
         _ => ping(reader),
@@ -340,6 +341,15 @@ fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         _ => Ok(false),
     })?;
     Ok(Verb::Dismiss(Dismiss { session: need(session, "dismiss.session")?, seq: need(seq, "dismiss.seq")? }))
+}
+
+fn handoff<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
+    let mut session = None;
+    reader.object("handoff", |reader, key| match key {
+        "session" => once(&mut session, "handoff.session", session_id(reader, "handoff.session")?),
+        _ => Ok(false),
+    })?;
+    Ok(Verb::Handoff(super::Handoff { session: need(session, "handoff.session")? }))
 }
 
 fn watch<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {

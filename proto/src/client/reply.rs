@@ -179,9 +179,15 @@ pub struct TypingNotice {
     pub from: Party,
     /// False when they stopped.
     pub on: bool,
-    /// The visitor's text so far; only agents get it.
+    /// The visitor's text so far, which only agents get, or the next part of a bot's answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub draft: Option<String>,
+    /// Where `draft` begins in a bot's answer, in bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offset: Option<u32>,
+    /// Set if a bot is typing. `from` is then the system.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bot: Option<Box<super::Bot>>,
 }
 
 /// See [`Reply::Presence`].

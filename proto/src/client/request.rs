@@ -62,12 +62,14 @@ pub enum Verb<'a> {
     Visit(Visit<'a>),
     /// The conditions of a trigger now hold on the visitor's page; answered by `ok`.
     Trigger(Trigger<'a>),
+    /// A visitor who is talking to a bot asks for a person; answered by `ok`.
+    Handoff(Handoff),
 }
 
 /// The verbs' names on the wire, in the order of [`Verb`].
-pub const VERBS: [&str; 19] = [
+pub const VERBS: [&str; 20] = [
     "hello", "send", "history", "cursor", "typing", "close", "ping", "accept", "decline", "take", "seat", "queue",
-    "transfer", "about", "dismiss", "watch", "inbox", "visit", "trigger",
+    "transfer", "about", "dismiss", "watch", "inbox", "visit", "trigger", "handoff",
 ];
 
 /// See [`Verb::Hello`].
@@ -168,6 +170,14 @@ pub struct Close<'a> {
     /// The reason, for agents: up to 256 bytes, no control characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<Cow<'a, str>>,
+}
+
+/// See [`Verb::Handoff`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+pub struct Handoff {
+    /// The session.
+    #[serde(with = "text_id")]
+    pub session: SessionId,
 }
 
 /// See [`Verb::Dismiss`].
@@ -364,6 +374,7 @@ impl Serialize for ClientFrame<'_> {
             Verb::Queue(body) => map.serialize_entry("queue", body)?,
             Verb::Transfer(body) => map.serialize_entry("transfer", body)?,
             Verb::About(body) => map.serialize_entry("about", body)?,
+            Verb::Handoff(body) => map.serialize_entry("handoff", body)?,
             Verb::Dismiss(body) => map.serialize_entry("dismiss", body)?,
             Verb::Watch(body) => map.serialize_entry("watch", body)?,
             Verb::Inbox(body) => map.serialize_entry("inbox", body)?,

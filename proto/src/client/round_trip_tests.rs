@@ -1,8 +1,9 @@
 //! Property tests: every frame that is written can be read again, and hand-written JSON equals that of serde.
 
 use super::*;
-use crate::ids::{AgentId, AttachmentId, SessionId, TeamId, VisitorId};
+use crate::ids::{AgentId, AttachmentId, BotId, SessionId, TeamId, VisitorId};
 use crate::model::action::Whose;
+use crate::model::bot::{BotRecord, Confidence, HandoffReason, Step};
 use crate::model::desk::Channel;
 use proptest::prelude::*;
 use std::borrow::Cow;
@@ -93,6 +94,25 @@ fn attachment() -> impl Strategy<Value = Attachment<'static>> {
     )
 }
 
+fn bot() -> impl Strategy<Value = Option<Box<Bot>>> {
+    use proptest::{collection::vec, option, sample::select};
+    let steps = (option::of(select(Step::ALL)), vec(select(Step::ALL), 0..4));
+    let confidence = option::of((0..=1_000_u16).prop_map(Confidence));
+    let entries = vec(text().prop_map(Cow::into_owned), 0..3);
+    let record = (any::<u64>(), steps, entries, confidence, option::of(select(HandoffReason::ALL))).prop_map(
+        |(question_seq, (step, steps), entries, confidence, handoff)| BotRecord {
+            question_seq,
+            step,
+            steps,
+            entries,
+            confidence,
+            handoff,
+        },
+    );
+    let bot = (any::<u64>(), text(), option::of(record));
+    option::of(bot.prop_map(|(id, name, record)| Box::new(Bot { id: BotId(id), name: name.into_owned(), record })))
+}
+
 fn event() -> impl Strategy<Value = Event<'static>> {
     let kind = prop_oneof![
         (
@@ -119,7 +139,13 @@ fn event() -> impl Strategy<Value = Event<'static>> {
         (party(), proptest::option::of(text())).prop_map(|(by, reason)| EventKind::Closed { by, reason }),
         party().prop_map(|by| EventKind::Queued { by }),
     ];
-    (session(), any::<u64>(), any::<u64>(), kind).prop_map(|(session, seq, ts, kind)| Event { session, seq, ts, kind })
+    (session(), any::<u64>(), any::<u64>(), kind, bot()).prop_map(|(session, seq, ts, kind, bot)| Event {
+        session,
+        seq,
+        ts,
+        kind,
+        bot,
+    })
 }
 
 fn content() -> impl Strategy<Value = Content<'static>> {
@@ -156,6 +182,7 @@ fn verb() -> impl Strategy<Value = Verb<'static>> {
     ];
     prop_oneof![
         visit(),
+        session().prop_map(|session| Verb::Handoff(Handoff { session })),
         (session(), name()).prop_map(|(session, trigger)| Verb::Trigger(Trigger { session, trigger })),
         (name(), name(), heads()).prop_map(|(token, device, resume)| Verb::Hello(Hello { token, device, resume })),
         (session(), name(), content(), proptest::option::of(1..=u64::MAX))
@@ -240,7 +267,14 @@ fn reply() -> impl Strategy<Value = ServerFrame<'static>> {
     });
     let inbox = proptest::collection::vec(session(), 0..4)
         .prop_map(|gone| ServerFrame { id: None, body: Reply::Inbox(Inbox { lines: Vec::new(), gone }) });
-    prop_oneof![ack, history, push, seat, place, queue, triggers, inbox]
+    let draft = proptest::option::of(text().prop_map(Cow::into_owned));
+    let typing = (session(), party(), any::<(bool, Option<u32>)>(), draft, bot()).prop_map(
+        |(session, from, (on, offset), draft, bot)| ServerFrame {
+            id: None,
+            body: Reply::Typing(TypingNotice { session, from, on, draft, offset, bot }),
+        },
+    );
+    prop_oneof![ack, history, push, seat, place, queue, triggers, inbox, typing]
 }
 
 proptest! {

@@ -1,12 +1,13 @@
 //! The commands that a data shard logs, and the events that they become. The commands of the meta group are in `meta`.
 //! Invariant: enums grow only at their end, structs never change.
 
-use crate::ids::{AgentId, AttachmentId, SessionId, ShardId, SiteId, TeamId, VisitorId, WebhookId};
+use crate::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId, WebhookId};
 use crate::model::action::{Act, Prompt};
 use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, Variant};
 use crate::model::audit::AuditAct;
+use crate::model::bot::{BotAnswer, BotRecord, Candidate, HandoffReason};
 use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
 use crate::model::resources::ItemKind;
@@ -48,6 +49,8 @@ pub enum Party {
     Visitor,
     Agent(AgentId),
     System,
+    /// Version 4. In a bot's events, `device` holds the name that it had at the time.
+    Bot(BotId),
 }
 
 /// What a data shard's replicas apply. A command that names a session is proposed only to the shard of that session.
@@ -163,6 +166,25 @@ pub enum Command {
     EndVisitorLogins { session: SessionId },
     /// Changes an agent's logins or seat.
     Agent { agent: AgentId, change: Box<AgentChange> },
+    /// A visitor's `Send`. If it opens a conversation, the first of `bots` that matches takes it.
+    SendOpening {
+        session: SessionId,
+        device: Text,
+        n: u64,
+        cid: Text,
+        text: Text,
+        reply_to: Option<u64>,
+        attachments: Vec<AttachmentId>,
+        bots: Box<[Candidate]>,
+    },
+    /// Answers the visitor's messages up to `question_seq` of the answer's record. Refused unless this bot has the conversation. Idempotent.
+    BotAnswer { session: SessionId, bot: BotId, answer: Box<BotAnswer> },
+    /// Moves a conversation from its bot to the queue, if it began at event `seen` or before. Idempotent.
+    Handoff { session: SessionId, seen: u64, reason: HandoffReason },
+    /// Several `PutResource`s. The first refusal ends them. Idempotent.
+    PutResources { site: SiteId, kind: ItemKind, items: Vec<(String, Option<String>)> },
+    /// Adds to today's token count of an LLM connector. A repetition counts twice, which errs on the side of the budget.
+    CountTokens { site: SiteId, connector: String, tokens: u64 },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -210,6 +232,8 @@ pub enum Mail {
     Merged { session: SessionId, from: SessionId, site: SiteId, upto: u64, carried: Box<Carried> },
     /// Agent to session: the agent may have no conversations any more. The conversation returns to the queue, with a note that says why.
     Barred { session: SessionId, conversation: u64, agent: AgentId },
+    /// Session to desk: a bot could not answer this question, and an agent replied before `closed_seq`. Version 4.
+    Review { site: SiteId, session: SessionId, question_seq: u64, closed_seq: u64 },
 }
 
 /// What a session hands over to the one it is merged into.
@@ -280,12 +304,21 @@ pub enum EventBody {
     Erased {
         upto: u64,
     },
+    /// Explains a bot's answer or handoff to agents. Version 4.
+    BotRecord {
+        bot: BotId,
+        name: Text,
+        record: Box<BotRecord>,
+    },
 }
 
 impl EventBody {
     /// True for what only agents may see. Visitors learn that an event has this seq, but not its content.
     pub fn is_internal(&self) -> bool {
-        matches!(self, EventBody::Act { act, .. } if act.is_internal())
+        match self {
+            EventBody::Act { act, .. } => act.is_internal(),
+            body => matches!(body, EventBody::BotRecord { .. }),
+        }
     }
 
     /// Author, device and cid of an event that a client sent.
@@ -298,7 +331,8 @@ impl EventBody {
             | EventBody::Closed { .. }
             | EventBody::Queued { .. }
             | EventBody::Gone
-            | EventBody::Erased { .. } => None,
+            | EventBody::Erased { .. }
+            | EventBody::BotRecord { .. } => None,
         }
     }
 }
@@ -311,6 +345,11 @@ impl Command {
         match self {
             #[cfg(feature = "next")]
             Command::Tally { .. } => 5,
+            Command::SendOpening { .. }
+            | Command::BotAnswer { .. }
+            | Command::Handoff { .. }
+            | Command::PutResources { .. }
+            | Command::CountTokens { .. } => 4,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
             Command::Email { change } => change.version(),
             Command::PutResource { kind, .. } => kind.version(),
@@ -341,6 +380,9 @@ impl Command {
             | Command::EndVisitorLogins { session }
             | Command::Merge { session, .. }
             | Command::Prompt { session, .. }
+            | Command::SendOpening { session, .. }
+            | Command::BotAnswer { session, .. }
+            | Command::Handoff { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }
@@ -354,6 +396,8 @@ impl Command {
             | Command::ChangeSite { site, .. }
             | Command::Hours { site, .. }
             | Command::PutResource { site, .. }
+            | Command::PutResources { site, .. }
+            | Command::CountTokens { site, .. }
             | Command::Audit { site, .. }
             | Command::Accept { site, .. }
             | Command::Decline { site, .. }
@@ -381,6 +425,7 @@ impl Mail {
             | Mail::Onward { site, .. }
             | Mail::Returned { site, .. }
             | Mail::Prompted { site, .. }
+            | Mail::Review { site, .. }
             | Mail::Requeued { site, .. } => Target::Desk(*site),
             Mail::Assign { session, .. }
             | Mail::Handed { session, .. }

@@ -3,6 +3,7 @@
 
 use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use crate::log::command::{SecretBytes, TokenHash};
+use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
 use crate::model::webhook::WebhookRules;
 use crate::version::{VERSION_FIRST, Versions};
@@ -117,6 +118,10 @@ pub enum MetaCommand {
     SetFounderToken { token: TokenHash },
     /// Remembers sessions that were erased completely, so that a restored backup does not bring them back. Idempotent.
     NoteErased { sessions: Vec<SessionId> },
+    /// Creates or changes a connector. `settings` is JSON. Without `secret`, the stored one stays; an empty one deletes it. Idempotent.
+    PutConnector { key: ConnectorKey, settings: String, secret: Option<SecretBytes> },
+    /// Removes a connector and its secret. Idempotent.
+    RemoveConnector { key: ConnectorKey },
 }
 
 /// Who changes an account. Their rights are checked when the change is applied.
@@ -154,6 +159,7 @@ impl MetaCommand {
             MetaCommand::SetOperatorPassword { .. }
             | MetaCommand::SetFounderToken { .. }
             | MetaCommand::NoteErased { .. } => 2,
+            MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

@@ -5,6 +5,8 @@ pub mod agent;
 pub mod archive;
 pub mod attachment;
 pub mod audit;
+pub mod bot;
+pub mod connector;
 pub mod desk;
 pub mod email;
 pub mod resources;

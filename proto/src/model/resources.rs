@@ -29,10 +29,20 @@ pub enum ItemKind {
     Label,
     /// Where an agent's browser gets notices while no page is open, named by the agent's id and a hash. Version 3.
     PushSubscription,
+    /// An entry of the knowledge base. Version 4.
+    Knowledge,
+    /// The revision of the knowledge base, as a number. Written by the rules. Version 4.
+    Revision,
+    /// A piece of a bot's model file, in Base64. Version 4.
+    BotModel,
+    /// Refers to a question that a bot could not answer and an agent did. Written by the rules. Version 4.
+    Review,
+    /// The day and the tokens that the LLM connector with that name used on it. Written by the rules. Version 4.
+    TokenCount,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 11] = [
+    pub const ALL: [ItemKind; 16] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -44,6 +54,11 @@ impl ItemKind {
         ItemKind::Picture,
         ItemKind::Label,
         ItemKind::PushSubscription,
+        ItemKind::Knowledge,
+        ItemKind::Revision,
+        ItemKind::BotModel,
+        ItemKind::Review,
+        ItemKind::TokenCount,
     ];
 
     /// The version that introduced the kind.
@@ -51,6 +66,9 @@ impl ItemKind {
         match self {
             ItemKind::Appearance | ItemKind::Picture | ItemKind::Label => 2,
             ItemKind::PushSubscription => 3,
+            ItemKind::Knowledge | ItemKind::Revision | ItemKind::BotModel | ItemKind::Review | ItemKind::TokenCount => {
+                4
+            }
             _ => VERSION_FIRST,
         }
     }

@@ -13,6 +13,7 @@ use crate::ids::{AgentId, AttachmentId, NodeId, ReplicaId, SessionId, SiteId, Te
 use crate::log::command::{Command, Event, OnceState, Party, SecretBytes, Target, TokenHash};
 use crate::model::attachment::{AttachmentState, Variant};
 use crate::model::audit::AuditPage;
+use crate::model::bot::{BotDesk, ResourcePage};
 use crate::model::desk::SeatState;
 use crate::model::email::Email;
 use crate::model::resources::{Item, ItemKind};
@@ -239,6 +240,16 @@ pub enum ShardCall {
     },
     /// As `Report`, by quarters of an hour. Since version 3.
     ReportByQuarters(Box<ReportRequest>),
+    /// A page of the resources of one kind, for kinds that are too large for `Resources`. Since version 4.
+    ResourcePage {
+        site: SiteId,
+        kind: ItemKind,
+        from: u128,
+    },
+    /// What bots need to know of a site's desk. Since version 4.
+    BotDesk {
+        site: SiteId,
+    },
 }
 
 impl ShardCall {
@@ -371,6 +382,8 @@ pub enum ShardReply {
         emails: Vec<Email>,
         total: u64,
     },
+    ResourcePage(ResourcePage),
+    BotDesk(BotDesk),
 }
 
 /// The state of an agent.

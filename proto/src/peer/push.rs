@@ -1,7 +1,7 @@
 //! What a shard's leader pushes to the nodes that subscribed to its sessions and agents.
 //! Invariant: a lost push is made good by a later read.
 
-use crate::ids::{AgentId, SessionId, ShardId};
+use crate::ids::{AgentId, BotId, SessionId, ShardId};
 use crate::log::command::{Event, Party, TokenHash};
 use crate::peer::AgentState;
 use bincode::{Decode, Encode};
@@ -44,6 +44,14 @@ pub enum Push {
     AgentLoggedOut {
         agent: AgentId,
         gone: Vec<TokenHash>,
+    },
+    /// A bot is writing. `text` is the next part of its answer, which begins at byte `offset`. Since version 4.
+    BotTyping {
+        session: SessionId,
+        bot: BotId,
+        name: String,
+        offset: u32,
+        text: String,
     },
 }
 

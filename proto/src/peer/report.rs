@@ -221,6 +221,11 @@ pub enum ReportKind {
     Team,
     Agent,
     Label,
+    /// A bot: `opened` conversations, answers in `from_system`, resolved conversations in `closed`, and handoffs in `requeued`. Version 4.
+    Bot,
+    /// A knowledge base entry, by the hash of its name: answers in `from_system`, and handoffs after them in `requeued`. A whole day (UTC) is
+    /// counted in its first hour. Version 4.
+    Entry,
 }
 
 /// Asks a shard for sums of figures. In `ShardCall::ReportByQuarters` and its answer, quarters of an hour since 1970 stand in place of hours.

@@ -56,6 +56,8 @@ pub enum Standing {
     Closed,
     /// Open but snoozed.
     Snoozed,
+    /// Open and handled by a bot.
+    Bot,
 }
 
 /// The position of a message in the results: by time, and the same on every replica.

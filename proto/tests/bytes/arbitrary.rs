@@ -1,15 +1,15 @@
 //! Any value of every type: strategies, from the smallest part up.
 
+pub use super::cuts::{cut_call, cut_reply};
 pub use super::meta::meta_batch;
 use super::meta::{meta_command, once_state};
-use super::{accounts, attachments, audit, desk, emails, report, search, shelf, visitors, webhooks};
+use super::{accounts, attachments, audit, bots, desk, emails, report, search, shelf, visitors, webhooks};
 pub use crate::archive::archived_events;
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
 use proto::ids::*;
 use proto::log::command::*;
-use proto::peer::backup::*;
 use proto::peer::feed::*;
 use proto::peer::*;
 
@@ -50,7 +50,12 @@ pub fn address() -> impl Strategy<Value = NodeAddress> {
 }
 
 pub fn party() -> impl Strategy<Value = Party> {
-    prop_oneof![Just(Party::Visitor), agent().prop_map(Party::Agent), Just(Party::System)]
+    prop_oneof![
+        Just(Party::Visitor),
+        agent().prop_map(Party::Agent),
+        Just(Party::System),
+        bots::bot().prop_map(Party::Bot)
+    ]
 }
 
 pub fn command() -> impl Strategy<Value = Command> {
@@ -105,6 +110,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         crate::archive::command(),
         emails::command(),
         accounts::command(),
+        bots::command(),
     ]
 }
 
@@ -131,6 +137,7 @@ pub fn mail() -> impl Strategy<Value = Mail> {
             }
         ),
         desk::mail(),
+        bots::mail(),
         (agent(), session(), conversation()).prop_map(|(agent, session, conversation)| Mail::Assigned {
             agent,
             session,
@@ -175,6 +182,7 @@ pub fn event() -> impl Strategy<Value = Event> {
         }),
         (party(), any::<u64>()).prop_map(|(by, conversation)| EventBody::Queued { by, conversation }),
         Just(EventBody::Gone),
+        bots::body(),
         any::<u64>().prop_map(|upto| EventBody::Erased { upto }),
     ];
     (any::<(u64, u64)>(), body).prop_map(|((seq, ts_ms), body)| Event { seq, ts_ms, body })
@@ -313,24 +321,6 @@ pub fn snapshot_reply() -> impl Strategy<Value = SnapshotReply> {
     ]
 }
 
-pub fn cut_call() -> impl Strategy<Value = CutCall> {
-    prop_oneof![
-        any::<u32>().prop_map(|shard| CutCall::Open { shard: ShardId(shard) }),
-        any::<(u64, u32)>().prop_map(|(cut, number)| CutCall::Next { cut, number }),
-        any::<u64>().prop_map(|cut| CutCall::Close { cut }),
-    ]
-}
-
-pub fn cut_reply() -> impl Strategy<Value = CutReply> {
-    prop_oneof![
-        (any::<u64>(), applied()).prop_map(|(cut, applied)| CutReply::Opened { cut, applied }),
-        vec(any::<u8>(), 0..300).prop_map(|rows| CutReply::Chunk { rows }),
-        prop::sample::select(vec![CutReply::End, CutReply::Closed]),
-        option::of(node()).prop_map(|hint| CutReply::NotLeader { hint }),
-        text().prop_map(|reason| CutReply::Failed { reason }),
-    ]
-}
-
 pub fn page() -> impl Strategy<Value = Page> {
     prop_oneof![any::<u64>().prop_map(Page::After), any::<u64>().prop_map(Page::Before), Just(Page::Latest)]
 }
@@ -360,6 +350,7 @@ pub fn shard_call() -> impl Strategy<Value = ShardCall> {
         search::shard_call(),
         report::shard_call(),
         emails::shard_call(),
+        bots::shard_call(),
     ]
 }
 
@@ -443,6 +434,7 @@ pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
         search::shard_reply(),
         report::shard_reply(),
         emails::shard_reply(),
+        bots::shard_reply(),
     ]
 }
 
@@ -468,6 +460,7 @@ pub fn push() -> impl Strategy<Value = Push> {
             open
         }),
         (session(), vec(any::<[u8; 32]>(), 0..4)).prop_map(|(session, gone)| Push::LoggedOut { session, gone }),
+        bots::push(),
     ]
 }
 

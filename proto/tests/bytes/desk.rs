@@ -151,14 +151,17 @@ fn seat_rules() -> impl Strategy<Value = SeatRules> {
         .prop_map(|(capacity, channels, teams, skills)| SeatRules { capacity, channels, teams, skills })
 }
 
-fn site_rules() -> impl Strategy<Value = SiteRules> {
+pub fn conditions() -> impl Strategy<Value = Vec<Condition>> {
     let test = prop_oneof![
         vec(word(), 0..4).prop_map(Test::Is),
         word().prop_map(Test::StartsWith),
         word().prop_map(Test::Contains)
     ];
-    let when = vec((word(), test).prop_map(|(fact, test)| Condition { fact, test }), 0..4);
-    let route = (when, option::of(team()), vec(word(), 0..4), any::<u8>());
+    vec((word(), test).prop_map(|(fact, test)| Condition { fact, test }), 0..4)
+}
+
+fn site_rules() -> impl Strategy<Value = SiteRules> {
+    let route = (conditions(), option::of(team()), vec(word(), 0..4), any::<u8>());
     let route = route.prop_map(|(when, team, skills, priority)| Route { when, team, skills, priority });
     let routes = vec(route, 0..4);
     (routes, any::<(u64, u64)>(), option::of(hours())).prop_map(|(routes, (sticky_ms, requeue_ms), hours)| SiteRules {

@@ -8,6 +8,7 @@ use proto::model::action::Act;
 use proto::model::agent::AgentChange;
 use proto::model::archive::ArchiveChange;
 use proto::model::audit::AuditPhase;
+use proto::model::bot::{HandoffReason, Step};
 use proto::model::email::EmailChange;
 use proto::model::webhook::WebhookChange;
 use proto::peer::{Page, Push, Refused};
@@ -61,6 +62,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(kinds.len(), variants_of::<MetaCommand>());
     let accounts = commands.iter().filter(|(_, command)| matches!(command, MetaCommand::ChangeAccount { .. }));
     assert_eq!(accounts.count(), variants_of::<AccountChange>());
+    assert_eq!((variants_of::<Step>(), variants_of::<HandoffReason>()), (8, 8), "see `bots::reply_samples`");
     assert_eq!(samples::pages().len(), variants_of::<Page>());
     assert_eq!(samples::refusals().len(), variants_of::<Refused>());
     assert_eq!(samples::pushes().len(), variants_of::<Push>());

@@ -16,6 +16,7 @@ mod arbitrary;
 mod archive;
 mod attachments;
 mod audit;
+mod bots;
 mod desk;
 mod emails;
 mod meta;

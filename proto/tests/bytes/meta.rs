@@ -1,13 +1,49 @@
-//! Owns arbitrary commands of the meta group. Invariant: every variant and every field can come.
+//! Samples and arbitrary commands of the meta group. Invariant: every variant and every field can come.
 
 use super::arbitrary::*;
-use super::samples::{HASH, SESSION, SITE};
-use super::{accounts, webhooks};
+use super::samples::{self, AGENT, HASH, NODE, NOW_MS, SESSION, SITE};
+use super::{accounts, bots, webhooks};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
+use proto::ids::{ReplicaId, ShardId};
 use proto::log::command::*;
 use proto::version::Versions;
+
+pub fn cluster_commands() -> Vec<(&'static str, MetaCommand)> {
+    let (token, password, replica) = (HASH, String::from("$argon2id$"), ReplicaId(12));
+    let (cluster, admin_password) = (u128::MAX, password.clone());
+    let (site, name) = (String::from("demo"), String::from("ada"));
+    let bootstrap =
+        MetaCommand::Bootstrap { cluster, shards: 6, address: samples::address(), admin_token: token, admin_password };
+    vec![
+        ("bootstrap", bootstrap),
+        ("create join token", MetaCommand::CreateJoinToken { token, expires_ms: NOW_MS }),
+        ("join", MetaCommand::Join { token, request: 1 << 100, address: samples::address() }),
+        ("move node", MetaCommand::MoveNode { node: NODE, address: samples::address() }),
+        ("add replica", MetaCommand::AddReplica { shard: ShardId(6), node: NODE }),
+        ("set voter", MetaCommand::SetVoter { replica }),
+        ("retire replica", MetaCommand::RetireReplica { replica }),
+        ("add site", MetaCommand::AddSite { name: "demo".into() }),
+        ("add agent", MetaCommand::AddAgent { site, name, password }),
+        ("set node state", MetaCommand::SetNodeState { node: NODE, state: NodeState::Leaving }),
+        ("set node dead", MetaCommand::SetNodeDead { node: NODE, dead: true }),
+        ("set node zone", MetaCommand::SetNodeZone { node: NODE, zone: "rack 2".into() }),
+        ("retire excess", MetaCommand::RetireExcess { replica }),
+        ("move replica", MetaCommand::MoveReplica { replica, to: NODE }),
+        ("add authority", MetaCommand::AddAuthority { certificate: vec![0x30, 1], key: SecretBytes(vec![0x30, 2]) }),
+        ("drop authorities", MetaCommand::DropAuthorities),
+        ("set node trust", MetaCommand::SetNodeTrust { node: NODE, trusts: 2, certified: 300 }),
+        ("set node versions", MetaCommand::SetNodeVersions { node: NODE, versions: Versions { min: 1, max: 300 } }),
+        ("finalize", MetaCommand::Finalize { version: 300 }),
+        ("create api token", accounts::create_api_token()),
+        ("revoke api token", MetaCommand::RevokeApiToken { name: "ci".into() }),
+        ("set setting", MetaCommand::SetSetting { name: "drain_over_s".into(), value: Some("9".into()) }),
+        ("begin once", MetaCommand::BeginOnce { key: HASH, request: [0xcd; 32], holder: 1 << 100 }),
+        ("end once", MetaCommand::EndOnce { key: HASH, holder: 1 << 100, answer: Some(samples::once_answer()) }),
+        ("set agent role", MetaCommand::SetAgentRole { agent: AGENT, role: AgentRole::Supervisor }),
+    ]
+}
 
 /// One of each command that came with version 2.
 pub fn samples() -> Vec<(&'static str, MetaCommand)> {
@@ -75,6 +111,7 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
         }),
         webhooks::meta_command(),
         accounts::meta_command(),
+        bots::meta_command(),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),
         vec(session(), 0..4).prop_map(|sessions| MetaCommand::NoteErased { sessions }),

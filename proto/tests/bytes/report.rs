@@ -8,7 +8,8 @@ use proptest::prelude::*;
 use proto::peer::report::{Figures, ReportKind, ReportPage, ReportRequest, ReportSum, Times};
 use proto::peer::{ShardCall, ShardReply};
 
-const KINDS: [ReportKind; 4] = [ReportKind::Site, ReportKind::Team, ReportKind::Agent, ReportKind::Label];
+const KINDS: [ReportKind; 6] =
+    [ReportKind::Site, ReportKind::Team, ReportKind::Agent, ReportKind::Label, ReportKind::Bot, ReportKind::Entry];
 
 fn ask() -> Box<ReportRequest> {
     let (id, label, starts) = (Some(300), Some("vip".into()), vec![489_900, 489_924]);
@@ -22,6 +23,10 @@ pub fn call() -> (&'static str, ShardCall) {
 
 pub fn call_by_quarters() -> (&'static str, ShardCall) {
     ("report by quarters", ShardCall::ReportByQuarters(ask()))
+}
+
+pub fn call_for(kind: ReportKind) -> ShardCall {
+    ShardCall::Report(Box::new(ReportRequest { kind, ..*ask() }))
 }
 
 pub fn reply() -> (&'static str, ShardReply) {

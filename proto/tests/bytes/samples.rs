@@ -1,7 +1,7 @@
 //! One value per variant of every frozen type of this crate. New variants are added at the end of their list.
 
 pub use super::visitors::refusals;
-use super::{accounts, attachments, audit, cuts, emails, meta, report, search, shelf, visitors, webhooks};
+use super::{accounts, attachments, audit, bots, cuts, emails, meta, report, search, shelf, visitors, webhooks};
 use proto::codec::{CodecError, Frozen, decode, encode};
 use proto::ids::*;
 use proto::log::command::*;
@@ -9,7 +9,6 @@ use proto::model::action::{Act, Whose};
 use proto::model::desk::*;
 use proto::peer::feed::*;
 use proto::peer::*;
-use proto::version::Versions;
 use std::fmt::Debug;
 
 pub const SESSION: SessionId = SessionId(0x0102_0304_0506_0708_090a_0b0c_0d0e_0f10);
@@ -65,12 +64,17 @@ fn each<A, B>(values: Vec<(&'static str, A)>, make: impl Fn(A) -> B) -> Vec<(&'s
     values.into_iter().map(|(name, value)| (name, make(value))).collect()
 }
 
-fn address() -> NodeAddress {
+pub fn address() -> NodeAddress {
     NodeAddress { peer: "n3:7001".into(), client: "n3:7000".into(), admin: "n3:7002".into() }
 }
 
 pub fn parties() -> Vec<(&'static str, Party)> {
-    vec![("visitor", Party::Visitor), ("agent", Party::Agent(AGENT)), ("system", Party::System)]
+    vec![
+        ("visitor", Party::Visitor),
+        ("agent", Party::Agent(AGENT)),
+        ("system", Party::System),
+        ("bot", Party::Bot(bots::BOT)),
+    ]
 }
 
 pub fn commands() -> Vec<(&'static str, Command)> {
@@ -83,6 +87,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(crate::archive::commands());
     commands.extend(emails::command_samples());
     commands.extend(accounts::commands());
+    commands.extend(bots::command_samples());
     commands
 }
 
@@ -213,6 +218,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         ("merged", visitors::merged()),
         ("prompted", Mail::Prompted { site, trigger: "hello".into(), answered: true }),
         accounts::mail(),
+        bots::mail_sample(),
     ]
 }
 
@@ -232,50 +238,16 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         ("erased", EventBody::Erased { upto: 7 }),
     ];
     bodies.extend(acts().into_iter().map(act));
+    bodies.push(bots::body_sample());
     bodies
 }
 
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
-    [cluster_commands(), webhooks::meta_commands(), accounts::meta_commands(), meta::samples()].concat()
+    let first = [meta::cluster_commands(), webhooks::meta_commands(), accounts::meta_commands()].concat();
+    [first, meta::samples(), bots::meta_samples()].concat()
 }
 
-fn cluster_commands() -> Vec<(&'static str, MetaCommand)> {
-    let (token, password, replica) = (HASH, String::from("$argon2id$"), ReplicaId(12));
-    let (cluster, admin_password) = (u128::MAX, password.clone());
-    let (site, name) = (String::from("demo"), String::from("ada"));
-    vec![
-        (
-            "bootstrap",
-            MetaCommand::Bootstrap { cluster, shards: 6, address: address(), admin_token: token, admin_password },
-        ),
-        ("create join token", MetaCommand::CreateJoinToken { token, expires_ms: NOW_MS }),
-        ("join", MetaCommand::Join { token, request: 1 << 100, address: address() }),
-        ("move node", MetaCommand::MoveNode { node: NODE, address: address() }),
-        ("add replica", MetaCommand::AddReplica { shard: ShardId(6), node: NODE }),
-        ("set voter", MetaCommand::SetVoter { replica }),
-        ("retire replica", MetaCommand::RetireReplica { replica }),
-        ("add site", MetaCommand::AddSite { name: "demo".into() }),
-        ("add agent", MetaCommand::AddAgent { site, name, password }),
-        ("set node state", MetaCommand::SetNodeState { node: NODE, state: NodeState::Leaving }),
-        ("set node dead", MetaCommand::SetNodeDead { node: NODE, dead: true }),
-        ("set node zone", MetaCommand::SetNodeZone { node: NODE, zone: "rack 2".into() }),
-        ("retire excess", MetaCommand::RetireExcess { replica }),
-        ("move replica", MetaCommand::MoveReplica { replica, to: NODE }),
-        ("add authority", MetaCommand::AddAuthority { certificate: vec![0x30, 1], key: SecretBytes(vec![0x30, 2]) }),
-        ("drop authorities", MetaCommand::DropAuthorities),
-        ("set node trust", MetaCommand::SetNodeTrust { node: NODE, trusts: 2, certified: 300 }),
-        ("set node versions", MetaCommand::SetNodeVersions { node: NODE, versions: Versions { min: 1, max: 300 } }),
-        ("finalize", MetaCommand::Finalize { version: 300 }),
-        ("create api token", accounts::create_api_token()),
-        ("revoke api token", MetaCommand::RevokeApiToken { name: "ci".into() }),
-        ("set setting", MetaCommand::SetSetting { name: "drain_over_s".into(), value: Some("9".into()) }),
-        ("begin once", MetaCommand::BeginOnce { key: HASH, request: [0xcd; 32], holder: 1 << 100 }),
-        ("end once", MetaCommand::EndOnce { key: HASH, holder: 1 << 100, answer: Some(once_answer()) }),
-        ("set agent role", MetaCommand::SetAgentRole { agent: AGENT, role: AgentRole::Supervisor }),
-    ]
-}
-
-fn once_answer() -> OnceAnswer {
+pub fn once_answer() -> OnceAnswer {
     OnceAnswer { status: 200, body: Some("{}".into()) }
 }
 
@@ -371,6 +343,7 @@ pub fn pushes() -> Vec<(&'static str, Push)> {
         ("presence", Push::Presence { agent, online: true, open: vec![session] }),
         ("logged-out", Push::LoggedOut { session, gone: vec![[7; 32]] }),
         ("agent logged out", accounts::push()),
+        bots::push_sample(),
     ]
 }
 
@@ -384,6 +357,7 @@ fn shard_calls() -> Vec<(&'static str, ShardCall)> {
     calls.push(report::call());
     calls.push(emails::call());
     calls.push(report::call_by_quarters());
+    calls.extend(bots::call_samples());
     calls
 }
 
@@ -463,6 +437,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(search::reply());
     replies.push(report::reply());
     replies.push(emails::reply());
+    replies.extend(bots::reply_samples());
     replies
 }
 

@@ -14,6 +14,10 @@ use proto::peer::{ShardCall, ShardReply};
 const PLACE: SearchPosition = SearchPosition { ts_ms: NOW_MS, session: SESSION, seq: 9 };
 
 pub fn call() -> (&'static str, ShardCall) {
+    ("search", call_for(Standing::Waiting))
+}
+
+pub fn call_for(standing: Standing) -> ShardCall {
     let ask = SearchRequest {
         site: SITE,
         text: "\"申请退款\" parcel".into(),
@@ -23,13 +27,13 @@ pub fn call() -> (&'static str, ShardCall) {
         agent: Some(AGENT),
         team: Some(TeamId(2)),
         label: Some("vip".into()),
-        standing: Some(Standing::Waiting),
+        standing: Some(standing),
         rating: Some((1, 2)),
         channel: Some(Channel(1)),
         after: Some(PLACE),
         limit: 50,
     };
-    ("search", ShardCall::Search(Box::new(ask)))
+    ShardCall::Search(Box::new(ask))
 }
 
 pub fn reply() -> (&'static str, ShardReply) {
@@ -51,7 +55,7 @@ fn by() -> impl Strategy<Value = SaidBy> {
 }
 
 fn standing() -> impl Strategy<Value = Standing> {
-    prop::sample::select(vec![Standing::Open, Standing::Waiting, Standing::Closed, Standing::Snoozed])
+    prop::sample::select(vec![Standing::Open, Standing::Waiting, Standing::Closed, Standing::Snoozed, Standing::Bot])
 }
 
 fn place() -> impl Strategy<Value = SearchPosition> {

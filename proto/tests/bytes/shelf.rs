@@ -22,9 +22,8 @@ pub fn reply() -> (&'static str, ShardReply) {
     ("shelf", ShardReply::Resources(vec![Item { name: "hello".into(), text: "{}".into() }]))
 }
 
-fn kind() -> impl Strategy<Value = ItemKind> {
-    use ItemKind::{Appearance, Attribute, Blocked, Canned, Macro, Picture, Trigger, TriggerCount, View};
-    prop::sample::select(vec![Canned, Macro, Attribute, Blocked, View, Trigger, TriggerCount, Appearance, Picture])
+pub fn kind() -> impl Strategy<Value = ItemKind> {
+    prop::sample::select(ItemKind::ALL.to_vec())
 }
 
 pub fn command() -> impl Strategy<Value = Command> {

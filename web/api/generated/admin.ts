@@ -70,6 +70,7 @@ export interface components {
         };
         ClusterView: {
             cluster: string;
+            encoders: components["schemas"]["NodeEncoder"][];
             health: components["schemas"]["Verdict"];
             name?: string | null;
             node: string;
@@ -88,6 +89,7 @@ export interface components {
             agent_cursor: components["schemas"]["CursorView"];
             attributes: components["schemas"]["AttributesView"];
             blocked_until_ms?: number | null;
+            bot?: components["schemas"]["ConversationBot"] | null;
             channel: components["schemas"]["ChannelName"];
             conversation?: number | null;
             conversations?: number;
@@ -108,6 +110,10 @@ export interface components {
             team?: string | null;
             visitor: string;
             visitor_cursor: components["schemas"]["CursorView"];
+        };
+        ConversationBot: {
+            id: string;
+            name: string;
         };
         CursorView: {
             read: number;
@@ -163,6 +169,10 @@ export interface components {
             node: string;
             shards: components["schemas"]["ShardSeen"][];
             started_ms: number;
+        };
+        EncoderStatus: {
+            error?: string | null;
+            name?: string | null;
         };
         EntryView: {
             act: string;
@@ -314,6 +324,9 @@ export interface components {
             expires_in_s?: number | null;
             name: string;
             role: components["schemas"]["RoleName"];
+        };
+        NodeEncoder: components["schemas"]["EncoderStatus"] & {
+            node: string;
         };
         NodeFigure: {
             ack_p50_ms?: number | null;
@@ -470,7 +483,7 @@ export interface components {
             next?: string | null;
             sessions: components["schemas"]["SessionLine"][];
         };
-        SessionState: "open" | "waiting" | "snoozed" | "closed";
+        SessionState: "open" | "waiting" | "snoozed" | "closed" | "bot";
         SessionView: components["schemas"]["Conversation"] & {
             active: boolean;
             epoch: number;
@@ -658,7 +671,7 @@ export interface components {
         };
         Webhook: {
             give_up_s?: number;
-            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased")[];
+            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
             on?: boolean;
             url: string;
         };
@@ -679,7 +692,7 @@ export interface components {
         };
         WebhookView: {
             give_up_s?: number;
-            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased")[];
+            kinds?: ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
             on?: boolean;
             url: string;
         } & {

@@ -57,6 +57,16 @@ export interface components {
             readonly name: string;
             readonly required?: boolean;
         };
+        readonly AssistBody: {
+            readonly language?: string | null;
+            readonly style?: components["schemas"]["RewriteStyle"] | null;
+            readonly task: components["schemas"]["AssistTask"];
+            readonly text?: string | null;
+        };
+        readonly AssistStatus: {
+            readonly on: boolean;
+        };
+        readonly AssistTask: "draft" | "rewrite" | "summary" | "translate";
         readonly AttributeBody: {
             readonly options?: readonly string[];
             readonly title?: string;
@@ -101,6 +111,105 @@ export interface components {
         readonly BlocklistView: {
             readonly blocked: readonly components["schemas"]["BlockedView"][];
         };
+        readonly BotAnswerBody: {
+            readonly choices?: readonly string[];
+            readonly handoff?: boolean;
+            readonly question_seq: number;
+            readonly team?: string | null;
+            readonly text?: string;
+        };
+        readonly BotConfusion: {
+            readonly count: number;
+            readonly example: string;
+            readonly expected: string;
+            readonly got: string;
+        };
+        readonly BotEvaluation: {
+            readonly confused: readonly components["schemas"]["BotConfusion"][];
+            readonly questions: number;
+            readonly thresholds: readonly components["schemas"]["BotThresholdRow"][];
+            readonly top1_percent?: number | null;
+            readonly top3_percent?: number | null;
+        };
+        readonly BotFigures: {
+            readonly answers: number;
+            readonly conversations: number;
+            readonly handed_off: number;
+            readonly id: string;
+            readonly name?: string | null;
+            readonly resolved: number;
+        };
+        readonly BotHours: "always" | "open" | "closed";
+        readonly BotList: {
+            readonly bots: readonly components["schemas"]["BotView"][];
+        };
+        readonly BotReport: {
+            readonly bots: readonly components["schemas"]["BotFigures"][];
+            readonly partial: boolean;
+        };
+        readonly BotSettings: {
+            readonly allow_unsourced?: boolean;
+            readonly answer_s?: number;
+            readonly cooldown_s?: number | null;
+            readonly display_name?: string;
+            readonly hours?: components["schemas"]["BotHours"];
+            readonly idle_s?: number;
+            readonly instructions?: string;
+            readonly llm?: string | null;
+            readonly on?: boolean;
+            readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly priority?: number;
+            readonly steps?: components["schemas"]["BotSteps"];
+            readonly team?: string | null;
+            readonly threshold?: number;
+            readonly webhook?: boolean;
+            readonly when?: readonly components["schemas"]["ConditionView"][];
+        };
+        readonly BotSteps: {
+            readonly entities?: boolean;
+            readonly knowledge?: boolean;
+            readonly sentiment?: boolean;
+            readonly suggestions?: boolean;
+        };
+        readonly BotTest: {
+            readonly answer?: string | null;
+            readonly choices: readonly string[];
+            readonly confidence?: number | null;
+            readonly entities: readonly components["schemas"]["Entity"][];
+            readonly handoff?: components["schemas"]["HandoffReason"] | null;
+            readonly matches: readonly components["schemas"]["EntryMatch"][];
+            readonly step: components["schemas"]["Step"];
+        };
+        readonly BotTestBody: {
+            readonly text: string;
+        };
+        readonly BotThresholdRow: {
+            readonly coverage_percent?: number | null;
+            readonly precision_percent?: number | null;
+            readonly threshold: number;
+        };
+        readonly BotView: {
+            readonly allow_unsourced?: boolean;
+            readonly answer_s?: number;
+            readonly cooldown_s?: number | null;
+            readonly display_name?: string;
+            readonly hours?: components["schemas"]["BotHours"];
+            readonly idle_s?: number;
+            readonly instructions?: string;
+            readonly llm?: string | null;
+            readonly on?: boolean;
+            readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly priority?: number;
+            readonly steps?: components["schemas"]["BotSteps"];
+            readonly team?: string | null;
+            readonly threshold?: number;
+            readonly webhook?: boolean;
+            readonly when?: readonly components["schemas"]["ConditionView"][];
+        } & {
+            readonly id: string;
+            readonly model: components["schemas"]["ModelStatus"];
+            readonly name: string;
+        };
         readonly By: "visitor" | "agent" | "system" | "note";
         readonly CannedBody: {
             readonly mine?: boolean;
@@ -131,11 +240,43 @@ export interface components {
             readonly is?: readonly string[] | null;
             readonly starts_with?: string | null;
         };
+        readonly ConnectorBody: {
+            readonly assist?: boolean;
+            readonly daily_tokens?: number;
+            readonly format?: components["schemas"]["LlmFormat"];
+            readonly model?: string;
+            readonly on?: boolean;
+            readonly url?: string;
+        } & {
+            readonly key?: string;
+        };
+        readonly ConnectorList: {
+            readonly connectors: readonly components["schemas"]["ConnectorView"][];
+        };
+        readonly ConnectorTest: {
+            readonly error?: string | null;
+            readonly ms: number;
+            readonly ok: boolean;
+        };
+        readonly ConnectorView: {
+            readonly assist?: boolean;
+            readonly daily_tokens?: number;
+            readonly format?: components["schemas"]["LlmFormat"];
+            readonly model?: string;
+            readonly on?: boolean;
+            readonly url?: string;
+        } & {
+            readonly has_key: boolean;
+            readonly kind: string;
+            readonly name: string;
+            readonly tokens_today: number;
+        };
         readonly Conversation: {
             readonly agent?: string | null;
             readonly agent_cursor: components["schemas"]["CursorView"];
             readonly attributes: components["schemas"]["AttributesView"];
             readonly blocked_until_ms?: number | null;
+            readonly bot?: components["schemas"]["ConversationBot"] | null;
             readonly channel: components["schemas"]["ChannelName"];
             readonly conversation?: number | null;
             readonly conversations?: number;
@@ -157,6 +298,10 @@ export interface components {
             readonly visitor: string;
             readonly visitor_cursor: components["schemas"]["CursorView"];
         };
+        readonly ConversationBot: {
+            readonly id: string;
+            readonly name: string;
+        };
         readonly ConversationLine: {
             readonly agent?: string | null;
             readonly head: number;
@@ -170,6 +315,10 @@ export interface components {
             readonly partial: boolean;
         };
         readonly Corner: "left" | "right";
+        readonly CountedEntry: components["schemas"]["NamedEntry"] & {
+            readonly answered: number;
+            readonly handed_off: number;
+        };
         readonly CountedTrigger: components["schemas"]["TriggerView"] & {
             readonly answered: number;
             readonly spoken: number;
@@ -223,6 +372,9 @@ export interface components {
             readonly site: string;
             readonly teams: readonly components["schemas"]["TeamView"][];
         };
+        readonly DismissReviewsBody: {
+            readonly ids: readonly string[];
+        };
         readonly DryRunBody: {
             readonly channel?: components["schemas"]["ChannelName"] | null;
             readonly facts?: {
@@ -245,6 +397,34 @@ export interface components {
         };
         readonly EmbeddingPagesView: {
             readonly pages: readonly components["schemas"]["EmbeddingPage"][];
+        };
+        readonly Entity: {
+            readonly attribute: string;
+            readonly value: string;
+        };
+        readonly EntityPattern: {
+            readonly attribute: string;
+            readonly regex: string;
+        };
+        readonly EntryAction: {
+            readonly label: string;
+        } | {
+            readonly note: string;
+        } | {
+            readonly handoff: {
+                readonly team?: string | null;
+            };
+        } | {
+            readonly close: string;
+        };
+        readonly EntryMatch: {
+            readonly entry: string;
+            readonly score: number;
+        };
+        readonly EntryPage: {
+            readonly entries: readonly components["schemas"]["CountedEntry"][];
+            readonly next?: string | null;
+            readonly total: number;
         };
         readonly EntryView: {
             readonly act: string;
@@ -305,6 +485,7 @@ export interface components {
             readonly team?: string;
             readonly to?: number;
         };
+        readonly HandoffReason: "requested" | "upset" | "low_confidence" | "entry" | "timeout" | "llm" | "disabled" | "taken_over";
         readonly HistoryView: {
             readonly events: readonly Record<string, unknown>[];
             readonly head: number;
@@ -335,8 +516,16 @@ export interface components {
                 readonly user: string;
             };
         };
+        readonly ImportResult: {
+            readonly added: number;
+            readonly changed: number;
+            readonly entries: number;
+            readonly preview: readonly components["schemas"]["NamedEntry"][];
+            readonly warnings: readonly string[];
+        };
         readonly InboxCounts: {
             readonly agents: readonly components["schemas"]["AgentCount"][];
+            readonly bot: number;
             readonly open: number;
             readonly partial: boolean;
             readonly snoozed: number;
@@ -358,7 +547,7 @@ export interface components {
             readonly score?: number | null;
             readonly session: string;
             readonly snoozed_until_ms?: number | null;
-            readonly state: "open" | "waiting" | "closed" | "snoozed";
+            readonly state: "open" | "waiting" | "closed" | "snoozed" | "bot";
             readonly team?: string | null;
             readonly text: string;
             readonly unread: number;
@@ -396,6 +585,13 @@ export interface components {
             readonly scopes: readonly string[];
         };
         readonly Kind: "text" | "number" | "boolean" | "date" | "choice";
+        readonly KnowledgeEntry: {
+            readonly actions?: readonly components["schemas"]["EntryAction"][];
+            readonly answer: string;
+            readonly bots?: readonly string[];
+            readonly on?: boolean;
+            readonly questions?: readonly string[];
+        };
         readonly LabelBody: {
             readonly label: string;
             readonly on?: boolean;
@@ -425,6 +621,15 @@ export interface components {
         readonly LinkBody: {
             readonly link: string;
             readonly password: string;
+        };
+        readonly LlmFormat: "openai" | "dify" | "coze";
+        readonly LlmSettings: {
+            readonly assist?: boolean;
+            readonly daily_tokens?: number;
+            readonly format?: components["schemas"]["LlmFormat"];
+            readonly model?: string;
+            readonly on?: boolean;
+            readonly url?: string;
         };
         readonly LoggedIn: {
             readonly agent: string;
@@ -512,6 +717,22 @@ export interface components {
             readonly agents: number;
             readonly system: number;
             readonly visitors: number;
+        };
+        readonly ModelStatus: {
+            readonly encoder: boolean;
+            readonly entries: number;
+            readonly error?: string | null;
+            readonly source: string;
+            readonly state: string;
+        };
+        readonly NamedEntry: {
+            readonly actions?: readonly components["schemas"]["EntryAction"][];
+            readonly answer: string;
+            readonly bots?: readonly string[];
+            readonly on?: boolean;
+            readonly questions?: readonly string[];
+        } & {
+            readonly name: string;
         };
         readonly NewKey: {
             readonly expires_in_s?: number | null;
@@ -677,6 +898,22 @@ export interface components {
             readonly to: number;
             readonly zone: string;
         };
+        readonly ReviewGroup: {
+            readonly count: number;
+            readonly entry?: string | null;
+            readonly questions: readonly components["schemas"]["ReviewQuestion"][];
+        };
+        readonly ReviewQuestion: {
+            readonly at: number;
+            readonly id: string;
+            readonly question: string;
+            readonly reply: string;
+            readonly session: string;
+        };
+        readonly ReviewQueue: {
+            readonly groups: readonly components["schemas"]["ReviewGroup"][];
+        };
+        readonly RewriteStyle: "shorter" | "friendlier" | "formal" | "grammar";
         readonly RoleBody: {
             readonly role: components["schemas"]["AgentRole"];
         };
@@ -732,6 +969,9 @@ export interface components {
             readonly requeue_s?: number | null;
             readonly routes?: readonly components["schemas"]["RouteView"][] | null;
             readonly sticky_s?: number | null;
+        };
+        readonly SavedEntry: components["schemas"]["NamedEntry"] & {
+            readonly similar: readonly components["schemas"]["SimilarPhrasing"][];
         };
         readonly SearchView: {
             readonly behind: number;
@@ -796,7 +1036,7 @@ export interface components {
             readonly seq: number;
             readonly ts: number;
         };
-        readonly SessionState: "open" | "waiting" | "snoozed" | "closed";
+        readonly SessionState: "open" | "waiting" | "snoozed" | "closed" | "bot";
         readonly SettingsBody: {
             readonly archive_after_days?: number | null;
             readonly archive_files_after_hours?: number | null;
@@ -822,6 +1062,10 @@ export interface components {
             readonly password: string;
             readonly site: string;
         };
+        readonly SimilarPhrasing: {
+            readonly entry: string;
+            readonly question: string;
+        };
         readonly SiteLabel: {
             readonly about?: string;
             readonly color: string;
@@ -834,6 +1078,7 @@ export interface components {
             readonly conversation: number;
             readonly until: number;
         };
+        readonly Step: "handoff_intent" | "entities" | "sentiment" | "knowledge" | "llm" | "suggestions" | "fallback" | "webhook";
         readonly StorageView: {
             readonly quota_bytes?: number | null;
             readonly used_bytes?: number | null;
@@ -841,6 +1086,17 @@ export interface components {
         readonly StretchView: {
             readonly from: string;
             readonly to: string;
+        };
+        readonly SuggestedReply: {
+            readonly answer: string;
+            readonly entry: string;
+            readonly score: number;
+        };
+        readonly Suggestions: {
+            readonly suggestions: readonly components["schemas"]["SuggestedReply"][];
+        };
+        readonly SuggestionsBody: {
+            readonly text?: string | null;
         };
         readonly SuspendBody: {
             readonly suspended: boolean;
@@ -973,7 +1229,7 @@ export interface components {
         };
         readonly Webhook: {
             readonly give_up_s?: number;
-            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased")[];
+            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
             readonly on?: boolean;
             readonly url: string;
         };
@@ -994,7 +1250,7 @@ export interface components {
         };
         readonly WebhookView: {
             readonly give_up_s?: number;
-            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased")[];
+            readonly kinds?: readonly ("message" | "assigned" | "closed" | "queued" | "hidden" | "note" | "edited" | "recalled" | "reaction" | "label" | "snoozed" | "reopened" | "rated" | "attribute" | "prompt" | "invited" | "declined" | "gone" | "erased" | "question")[];
             readonly on?: boolean;
             readonly url: string;
         } & {

@@ -87,7 +87,7 @@ pub fn chat_rows() -> Seeds {
 }
 
 pub fn meta_rows() -> Seeds {
-    [tagged(60..=90), tagged(100..=102)].concat()
+    [tagged(60..=90), tagged(100..=102), tagged(193..=194)].concat()
 }
 
 pub fn peer_hellos() -> Seeds {

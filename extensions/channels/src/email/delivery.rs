@@ -16,7 +16,7 @@ use proto::peer::{ShardCall, ShardReply};
 use sha2::{Digest, Sha256};
 
 /// The device name of replies by email.
-const DEVICE: &str = "email";
+pub const DEVICE: &str = "email";
 /// The name of the attachment with the original email.
 const ORIGINAL_NAME: &str = "original-email.eml";
 

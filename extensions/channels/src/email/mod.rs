@@ -10,7 +10,7 @@ pub mod reply_address;
 mod reply_body;
 mod reply_text;
 
-pub use delivery::{Conversation, Stored, deliver};
+pub use delivery::{Conversation, DEVICE, Stored, deliver};
 pub use headers::{address, one_line};
 pub use reply::{Received, Reply, Wrapping, fuzz, read};
 pub use reply_text::SentText;

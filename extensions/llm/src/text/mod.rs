@@ -22,7 +22,7 @@ use crate::prompt::Prompt;
 use crate::{Action, Error, Reply};
 
 /// The longest text of a reply.
-pub(crate) const TEXT_BYTES_MAX: usize = 16 << 10;
+pub const TEXT_BYTES_MAX: usize = 16 << 10;
 const HANDOFF_PREFIX: &str = "[handoff]";
 
 /// The form of output that the prompt asks for.

@@ -4,6 +4,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod appearance;
+pub(crate) mod bots;
 pub(crate) mod labels;
 pub(crate) mod reports;
 pub(crate) mod seats;
@@ -40,6 +41,10 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(webhooks::webhook_routes());
     table.extend(reports::report_routes());
     table.extend(appearance::appearance_routes());
+    table.extend(bots::bot_routes());
+    table.extend(bots::knowledge_routes());
+    table.extend(bots::connector_routes());
+    table.extend(bots::assist_routes());
     table
 }
 
@@ -381,17 +386,24 @@ mod tests {
     fn somebody_has_decided_of_every_write_whether_the_audit_log_tells_of_it() {
         for route in table() {
             assert_eq!(route.audit.is_some(), route.method.is_write(), "{} {}", route.method.name(), route.path);
-            let is_for_admins = route.access.role.is_none_or(|role| role >= Admin);
+            let is_for_admins = route.access.role.map_or(!route.writes_conversation(), |role| role >= Admin);
             assert!(!route.method.is_write() || route.is_audited() || !is_for_admins, "{}", route.path);
         }
         let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
-        assert_eq!(passwords, ["/v1/agents", "/v1/me/password"], "their bodies are not hashed");
+        assert_eq!(
+            passwords,
+            ["/v1/agents", "/v1/me/password", "/v1/connectors/{name}"],
+            "their bodies are not hashed"
+        );
     }
 
     #[test]
     fn viewers_change_nothing_and_roles_and_keys_are_for_administrators() {
         for route in table() {
-            let least = route.access.role.expect("every route is for somebody");
+            let Some(least) = route.access.role else {
+                assert!(route.access.scope.name().is_some(), "{} is for nobody", route.path);
+                continue;
+            };
             let is_own = route.path.starts_with("/v1/me/");
             assert!(!route.method.is_write() || least > Viewer || is_own, "{}", route.path);
             let is_of_people = route.path.starts_with("/v1/keys") || route.path.ends_with("/role");

@@ -1,0 +1,332 @@
+//! A bot's part of a conversation: taking it, answering questions, and handing it off. The leader runs the pipeline that finds the answers.
+//! Invariant: a bot gets a conversation only when it opens, answers each question at most once, and writes nothing after it has lost the
+//! conversation. The desk learns of the conversation at the handoff.
+
+use crate::apply::{Shard, Work};
+use crate::desk::matches_all;
+use crate::limits::{BOT_ACTS_MAX, BOT_MISSES_MAX, REASON_BYTES_MAX};
+use crate::outcome::{ApplyError, Effect, Rejection, Reply};
+use crate::reports::rollup::Tally;
+use crate::session::actions::{Author, check_choices};
+use crate::session::message::check_text;
+use crate::session::snooze::NO_SITE;
+use crate::session::{self, Session};
+use crate::state::cache::Mark;
+use crate::state::keys;
+use crate::state::rows::{self, BotRow, Changes, DueRow, OpenRow, Rows};
+use crate::state::timers::{Due, TimerQueue};
+use proto::ids::{BotId, SessionId, TeamId};
+use proto::log::command::{EventBody, Mail, Party};
+use proto::model::action::Act;
+use proto::model::bot::{BotAnswer, BotRecord, Candidate, HandoffReason, Step};
+use proto::model::desk::Ask;
+use proto::text::Text;
+
+/// The reason with which an idle conversation is closed.
+const IDLE_REASON: &str = "idle";
+
+/// The bot of the open conversation, in a row of its own.
+#[derive(Default)]
+pub(crate) struct BotState {
+    /// Boxed and optional, because most sessions have none.
+    row: Option<Box<BotRow>>,
+    mark: Mark,
+}
+
+impl BotState {
+    pub(crate) fn load(rows: &dyn Rows, session: SessionId) -> Result<BotState, ApplyError> {
+        let row: Option<BotRow> = rows::read(rows, "bot", &keys::bot(session))?;
+        Ok(BotState { row: row.map(Box::new), mark: Mark::Clean })
+    }
+
+    /// The row, if the bot has the conversation.
+    pub(crate) fn active(&self) -> Option<&BotRow> {
+        self.row.as_deref().filter(|row| row.is_active)
+    }
+
+    fn change(&mut self) -> Option<&mut BotRow> {
+        let row = self.row.as_deref_mut().filter(|row| row.is_active)?;
+        self.mark.touch();
+        Some(row)
+    }
+
+    pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
+        if self.mark.begin() {
+            out.push((keys::bot(session), self.row.as_deref().map(proto::codec::encode)));
+        }
+    }
+
+    pub(crate) fn saved(&mut self, written: bool) {
+        self.mark.end(written);
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        let Some(row) = &self.row else { return 0 };
+        size_of::<BotRow>() + row.terms.name.len() + row.entries.iter().map(|name| 24 + name.len()).sum::<usize>()
+    }
+}
+
+impl BotRow {
+    fn has_question(&self) -> bool {
+        self.asked_seq > self.answered_seq
+    }
+
+    /// Whether closing the conversation now counts as resolved by the bot.
+    pub(crate) fn is_resolved(&self) -> bool {
+        self.has_answered && self.missed.is_empty() && !self.has_question()
+    }
+
+    fn timer(&self, session: SessionId) -> Due {
+        Due { due_ms: self.due_ms, site: NO_SITE, session }
+    }
+
+    /// Sets the deadline of the pending question or, without one, the time when the idle conversation closes.
+    fn restart_timer(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
+        if self.due_ms > 0 {
+            dues.remove(self.timer(id), work.tick);
+        }
+        let within_ms = if self.has_question() { self.terms.answer_ms } else { self.terms.idle_ms };
+        self.due_ms = work.clock_ms.saturating_add(u64::from(within_ms));
+        dues.put(self.timer(id), work.tick, DueRow::Bot { bot: self.terms.bot, has_question: self.has_question() });
+    }
+
+    fn note_miss(&mut self, question_seq: u64) {
+        if self.missed.len() < BOT_MISSES_MAX && !self.missed.contains(&question_seq) {
+            self.missed.push(question_seq);
+        }
+    }
+}
+
+impl Session {
+    /// Gives a conversation that has just opened to the first matching bot. Returns false if there is none.
+    pub(crate) fn start_bot(&mut self, work: &mut Work, ask: &Ask, bots: &[Candidate]) -> bool {
+        let is_cooling = |bot: &Candidate| self.closed_ms > 0 && work.clock_ms - self.closed_ms < bot.cooldown_ms;
+        let found = bots.iter().find(|bot| matches_all(&bot.when, ask, work.version));
+        // A visitor who answers an agent's invitation expects that agent.
+        let Some(Candidate { terms, .. }) = found.filter(|bot| ask.back.is_none() && !is_cooling(bot)) else {
+            return false;
+        };
+        work.tally_bot(self.site, terms.bot, Tally::Opened);
+        let before = self.log.head() - 1;
+        let row = BotRow {
+            terms: terms.clone(),
+            is_active: true,
+            team: ask.team,
+            asked_seq: before,
+            answered_seq: before,
+            due_ms: 0,
+            has_answered: false,
+            missed: Vec::new(),
+            entries: Vec::new(),
+        };
+        self.bot.row = Some(Box::new(row));
+        self.bot.mark.touch();
+        true
+    }
+
+    /// Passes the visitor's message at `seq` to the bot, if one has the conversation. A further message keeps the earlier deadline.
+    pub(crate) fn ask_bot(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, seq: u64) {
+        let Some(row) = self.bot.change() else { return };
+        let had_question = row.has_question();
+        row.asked_seq = seq;
+        if !had_question {
+            row.restart_timer(id, work, dues);
+        }
+        work.effect(Effect::Bot { session: id });
+    }
+
+    /// Moves the conversation from its bot to the queue. Does nothing if no bot has it.
+    pub(crate) fn hand_off(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        dues: &mut TimerQueue,
+        reason: HandoffReason,
+        team: Option<TeamId>,
+    ) {
+        let Some(row) = self.bot.active() else { return };
+        let question_seq = row.missed.last().copied().filter(|_| !row.has_question()).unwrap_or(row.asked_seq);
+        let record = BotRecord { question_seq, handoff: Some(reason), ..BotRecord::default() };
+        self.queue_from_bot(id, work, dues, record, team);
+    }
+
+    fn queue_from_bot(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        dues: &mut TimerQueue,
+        record: BotRecord,
+        team: Option<TeamId>,
+    ) {
+        let (site, Some(open)) = (self.site, self.open) else { return };
+        let Some(row) = self.bot.change() else { return };
+        row.is_active = false;
+        dues.remove(row.timer(id), work.tick);
+        let (bot, name, team) = (row.terms.bot, Text::from(&*row.terms.name), team.or(row.team).or(row.terms.team));
+        work.tally_bot(site, bot, Tally::Requeued);
+        row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::Requeued));
+        let conversation = open.number;
+        let first_seq = self.append(id, work, EventBody::Queued { by: Party::Bot(bot), conversation });
+        self.append(id, work, EventBody::BotRecord { bot, name, record: Box::new(record) });
+        self.open = Some(OpenRow { first_seq, waits_again: true, team, ..open });
+        self.count_handed_off(work);
+        let ask = Box::new(Ask { team, ..self.ask(self.last_agent.map(|agent| (agent, self.closed_ms))) });
+        work.mail(Mail::Want { site, session: id, conversation, ask });
+        work.effect(Effect::Bot { session: id });
+    }
+
+    /// Deletes the bot's row after the conversation was closed. If agents replied to questions that the bot missed, admins get them for review.
+    pub(crate) fn end_bot(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, has_reply: bool) {
+        let Some(row) = self.bot.row.take() else { return };
+        self.bot.mark.touch();
+        if row.is_active {
+            dues.remove(row.timer(id), work.tick);
+            work.effect(Effect::Bot { session: id });
+            if row.is_resolved() {
+                work.tally_bot(self.site, row.terms.bot, Tally::Closed);
+            }
+        } else if has_reply {
+            for question_seq in row.missed {
+                work.mail(Mail::Review { site: self.site, session: id, question_seq, closed_seq: self.log.head() });
+            }
+        }
+    }
+
+    fn append(&mut self, id: SessionId, work: &mut Work, body: EventBody) -> u64 {
+        let event = self.log.append(work.clock_ms, body);
+        let seq = event.seq;
+        work.event(self.site, id, event);
+        seq
+    }
+
+    /// Updates the bot's row and the reports for an answer.
+    fn note_answer(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, answer: &BotAnswer) {
+        let (site, record) = (self.site, &answer.record);
+        let Some(row) = self.bot.change() else { return };
+        row.answered_seq = record.question_seq;
+        row.restart_timer(id, work, dues);
+        if answer.is_clarification {
+            row.has_answered = false;
+        } else if matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook)) {
+            (row.has_answered, row.missed, row.entries) = (true, Vec::new(), record.entries.clone());
+            work.tally_bot(site, row.terms.bot, Tally::FromSystem);
+            row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::FromSystem));
+        }
+        let has_failed = matches!(record.handoff, Some(HandoffReason::LowConfidence | HandoffReason::Llm));
+        if has_failed || record.step == Some(Step::Suggestions) {
+            row.note_miss(record.question_seq);
+        }
+    }
+}
+
+fn check_answer(answer: &BotAnswer) -> Option<Rejection> {
+    let BotAnswer { text, choices, acts, record, close, .. } = answer;
+    let is_reason = |reason: &String| reason.len() <= REASON_BYTES_MAX && !reason.chars().any(char::is_control);
+    if acts.len().max(record.entries.len()) > BOT_ACTS_MAX || !close.iter().all(is_reason) {
+        return Some(Rejection::ActInvalid);
+    }
+    if text.is_empty() && choices.is_empty() {
+        return None;
+    }
+    check_text(text).or_else(|| if choices.is_empty() { None } else { check_choices(choices) })
+}
+
+impl Shard {
+    pub(crate) fn bot_answer(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        bot: BotId,
+        answer: BotAnswer,
+    ) -> Result<Reply, ApplyError> {
+        let (work, dues) = (&mut self.work, &mut self.dues);
+        let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        let question_seq = answer.record.question_seq;
+        let name = match held.bot.active().filter(|row| row.terms.bot == bot) {
+            None => return Ok(Reply::Rejected(Rejection::Changed)),
+            Some(row) if question_seq > row.asked_seq => return Ok(Reply::Rejected(Rejection::TargetInvalid)),
+            Some(row) if question_seq <= row.answered_seq => return Ok(Reply::Done),
+            Some(row) => Text::from(&*row.terms.name),
+        };
+        if let Some(refusal) = check_answer(&answer) {
+            return Ok(Reply::Rejected(refusal));
+        }
+        let (session, from) = (held.change(), Party::Bot(bot));
+        session.note_answer(id, work, dues, &answer);
+        let BotAnswer { text, choices, acts, record, team, close, .. } = answer;
+        let has_text = !text.is_empty();
+        let of_act = |cid: Text, act: Act| EventBody::Act { from, device: name.clone(), n: 0, cid, act };
+        if has_text {
+            let cid = Text::from(format!("answer-{question_seq}"));
+            let body = if choices.is_empty() {
+                let (device, text) = (name.clone(), text.into());
+                EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() }
+            } else {
+                of_act(cid, Act::Ask { text, choices })
+            };
+            session.append(id, work, body);
+            session.count_message(work, from);
+        }
+        let author = Author { party: from, site: Some(session.site), now_ms: work.clock_ms, version: work.version };
+        for act in acts {
+            let is_allowed = matches!(act, Act::Label { .. } | Act::Note { .. } | Act::Attribute { .. });
+            if is_allowed && session.check_act(rows, id, author, &act)?.is_none() {
+                let seq = session.append(id, work, of_act("".into(), act.clone()));
+                session.do_act(rows, id, work, dues, (from, seq), act)?;
+            }
+        }
+        if record.handoff.is_some() {
+            session.queue_from_bot(id, work, dues, record, team);
+            return Ok(Reply::Done);
+        }
+        if has_text {
+            session.append(id, work, EventBody::BotRecord { bot, name, record: Box::new(record) });
+        }
+        let has_question = session.bot.active().is_some_and(BotRow::has_question);
+        drop(held);
+        if has_question {
+            self.work.effect(Effect::Bot { session: id });
+        } else if let Some(reason) = close {
+            self.close(rows, id, from, reason)?;
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(crate) fn handoff(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        seen: u64,
+        reason: HandoffReason,
+    ) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        if session.bot.active().is_some() && session.open.is_some_and(|open| open.first_seq <= seen) {
+            session.change().hand_off(id, work, &mut self.dues, reason, None);
+        }
+        Ok(Reply::Done)
+    }
+
+    /// Runs a bot's timer: hands off a question that has no answer, or closes an idle conversation.
+    pub(crate) fn bot_due(&mut self, rows: &dyn Rows, id: SessionId) -> Result<(), ApplyError> {
+        let state = |session: &Session| session.bot.active().map(|row| (row.terms.bot, row.has_question()));
+        match self.with_session(rows, id, state)?.flatten() {
+            Some((_, true)) => self.handoff(rows, id, u64::MAX, HandoffReason::Timeout).map(drop),
+            Some((bot, false)) => self.close(rows, id, Party::Bot(bot), IDLE_REASON.to_owned()).map(drop),
+            None => Ok(()),
+        }
+    }
+
+    /// The conversations that bots have: the session, the bot, and whether a question is pending. `None` until the first `Tick` has loaded the timers.
+    pub fn bot_conversations(&self) -> Option<Vec<(SessionId, BotId, bool)>> {
+        let of_bot = |(due, what): (Due, DueRow)| match what {
+            DueRow::Bot { bot, has_question } => Some((due.session, bot, has_question)),
+            _ => None,
+        };
+        Some(self.dues.all()?.filter_map(of_bot).collect())
+    }
+}

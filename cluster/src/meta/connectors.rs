@@ -1,0 +1,112 @@
+//! The rules for connectors: a site's bots and outside services. Invariant: a secret exists only while its connector does.
+
+use super::rows::{ConnectorRow, ConnectorSecretRow};
+use super::state::{MetaState, is_valid_name, refused};
+use proto::ids::SiteId;
+use proto::log::command::SecretBytes;
+use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::peer::MetaReply;
+
+/// Most connectors of one kind in a site.
+const PER_SITE_MAX: usize = 50;
+/// Most connectors of one cluster.
+const CONNECTORS_MAX: usize = 5_000;
+const SETTINGS_BYTES_MAX: usize = 16 << 10;
+const SECRET_BYTES_MAX: usize = 4 << 10;
+
+impl MetaState {
+    /// The names and settings of a site's connectors of one kind, by name.
+    pub fn connectors_of(&self, site: SiteId, kind: ConnectorKind) -> impl Iterator<Item = (&ConnectorKey, &str)> {
+        let all = self.connectors.range(ConnectorKey { site, kind, name: String::new() }..);
+        all.take_while(move |(key, _)| (key.site, key.kind) == (site, kind)).map(|(key, row)| (key, &*row.settings))
+    }
+
+    pub(super) fn put_connector(
+        &mut self,
+        key: ConnectorKey,
+        settings: String,
+        secret: Option<SecretBytes>,
+    ) -> MetaReply {
+        if !self.sites.contains_key(&key.site) {
+            return refused("no such site");
+        }
+        if !is_valid_name(&key.name) {
+            return refused("the name must be 1 to 64 letters, digits or -_.@");
+        }
+        if settings.len() > SETTINGS_BYTES_MAX || secret.as_ref().is_some_and(|key| key.0.len() > SECRET_BYTES_MAX) {
+            return refused("the settings must be at most 16 KiB, and the key at most 4 KiB");
+        }
+        let is_full =
+            self.connectors_of(key.site, key.kind).count() >= PER_SITE_MAX || self.connectors.len() >= CONNECTORS_MAX;
+        if is_full && !self.connectors.contains_key(&key) {
+            return refused(
+                "a site can have at most 50 bots and 50 LLMs, and a cluster 5,000 in all: remove unused ones",
+            );
+        }
+        match secret {
+            Some(secret) if secret.0.is_empty() => drop(self.connector_secrets.remove(&key)),
+            Some(secret) => drop(self.connector_secrets.insert(key.clone(), ConnectorSecretRow { secret })),
+            None => {}
+        }
+        self.connector_changed(&key);
+        self.connectors.insert(key, ConnectorRow { settings });
+        MetaReply::Done
+    }
+
+    pub(super) fn remove_connector(&mut self, key: &ConnectorKey) -> MetaReply {
+        self.connectors.remove(key);
+        self.connector_secrets.remove(key);
+        self.connector_changed(key);
+        MetaReply::Done
+    }
+
+    fn connector_changed(&mut self, key: &ConnectorKey) {
+        let id = super::stored::connector_id(key);
+        self.changed(b'c', &id);
+        self.changed(b's', &id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::state::SECRET_KINDS;
+    use super::super::state::tests::cluster;
+    use super::*;
+    use proto::log::command::MetaCommand;
+
+    fn key(name: &str) -> ConnectorKey {
+        ConnectorKey { site: SiteId(1), kind: ConnectorKind::Llm, name: name.into() }
+    }
+
+    fn put(state: &mut MetaState, name: &str, secret: Option<&str>) -> MetaReply {
+        let secret = secret.map(|secret| SecretBytes(secret.into()));
+        state.apply(1, MetaCommand::PutConnector { key: key(name), settings: "{}".into(), secret })
+    }
+
+    #[test]
+    fn secret_survives_an_update_and_stays_out_of_backups() {
+        let mut state = cluster();
+        put(&mut state, "main", Some("sk-1"));
+        put(&mut state, "main", None);
+        let reload = |keep: &dyn Fn(u8) -> bool| {
+            let mut again = MetaState::default();
+            for (key, row) in state.rows().into_iter().filter(|(key, _)| keep(key[0])) {
+                again.load(&key, &row.unwrap()).unwrap();
+            }
+            again
+        };
+        assert_eq!(reload(&|_| true).connector_secrets[&key("main")].secret.0, b"sk-1");
+        let restored = reload(&|kind| !SECRET_KINDS.contains(&kind));
+        assert_eq!((restored.connectors.len(), restored.connector_secrets.len()), (1, 0));
+        state.apply(2, MetaCommand::RemoveConnector { key: key("main") });
+        assert!(state.connectors.is_empty() && state.connector_secrets.is_empty());
+    }
+
+    #[test]
+    fn full_site_can_change_a_connector_but_not_add_one() {
+        let mut state = cluster();
+        (0..PER_SITE_MAX).for_each(|n| assert_eq!(put(&mut state, &format!("c{n}"), None), MetaReply::Done));
+        assert!(matches!(put(&mut state, "more", None), MetaReply::Refused { .. }));
+        assert_eq!(put(&mut state, "c0", Some("sk")), MetaReply::Done);
+    }
+}

@@ -1,0 +1,13 @@
+//! Decides what a bot does with a visitor's question. The rules that apply its decisions are in `chat`, and `node` runs it on the shard's leader.
+//! Invariant: a decision depends only on the bot, the knowledge base, and what the visitor can see of their own conversation.
+
+mod base;
+mod pipeline;
+#[cfg(test)]
+mod pipeline_tests;
+mod text_index;
+mod texts;
+
+pub use base::{KnowledgeBase, TrainingSet};
+pub use pipeline::{CONVERSATION_ID, LlmOutcome, Message, Pipeline, Question, Services, Steps};
+pub use text_index::{TextIndex, group_similar};

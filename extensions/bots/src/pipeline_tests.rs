@@ -1,0 +1,141 @@
+//! Runs the pipeline on the demo shop's entries with a real model.
+
+use crate::{KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Services, Steps};
+use futures_util::FutureExt;
+use matcher::{Model, Ranking};
+use proto::model::action::Act;
+use proto::model::bot::{BotAnswer, HandoffReason, Step};
+use proto::model::resources::Item;
+use serde_json::{Value, json};
+use std::sync::Mutex;
+
+struct Shop {
+    base: KnowledgeBase,
+    model: Model,
+    steps: Steps,
+    /// The LLM's next outcome. `None`: the bot has no LLM.
+    llm: Mutex<Option<LlmOutcome>>,
+    sources: Mutex<Vec<String>>,
+}
+
+impl Services for Shop {
+    async fn rank(&self, text: &str) -> Ranking {
+        self.model.rank(text, 0.3, None)
+    }
+
+    async fn ask_llm(&self, _: u64, sources: Vec<llm::Source>) -> LlmOutcome {
+        *self.sources.lock().unwrap() = sources.into_iter().map(|source| source.name).collect();
+        self.llm.lock().unwrap().take().unwrap()
+    }
+
+    async fn call_webhook(&self) -> bool {
+        false
+    }
+}
+
+impl Shop {
+    fn with(more: &[(&str, Value)]) -> Shop {
+        let demo = knowledge::demo_entries().into_iter().map(|(name, entry)| (name, json!(entry)));
+        let all = demo.chain(more.iter().map(|(name, entry)| ((*name).to_owned(), entry.clone())));
+        let base = KnowledgeBase::new(1, all.map(|(name, entry)| Item { name, text: entry.to_string() }).collect());
+        let model = Model::train(&base.training_set(Some("shop")).classes, None).unwrap();
+        Shop { base, model, steps: Steps::default(), llm: Mutex::default(), sources: Mutex::default() }
+    }
+
+    fn ask(&self, messages: &[&str], has_missed: bool) -> BotAnswer {
+        let messages = (1..).zip(messages).map(|(seq, text)| Message { seq, text: (*text).to_owned() }).collect();
+        let (base, steps, has_llm) = (&self.base, self.steps, self.llm.lock().unwrap().is_some());
+        let pipeline =
+            Pipeline { bot: "shop", steps, threshold: 0.3, patterns: &[], has_llm, has_webhook: false, base };
+        pipeline.run(&Question { messages, has_missed }, self).now_or_never().flatten().unwrap()
+    }
+}
+
+const UNKNOWN: &str = "Which planet has the most moons?";
+
+fn parking() -> (&'static str, Value) {
+    let actions = json!([{ "label": "visit" }, { "handoff": { "team": "t3" } }]);
+    ("Parking", json!({ "questions": ["Where can I park my bike?"], "answer": "In the yard.", "actions": actions }))
+}
+
+#[test]
+fn entry_answers_with_its_actions() {
+    let answer = Shop::with(&[parking()]).ask(&["where can I park my bike"], false);
+    assert_eq!((answer.text.as_str(), answer.record.step), ("In the yard.", Some(Step::Knowledge)));
+    assert_eq!(answer.acts, [Act::Label { label: "visit".into(), on: true }]);
+    assert_eq!((answer.record.handoff, answer.team), (Some(HandoffReason::Entry), "t3".parse().ok()));
+}
+
+#[test]
+fn request_for_a_person_comes_first_and_keeps_entities() {
+    let answer = Shop::with(&[parking()]).ask(&["Where can I park my bike?", "ann@example.com", "转人工"], false);
+    assert_eq!((answer.record.handoff, answer.record.question_seq), (Some(HandoffReason::Requested), 3));
+    assert!(matches!(&answer.acts[..], [Act::Attribute { name, .. }] if name == "email"), "{answer:?}");
+}
+
+#[test]
+fn second_miss_hands_off_and_a_greeting_is_no_miss() {
+    let shop = Shop::with(&[]);
+    let first = shop.ask(&[UNKNOWN], false);
+    assert_eq!(
+        (first.record.step, first.choices.last().unwrap().as_str()),
+        (Some(Step::Suggestions), "Talk to a person")
+    );
+    assert_eq!(shop.ask(&[UNKNOWN], true).record.handoff, Some(HandoffReason::LowConfidence));
+    let greeting = shop.ask(&["你好"], true);
+    assert_eq!((greeting.record.handoff, greeting.record.step), (None, None));
+    assert_eq!(shop.ask(&[""], false).record.handoff, Some(HandoffReason::LowConfidence), "an image without text");
+}
+
+#[test]
+fn every_offered_choice_gets_an_answer() {
+    let shop = Shop::with(&[]);
+    for entry in shop.base.entries.values() {
+        assert_eq!(shop.ask(&[&entry.questions[0]], true).text, entry.answer, "{}", entry.questions[0]);
+    }
+}
+
+#[test]
+fn messages_sent_together_are_answered_in_order() {
+    let answer = Shop::with(&[parking()]).ask(&["hi", "Where can I park my bike?", UNKNOWN], false);
+    assert_eq!((answer.record.question_seq, answer.record.entries), (2, vec!["Parking".to_owned()]));
+    let answer = Shop::with(&[parking()]).ask(&[UNKNOWN, "Where can I park my bike?"], false);
+    assert_eq!((answer.record.question_seq, answer.record.step), (1, Some(Step::Suggestions)));
+}
+
+#[test]
+fn passages_and_other_bots_entries_are_never_sent_verbatim() {
+    let passage = ("Moons", json!({ "answer": "The planet Saturn has the most moons." }));
+    let foreign = ("Staff", json!({ "questions": [UNKNOWN], "answer": "Internal.", "bots": ["staff"] }));
+    let shop = Shop::with(&[passage, foreign]);
+    *shop.llm.lock().unwrap() = Some(LlmOutcome::Skipped);
+    assert_eq!(shop.ask(&[UNKNOWN], false).record.step, Some(Step::Suggestions));
+    let sources = shop.sources.lock().unwrap();
+    assert!(sources[0] == "Moons" && !sources.contains(&"Staff".to_owned()) && sources.len() <= 10, "{sources:?}");
+}
+
+#[test]
+fn disabled_steps_are_skipped() {
+    let steps = Steps { entities: false, sentiment: false, knowledge: false, suggestions: false };
+    let answer = Shop { steps, ..Shop::with(&[parking()]) }.ask(&["Where can I park my bike?"], false);
+    assert_eq!(answer.record.steps, [Step::HandoffIntent, Step::Fallback]);
+}
+
+#[test]
+fn near_duplicates_name_other_entries_only() {
+    let (base, questions) = (Shop::with(&[parking()]).base, ["where can i park my bike".to_owned()]);
+    assert_eq!(base.near_duplicates("New", &questions), [("Parking".into(), "Where can I park my bike?".into())]);
+    assert_eq!(base.near_duplicates("Parking", &questions), []);
+}
+
+#[test]
+fn order_details_do_not_hide_the_question() {
+    let shop = Shop::with(&[]);
+    for (text, entry) in [
+        ("怎么退货？订单号 10241855，邮箱 a@b.example", "退换货"),
+        ("How do I return an item? My order number is 10241855, email ann@b.example", "Returns"),
+    ] {
+        let answer = shop.ask(&[text], false);
+        assert_eq!((answer.record.step, answer.record.entries), (Some(Step::Knowledge), vec![entry.to_owned()]));
+    }
+}

@@ -1,0 +1,55 @@
+//! Adds a site's bots to the visitor's message that opens a conversation. Replicas then choose among them from the command alone.
+//! Invariant: a wrong guess is safe. The bots are ignored if a conversation is open, and without them a new one goes to agents.
+
+use super::Bots;
+use cluster::shard::Shard;
+use proto::log::command::{Command, Party};
+use proto::model::bot::Candidate;
+use proto::model::connector::ConnectorKind;
+use std::cmp::Reverse;
+use std::time::{Duration, Instant};
+
+/// How long a conversation counts as open after a message. It is shorter than the least idle time after which a bot closes one.
+const OPEN_FOR: Duration = Duration::from_secs(30);
+
+/// Remembers for a session's actor that its conversation is open, so that most messages read no state.
+#[derive(Default)]
+pub struct Opening {
+    open_until: Option<Instant>,
+}
+
+impl Opening {
+    /// The command to propose instead of this one, if a bot may take the conversation that it opens.
+    pub fn with_bots(&mut self, bots: &Bots, shard: &Shard, command: &Command) -> Option<Command> {
+        let (session, device) = match command {
+            Command::Send { from: Party::Visitor, session, device, .. } => (*session, device),
+            Command::Send { .. } | Command::Cursor { .. } => return None,
+            // Any other command may close the conversation.
+            _ => {
+                self.open_until = None;
+                return None;
+            }
+        };
+        let now = Instant::now();
+        let is_open = self.open_until.replace(now + OPEN_FOR).is_some_and(|until| now < until);
+        // An email is a reply to an agent's email, so it goes to agents.
+        if is_open || *device == channels::email::DEVICE {
+            return None;
+        }
+        let node = bots.node()?;
+        node.with_meta(|state| state.connectors.first_key_value().map(drop))??;
+        let (site, false) = shard.peek(|state, rows| state.is_open(rows, session)).ok()?? else { return None };
+        node.with_meta(|state| state.connectors_of(site, ConnectorKind::Bot).next().map(drop))??;
+        let site = bots.site(site);
+        let mut all = bots.bots_of(&site);
+        all.sort_by_key(|bot| Reverse(bot.settings().priority));
+        let desk = site.base().map(|_| site.desk.lock().clone());
+        let candidates: Box<[Candidate]> = all.iter().filter_map(|bot| bot.candidate(desk.as_ref())).collect();
+        bots.offered.lock().extend(candidates.iter().map(|candidate| (site.id, candidate.terms.bot)));
+        let bots = candidates;
+        let Command::Send { device, n, cid, text, reply_to, attachments, .. } = command.clone() else { return None };
+        // This message may be a duplicate or be refused, so the next one checks again.
+        self.open_until = None;
+        (!bots.is_empty()).then(|| Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots })
+    }
+}

@@ -1,0 +1,24 @@
+//! Connectors: the bots and outside services of a site. The meta group stores them, and other parts interpret their settings.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::SiteId;
+use bincode::{Decode, Encode};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub enum ConnectorKind {
+    Bot,
+    /// The endpoint of a large language model.
+    Llm,
+}
+
+impl ConnectorKind {
+    pub const ALL: [ConnectorKind; 2] = [ConnectorKind::Bot, ConnectorKind::Llm];
+}
+
+/// Identifies a connector.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
+pub struct ConnectorKey {
+    pub site: SiteId,
+    pub kind: ConnectorKind,
+    pub name: String,
+}
