@@ -75,14 +75,7 @@ fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::R
     watch();
     stage.found().context("found the cluster")?;
     stage.say("whole; people come");
-    let mut addresses = stage.addresses();
-    addresses.truncate(settings.nodes as usize);
-    let ways = HttpWays {
-        machines: addresses,
-        admin: stage.admin.clone(),
-        ids: stage.observer.ids.clone(),
-        eraser: Mutex::default(),
-    };
+    let ways = site_with_bot(stage, runtime)?;
     let shape = Shape {
         seed: settings.seed,
         visitors: settings.sessions,
@@ -90,6 +83,7 @@ fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::R
         pace: settings.pace,
         move_every: Duration::from_millis(700),
         accept_within: settings.seed.is_multiple_of(2).then_some(Duration::from_secs(3)),
+        has_bot: true,
         last_answers_within: LAST_ANSWERS_WITHIN,
     };
     let mut talk = {
@@ -117,6 +111,22 @@ fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::R
         }
     })?;
     note_hashes(stage)
+}
+
+/// Sets up the bot, and returns the access to the nodes.
+fn site_with_bot(stage: &mut Stage, runtime: &Runtime) -> anyhow::Result<HttpWays> {
+    let mut machines = stage.addresses();
+    machines.truncate(stage.settings.nodes as usize);
+    let (admin, ids) = (stage.admin.clone(), stage.observer.ids.clone());
+    let ways = HttpWays { machines, admin, ids, eraser: Mutex::default() };
+    // A new cluster refuses bots until all of its nodes have reported their version.
+    let mut added = Ok(());
+    let waited = stage.until("the site has a bot", COME_WITHIN, |_| {
+        added = runtime.block_on(ways.add_bot());
+        added.is_ok().then_some(())
+    });
+    added.context("add the bot").and(waited)?;
+    Ok(ways)
 }
 
 /// Causes faults until the time is over.

@@ -58,6 +58,8 @@ fn write(out: &mut String, stage: &Stage, judged: &Judged) -> std::fmt::Result {
         "{} nodes, {} sessions, {:.0} s: {sends} sends, {} acked{latency}; {} lines of history",
         settings.nodes, run.sessions, seconds, run.messages, run.lines
     )?;
+    let bot: Vec<String> = judged.bot.iter().map(|(name, count)| format!("{name} {count}")).collect();
+    writeln!(out, "bot: {}", bot.join(", "))?;
     writeln!(out, "page: {}", settings.out.join("report.html").display())?;
     writeln!(out, "history: {}", stage.history().display())?;
     writeln!(out, "again: {}", settings.command)?;

@@ -8,9 +8,9 @@ use std::time::Duration;
 use super::fault_kinds::Kind;
 use super::settings::Ended;
 use super::stage::Stage;
-use crate::checkers::check_all;
 use crate::checkers::faults::{TooFewFaults, count_faults, require};
 use crate::checkers::verdict::{Outcome, Verdict};
+use crate::checkers::{bots, check_all};
 use crate::report::{self, Gaps, ReportInput, Run, judged};
 
 /// A fault that leaves a majority may keep a shard silent for at most this long. That is enough for some elections on two shared cores.
@@ -22,6 +22,8 @@ pub struct Judged {
     pub verdict: Verdict,
     pub run: Run,
     pub gaps: Gaps,
+    /// The bot's answers and handoffs.
+    pub bot: BTreeMap<String, u64>,
     /// Why the run failed or proves nothing.
     pub reasons: Vec<String>,
 }
@@ -55,7 +57,9 @@ pub fn judge(stage: &mut Stage) -> anyhow::Result<Judged> {
     if let Err(few) = enough {
         reasons.push(few.to_string());
     }
-    let idle: Vec<&str> = verdict.idle().filter(|name| !MAY_BE_IDLE.contains(name)).collect();
+    let bot = bots::count(&records);
+    let mut idle: Vec<&str> = verdict.idle().filter(|name| !MAY_BE_IDLE.contains(name)).collect();
+    idle.extend(bots::REQUIRED.into_iter().filter(|name| !bot.contains_key(*name)));
     let ended = match (ended, idle.is_empty()) {
         (Ended::Passed, false) => Ended::Invalid,
         (ended, _) => ended,
@@ -72,7 +76,7 @@ pub fn judge(stage: &mut Stage) -> anyhow::Result<Judged> {
     let command = stage.settings.command.clone();
     let input = ReportInput { run: &run, outcome, reasons: &reasons, verdicts: &verdicts, command: &command };
     std::fs::write(stage.settings.out.join("report.html"), report::render(&input))?;
-    Ok(Judged { ended, verdict, run, gaps, reasons })
+    Ok(Judged { ended, verdict, run, gaps, bot, reasons })
 }
 
 /// Properties that may have nothing to check in a valid run.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Context;
 use everdesk_client::http::{self, HttpError};
 use parking_lot::Mutex;
 use proto::client::http::{LoggedIn, VisitorCreated};
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use super::admin::Admin;
 use crate::cluster::SITE;
 use crate::history::NodeId;
-use crate::talk::{Answer, Ways, number_of};
+use crate::talk::{Answer, Ways, bot, number_of};
 use crate::workload::PASSWORD;
 
 /// The machine for each node id. A machine that was wiped gets another id.
@@ -32,7 +33,7 @@ pub struct HttpWays {
     pub machines: Vec<Address>,
     pub admin: Admin,
     pub ids: Ids,
-    /// The token of the agent who erases visitors.
+    /// The token of the admin who sets up the bot and erases visitors.
     pub eraser: Mutex<Option<String>>,
 }
 
@@ -65,6 +66,18 @@ impl HttpWays {
         let path = format!("/admin/v1/agents/{}/role", login.agent);
         let Answer::Ok(()) = self.set(node, "PUT", &path, &json!({ "role": "admin" })).await else { return None };
         Some(self.eraser.lock().insert(login.token).clone())
+    }
+
+    /// Stores the entries and the bot of the workload.
+    /// # Errors
+    /// A request fails.
+    pub async fn add_bot(&self) -> anyhow::Result<()> {
+        let node = NodeId(self.machines.first().context("there is no machine")?.machine);
+        let (admin, addr) = (Admin::new(self.eraser(node).await.context("no admin can log in")?), self.client_of(node));
+        for (name, entry) in bot::entries(&json!({ "handoff": { "team": null } })) {
+            admin.done(addr, "PUT", &format!("/v1/knowledge/{name}"), Some(&entry)).await?;
+        }
+        admin.done(addr, "PUT", &format!("/v1/bots/{}", bot::NAME), Some(&bot::settings())).await.map(drop)
     }
 
     fn client_of(&self, node: NodeId) -> &str {
@@ -116,6 +129,24 @@ impl Ways for HttpWays {
             // The erasure may have been carried out in part.
             Ok((status, said)) => Answer::Unknown(format!("{status} {said}")),
             Err(_) => Answer::Unknown("no answer".to_owned()),
+        }
+    }
+
+    async fn take_over(&self, node: NodeId, session: SessionId, agent: &LoggedIn) -> Answer<()> {
+        let path = format!("/v1/conversations/{session}/takeover");
+        match Admin::new(agent.token.clone()).ask(self.client_of(node), "POST", &path, None).await {
+            Ok((200..300, _)) => Answer::Ok(()),
+            Ok((400..500, _)) => Answer::Refused("no_bot".to_owned()),
+            Ok((status, _)) => Answer::Unknown(format!("status {status}")),
+            Err(_) => Answer::Unknown("no answer".to_owned()),
+        }
+    }
+
+    async fn is_with_bot(&self, node: NodeId, session: SessionId) -> Answer<bool> {
+        let Some(token) = self.eraser(node).await else { return Answer::Unknown("no admin can log in".to_owned()) };
+        match Admin::new(token).done(self.client_of(node), "GET", &format!("/v1/conversations/{session}"), None).await {
+            Ok(view) => Answer::Ok(view["state"] == "bot"),
+            Err(error) => Answer::Unknown(format!("{error:#}")),
         }
     }
 

@@ -270,7 +270,7 @@ pub fn check_order(index: &Index<'_>) -> Findings {
     found
 }
 
-/// Checks that no visitor is shown a note or a label.
+/// Checks that no visitor is shown a note, a label or a bot's record.
 pub fn check_between_agents(index: &Index<'_>) -> Findings {
     let mut found = Findings::of("between-agents");
     for (session, tale) in &index.story.sessions {
@@ -284,9 +284,11 @@ pub fn check_between_agents(index: &Index<'_>) -> Findings {
             .collect();
         for sight in tale.sights.iter().filter(|sight| matches!(sight.by, Some(Who::Visitor(_)))) {
             found.checked += u64::from(internal.contains(&sight.event.seq));
-            if let EventKind::Act { act, .. } = &sight.event.kind
-                && act.is_internal()
-            {
+            let is_internal = match &sight.event.kind {
+                EventKind::Act { act, .. } => act.is_internal(),
+                kind => matches!(kind, EventKind::BotRecord { .. }),
+            };
+            if is_internal {
                 let text = format!("{session}: a visitor was told {}, seq {}", describe(sight.event), sight.event.seq);
                 found.breach_of_run(text, &[sight.line]);
             }

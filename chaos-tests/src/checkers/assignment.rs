@@ -16,7 +16,7 @@ pub fn check(index: &Index<'_>) -> Findings {
     for session in index.sessions.values().filter(|session| session.has_final()) {
         for (at, (event, before)) in session.events.iter().zip(&session.talk.before).enumerate() {
             found.count();
-            if let Some(text) = illegal(event, *before) {
+            if let Some(text) = illegal(event, *before).filter(|_| !session.is_handoff(at)) {
                 found.breach(session, Some(event.seq), text, &evidence(session, at));
             }
         }

@@ -47,7 +47,8 @@ pub fn excerpt(index: &Index<'_>, violation: &Violation) -> Vec<Shown> {
 fn context(index: &Index<'_>, session: &Session<'_>, involved: &[Line]) -> Vec<Line> {
     // Final histories are long, and come after everything that matters.
     let is_context = |line: &Line| {
-        !matches!(index.records[line.0 - 1].body, Body::Final { .. }) && involved.binary_search(line).is_err()
+        !matches!(index.records[line.0 - 1].body, Body::Final { .. } | Body::Bot { .. })
+            && involved.binary_search(line).is_err()
     };
     let lines = &session.lines;
     let mut chosen = Vec::new();
@@ -89,6 +90,7 @@ fn tell(index: &Index<'_>, record: &Record, around: Option<Seq>) -> String {
         }
         Body::Client { client, .. } => format!("{} begins", name(index, *client)),
         Body::Final { node, events, .. } => format!("final history of node {node}: {}", list(events, around)),
+        Body::Bot { records, .. } => format!("the bot's records: {}", list(records, around)),
         other => serde_json::to_string(other).unwrap_or_else(|error| error.to_string()),
     };
     format!("{time:>14}  {text}")

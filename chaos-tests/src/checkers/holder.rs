@@ -277,7 +277,8 @@ impl<'s> CallCollector<'s, '_> {
         for (at, event) in session.events.iter().enumerate() {
             match event.kind {
                 EventKind::Closed { by: Party::System } => self.add_event(Act::Close, at),
-                EventKind::Queued { .. } => self.add_event(Act::Release, at),
+                // A conversation with a bot counts as waiting, so a handoff changes nothing.
+                EventKind::Queued { .. } if !session.is_handoff(at) => self.add_event(Act::Release, at),
                 _ => {}
             }
         }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 
 use crate::checkers::acts::Story;
+use crate::checkers::bots::BotRead;
 use crate::checkers::findings::Findings;
 use crate::checkers::talk::Talk;
 use crate::checkers::timeline::Timeline;
@@ -77,6 +78,7 @@ pub struct Session<'a> {
     pub told: Vec<Told<'a>>,
     pub cursors: Vec<ToldCursor<'a>>,
     pub finals: Vec<Final<'a>>,
+    pub bot: Option<BotRead<'a>>,
     /// Sends. All attempts at one message are together.
     pub messages: Vec<Message<'a>>,
     by_text: HashMap<&'a str, usize>,
@@ -248,6 +250,7 @@ impl<'a> Session<'a> {
             told: Vec::new(),
             cursors: Vec::new(),
             finals: Vec::new(),
+            bot: None,
             messages: Vec::new(),
             by_text: HashMap::new(),
             events: &[],
@@ -379,6 +382,9 @@ impl<'a> Index<'a> {
             Body::Disconnected { client, .. } => self.connection(*client, None, line),
             Body::Final { node, session, events } => {
                 self.session(session, line).finals.push(Final { line, node: *node, events });
+            }
+            Body::Bot { session, is_with_bot, records } => {
+                self.session(session, line).bot = Some(BotRead { line, is_with_bot: *is_with_bot, records });
             }
             // These lines are about the cluster. There are few, and the checks that need them find them themselves.
             Body::Hash { .. }

@@ -49,6 +49,8 @@ mod acts;
 
 mod taken_back;
 
+pub mod bots;
+
 mod finals;
 
 mod hashes;
@@ -97,7 +99,7 @@ pub fn check_all(records: &[Record]) -> Verdict {
 pub fn check_all_within(records: &[Record], limits: Limits) -> Verdict {
     let plain = plain::of(records);
     let index = Index::of_run(records, &plain, limits);
-    let properties = PROPERTIES.iter().map(|check| check(&index)).collect();
+    let properties = PROPERTIES.iter().map(|check| check(&index)).chain(bots::check(&index)).collect();
     Verdict::of(&index, properties)
 }
 

@@ -77,6 +77,10 @@ pub fn describe(event: &Event) -> String {
         EventKind::Closed { by } => format!("closed by {by} (ts {ts})"),
         EventKind::Queued { by } => format!("given back by {by} (ts {ts})"),
         EventKind::Act { from, act } => format!("{act:?} by {from} (ts {ts})"),
+        EventKind::BotMessage { text } => format!("`{text:.40}` of the bot (ts {ts})"),
+        EventKind::BotRecord { question, handoff, .. } => {
+            format!("the bot's record of question {question}, handoff {handoff:?} (ts {ts})")
+        }
         EventKind::Hidden => format!("something between agents (ts {ts})"),
         EventKind::Gone => format!("something that was erased (ts {ts})"),
         EventKind::Erased { upto } => format!("the erasure of what is up to {upto} (ts {ts})"),

@@ -24,7 +24,11 @@ pub fn of(records: &[Record]) -> Cow<'_, [Record]> {
 
 fn has_acts(record: &Record) -> bool {
     matches!(&record.body, Body::Invoke { what: What::Act { .. }, .. })
-        || events(&record.body).iter().any(|event| matches!(event.kind, EventKind::Act { .. } | EventKind::Hidden))
+        || events(&record.body).iter().any(|event| is_act(&event.kind))
+}
+
+fn is_act(kind: &EventKind) -> bool {
+    matches!(kind, EventKind::Act { .. } | EventKind::BotRecord { .. } | EventKind::Hidden)
 }
 
 /// The events that a line shows.
@@ -94,7 +98,7 @@ impl<'a> Texts<'a> {
                     *text = Arc::clone(known);
                 }
             }
-            EventKind::Act { .. } | EventKind::Hidden => event.kind = EventKind::Other,
+            kind if is_act(kind) => *kind = EventKind::Other,
             _ => {}
         }
     }

@@ -67,6 +67,8 @@ impl<'a> Talk<'a> {
             EventKind::Message { from: Party::Visitor, .. } if self.last == Holder::Idle => Holder::Waiting,
             EventKind::Message { .. }
             | EventKind::Act { .. }
+            | EventKind::BotMessage { .. }
+            | EventKind::BotRecord { .. }
             | EventKind::Hidden
             | EventKind::Gone
             | EventKind::Erased { .. }

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
+use proto::model::bot::{HandoffReason, Step};
 use serde::{Deserialize, Serialize};
 
 macro_rules! number {
@@ -134,6 +135,12 @@ pub enum Body {
         node: NodeId,
         session: SessionId,
         events: Vec<Event>,
+    },
+    /// The bot's records in a session at the end, as agents see them, and whether the bot still has the conversation.
+    Bot {
+        session: SessionId,
+        is_with_bot: bool,
+        records: Vec<Event>,
     },
     Hash {
         node: NodeId,
@@ -371,6 +378,15 @@ pub enum EventKind {
         from: Party,
         act: Act,
     },
+    BotMessage {
+        text: Arc<str>,
+    },
+    /// Follows each answer and each handoff of a bot. Only agents see it.
+    BotRecord {
+        question: Seq,
+        step: Option<Step>,
+        handoff: Option<HandoffReason>,
+    },
     /// An event that only agents may see in full.
     Hidden,
     /// An event that was erased.
@@ -416,6 +432,7 @@ mod tests {
         r#"{"t":5,"k":"connected","client":1,"socket":1,"node":2}"#,
         r#"{"t":5,"k":"disconnected","client":1,"socket":1,"node":2}"#,
         r#"{"t":6,"k":"final","node":1,"session":"s1","events":[]}"#,
+        r#"{"t":6,"k":"bot","session":"s1","is_with_bot":false,"records":[{"session":"s1","seq":3,"ts":9,"kind":{"bot_record":{"question":1,"step":null,"handoff":"timeout"}}}]}"#,
         r#"{"t":6,"k":"hash","node":1,"shard":1,"applied":77,"hash":"00ff"}"#,
         r#"{"t":6,"k":"leader","shard":1,"node":null,"epoch":3}"#,
         r#"{"t":6,"k":"serving","node":1,"shard":1,"epoch":4}"#,

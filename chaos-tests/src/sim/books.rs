@@ -1,5 +1,5 @@
 //! Compares the states of sessions, agents and the desk once no operation is in progress. It reads the leaders' states.
-//! Invariant: every open conversation either waits in the queue, or has an agent who lists it and whose seat counts it.
+//! Invariant: every open conversation is with a bot, waits in the queue, or has an agent who lists it and whose seat counts it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -39,6 +39,7 @@ impl World {
             let view = view.map_err(|error| error.to_string())?.ok_or_else(|| format!("{session} is not there"))?;
             match view.open.map(|open| open.agent) {
                 None => {}
+                Some(None) if view.bot.is_some() => {}
                 Some(None) => queued += 1,
                 Some(Some(agent)) => {
                     held.entry(agent).or_default().insert(session);

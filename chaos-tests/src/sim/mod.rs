@@ -4,6 +4,7 @@
 pub mod machine;
 
 mod books;
+mod bot;
 mod crash_at;
 mod faults;
 mod kinds;

@@ -14,8 +14,10 @@ use parking_lot::Mutex;
 use proto::log::command::NodeAddress;
 use storage::MemEngine;
 use tokio::runtime::Handle;
+use tokio::task::JoinSet;
 use turmoil::net::TcpListener;
 
+use super::run::Settings;
 use super::ways::call;
 
 pub const PEERS_PORT: u16 = 7_001;
@@ -38,6 +40,7 @@ pub struct Machine {
     shards: u32,
     /// The number of machines in the cluster.
     of: u64,
+    has_bot: bool,
     /// The address and token with which it joins. A crash does not change them.
     join: Mutex<Option<Join>>,
     /// Whether it lost everything and joins as a new node.
@@ -54,12 +57,13 @@ pub struct Machine {
 }
 
 impl Machine {
-    pub fn new(number: u64, of: u64, dir: PathBuf, shards: u32) -> Arc<Machine> {
+    pub fn new(number: u64, settings: &Settings) -> Arc<Machine> {
         Arc::new(Machine {
             number,
-            dir,
-            shards,
-            of,
+            dir: settings.dir.join(number.to_string()),
+            shards: settings.shards,
+            of: settings.nodes,
+            has_bot: settings.has_bot,
             join: Mutex::new(None),
             is_wiped: AtomicBool::new(false),
             has_lost_rows: AtomicBool::new(false),
@@ -162,6 +166,10 @@ impl Machine {
         };
         let node = SimNode::start(config, storage, peers).await?;
         *self.node.lock() = Arc::downgrade(&node);
+        let mut workers = JoinSet::new();
+        if self.has_bot {
+            workers.spawn(super::bot::run(node.cluster.clone()));
+        }
         let mut end = node.cluster.watch_end();
         let serving = futures_util::future::join(node.clone().serve_clients(clients), node.clone().serve_calls(calls));
         tokio::select! {

@@ -43,6 +43,8 @@ pub struct Settings {
     pub shards: u32,
     pub visitors: usize,
     pub agents: usize,
+    /// Whether a bot gets the new conversations.
+    pub has_bot: bool,
     /// The directory for the machines' small files. The caller removes it.
     pub dir: PathBuf,
 }
@@ -109,9 +111,7 @@ impl World {
             .rng_seed(settings.seed)
             .enable_random_order()
             .build();
-        let machines: Vec<_> = (1..=settings.nodes)
-            .map(|number| Machine::new(number, settings.nodes, settings.dir.join(number.to_string()), settings.shards))
-            .collect();
+        let machines: Vec<_> = (1..=settings.nodes).map(|number| Machine::new(number, settings)).collect();
         book.record(Body::Run {
             seed: settings.seed,
             nodes: (1..=settings.nodes).map(NodeId).collect(),
@@ -124,7 +124,10 @@ impl World {
             sim.host(host(machine.number), move || machine.clone().run());
         }
         let stage = Arc::new(Stage::default());
-        sim.client("clients", talk(settings.clone(), book.clone(), stage.clone()));
+        sim.client(
+            "clients",
+            talk(settings.clone(), SimWays { machines: machines.clone() }, book.clone(), stage.clone()),
+        );
         let leaders = vec![(None, 0); settings.shards as usize + 1];
         World { sim, machines, book, stage, leaders, served: BTreeSet::new(), looked_at: Duration::ZERO }
     }
@@ -321,7 +324,7 @@ impl World {
 }
 
 /// Runs the clients, phase by phase.
-async fn talk(settings: Settings, book: Recorder, stage: Arc<Stage>) -> turmoil::Result {
+async fn talk(settings: Settings, ways: SimWays, book: Recorder, stage: Arc<Stage>) -> turmoil::Result {
     let shape = Shape {
         seed: settings.seed,
         visitors: settings.visitors,
@@ -329,6 +332,7 @@ async fn talk(settings: Settings, book: Recorder, stage: Arc<Stage>) -> turmoil:
         pace: Duration::from_millis(150),
         move_every: Duration::from_millis(700),
         accept_within: settings.seed.is_multiple_of(2).then_some(Duration::from_secs(2)),
+        has_bot: settings.has_bot,
         last_answers_within: ENDS_WITHIN,
     };
     let until = async |phase: u8| {
@@ -337,7 +341,7 @@ async fn talk(settings: Settings, book: Recorder, stage: Arc<Stage>) -> turmoil:
         }
     };
     until(TALK).await;
-    let mut talk = Talk::start(SimWays { nodes: settings.nodes }, shape, book);
+    let mut talk = Talk::start(ways, shape, book);
     let done = async {
         while stage.phase.load(Ordering::Relaxed) < STOP {
             tokio::time::sleep(Duration::from_millis(20)).await;

@@ -1,27 +1,28 @@
 //! Reaches simulated nodes over TCP: one line of JSON for the request and one for the answer. Invariant: every call ends, with an answer or without.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
 use node::testing::sim::Call;
 use proto::client::http::{LoggedIn, VisitorCreated};
 use proto::ids::{AgentId, SessionId, VisitorId};
+use proto::log::command::Target;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use turmoil::net::TcpStream;
 
-use super::node::{CALLS_PORT, CLIENTS_PORT, host};
+use super::node::{CALLS_PORT, CLIENTS_PORT, Machine, host};
 use crate::cluster::SITE;
 use crate::history::NodeId;
 use crate::talk::{Answer, Ways};
 
 const WITHIN: Duration = Duration::from_secs(8);
 
-/// Access to nodes 1 to `nodes`.
-#[derive(Debug, Clone, Copy)]
+/// Access to the nodes of these machines.
 pub struct SimWays {
-    pub nodes: u64,
+    pub machines: Vec<Arc<Machine>>,
 }
 
 /// Sends a request to a node and returns the answer.
@@ -55,7 +56,7 @@ async fn answer<T: DeserializeOwned>(node: NodeId, ask: Call) -> Answer<T> {
 
 impl Ways for SimWays {
     fn nodes(&self) -> Vec<(NodeId, String)> {
-        (1..=self.nodes).map(|node| (NodeId(node), format!("{}:{CLIENTS_PORT}", host(node)))).collect()
+        (1..=self.machines.len() as u64).map(|node| (NodeId(node), format!("{}:{CLIENTS_PORT}", host(node)))).collect()
     }
 
     async fn create_visitor(&self, node: NodeId) -> Answer<VisitorCreated> {
@@ -81,6 +82,21 @@ impl Ways for SimWays {
 
     async fn erase(&self, node: NodeId, session: SessionId, _: VisitorId) -> Answer<()> {
         answer(node, Call::Erase { session: session.to_string() }).await
+    }
+
+    async fn take_over(&self, node: NodeId, session: SessionId, agent: &LoggedIn) -> Answer<()> {
+        // The route for a takeover proposes the same command.
+        self.move_session(node, session, agent.agent).await
+    }
+
+    /// Reads the leader's state, because simulated nodes have no call for this.
+    async fn is_with_bot(&self, node: NodeId, session: SessionId) -> Answer<bool> {
+        let view = self.machines[node.0 as usize - 1].node().and_then(|node| {
+            let id = node.router.shard_of(Target::Session(session));
+            let shard = node.router.led().find(|shard| shard.id == id)?;
+            shard.peek(|state, rows| state.session(rows, session)).ok()?
+        });
+        view.map_or_else(|| Answer::Unknown("not the leader".to_owned()), |view| Answer::Ok(view.bot.is_some()))
     }
 
     async fn move_session(&self, node: NodeId, session: SessionId, agent: AgentId) -> Answer<()> {

@@ -24,7 +24,7 @@ pub(super) async fn run<W: Ways>(room: Arc<Room<W>>, number: usize) -> anyhow::R
     let mut dice = Dice::new(room.shape.seed, 500_000 + number as u64);
     let Some(me) = come(&room, number).await else { return Ok(()) };
     room.agents.lock().push(me.agent);
-    room.agent_token.lock().get_or_insert_with(|| me.clone());
+    room.logins.lock().push(me.clone());
     let mut deeds = Deeds::default();
     let who = || Who::Agent(AgentId::from(me.agent.to_string().as_str()));
     let start =

@@ -91,9 +91,17 @@ impl<W: Ways> Client<W> {
 
     /// Sends a message without waiting for the ack.
     pub async fn send(&mut self, session: SessionId) {
+        self.send_text(session, None).await;
+    }
+
+    /// Like `send`. If there is a question, the text is that question and a short number, which keeps it unique.
+    pub async fn send_text(&mut self, session: SessionId, question: Option<&str>) {
         let n = self.sent.entry(session).or_default();
         *n += 1;
-        let text: Arc<str> = format!("{} of {} to {session}", *n, self.device).into();
+        let text: Arc<str> = match question {
+            Some(question) => format!("{question} {}.{n}", self.id).into(),
+            None => format!("{} of {} to {session}", *n, self.device).into(),
+        };
         let (device, n) = (self.device.clone(), *n);
         let op = self.invoke(What::Send { session: name(session), device, n, text: text.clone() });
         let pending = self.chat.enqueue(session, text.to_string()).await;

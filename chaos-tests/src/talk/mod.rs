@@ -2,6 +2,7 @@
 //! Invariant: an operation is recorded before its request is sent.
 
 mod agent;
+pub(crate) mod bot;
 mod client;
 mod deeds;
 mod finals;
@@ -45,6 +46,8 @@ pub struct Shape {
     pub move_every: Duration,
     /// How long agents may take to answer an offer. `None`: they get conversations without being asked.
     pub accept_within: Option<Duration>,
+    /// Whether the site has the bot that `bot` describes.
+    pub has_bot: bool,
     /// When the workload stops, open operations must be answered within this time.
     pub last_answers_within: Duration,
 }
@@ -66,8 +69,10 @@ pub(crate) struct Room<W> {
     agents: Mutex<Vec<AgentId>>,
     /// The visitors' tokens, with which the final histories are read.
     tokens: Mutex<BTreeMap<SessionId, String>>,
-    /// An agent's token, with which the final histories of erased visitors are read.
-    agent_token: Mutex<Option<LoggedIn>>,
+    /// The agents' tokens. The first one reads the bot's records and the final histories of erased visitors.
+    logins: Mutex<Vec<LoggedIn>>,
+    /// The session in which a visitor last saw the bot answer.
+    answered_last: Mutex<Option<SessionId>>,
     visitors: Mutex<BTreeMap<SessionId, VisitorId>>,
     /// Sessions whose erasure the operator has begun. Their visitors leave.
     erased: Mutex<BTreeSet<SessionId>>,
@@ -125,7 +130,8 @@ impl<W: Ways> Talk<W> {
             sessions: Mutex::default(),
             agents: Mutex::default(),
             tokens: Mutex::default(),
-            agent_token: Mutex::default(),
+            logins: Mutex::default(),
+            answered_last: Mutex::default(),
             visitors: Mutex::default(),
             erased: Mutex::default(),
             follows: Mutex::default(),
@@ -191,7 +197,9 @@ impl<W: Ways> Talk<W> {
     async fn quiet(&self) {
         let mut last = self.room.book.len();
         let mut since = tokio::time::Instant::now();
-        while since.elapsed() < QUIET_FOR {
+        // A pending question may end only at its deadline, or with an answer after it.
+        let quiet_for = if self.room.shape.has_bot { bot::ANSWER_WITHIN + 2 * QUIET_FOR } else { QUIET_FOR };
+        while since.elapsed() < quiet_for {
             tokio::time::sleep(REST_LOOK_EVERY).await;
             let now = self.room.book.len();
             if now != last {
@@ -207,11 +215,17 @@ impl<W: Ways> Talk<W> {
         let (room, book) = (&self.room, &self.room.book);
         let erased = room.erased.lock().clone();
         let tokens = room.tokens.lock().clone().into_iter().filter(|(session, _)| !erased.contains(session));
-        read_finals(&room.ways, book, tokens.collect()).await?;
-        let agent = room.agent_token.lock().clone();
+        let tokens: BTreeMap<SessionId, String> = tokens.collect();
+        read_finals(&room.ways, book, tokens.clone()).await?;
+        let agent = room.logins.lock().first().cloned();
         // Last, because an agent who connects may get a conversation.
         let Some(agent) = agent else { return Ok(()) };
-        read_finals(&room.ways, book, erased.into_iter().map(|session| (session, agent.token.clone())).collect()).await
+        let erased = erased.into_iter().map(|session| (session, agent.token.clone()));
+        read_finals(&room.ways, book, erased.collect()).await?;
+        for session in tokens.into_keys().filter(|_| room.shape.has_bot) {
+            bot::read_records(room, session, agent.token.clone()).await.context("the bot's records")?;
+        }
+        Ok(())
     }
 }
 

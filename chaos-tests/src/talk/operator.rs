@@ -1,4 +1,4 @@
-//! Acts as an operator: moves random conversations to other agents, and sometimes erases a visitor.
+//! Acts as an operator: moves random conversations to other agents, makes agents take over from the bot, and sometimes erases a visitor.
 //! Invariant: each operation is recorded before its request is sent.
 
 use std::sync::Arc;
@@ -9,12 +9,32 @@ use proto::ids::SessionId;
 use super::recording::name;
 use super::ways::{Answer, Ways, node};
 use super::{Dice, Room};
-use crate::history::{AgentId, Body, ClientId, What, Who};
+use crate::history::{AgentId, Body, ClientId, OpId, What, Who};
 
 /// Actions of the operator per erasure, on average.
 const ERASES_ONCE_IN: u64 = 24;
 /// At most one of this many sessions is erased, because few checks apply to erased ones.
 const SESSIONS_PER_ERASED: usize = 20;
+/// Actions of the operator per takeover, on average.
+const TAKES_OVER_ONCE_IN: u64 = 3;
+
+/// Lets an agent take over the conversation in which the bot answered last. For the checks, this is a move.
+async fn take_over<W: Ways>(room: &Room<W>, client: ClientId, dice: &mut Dice) {
+    let login = room.logins.lock().get(dice.below(room.shape.agents)).cloned();
+    let session = room.answered_last.lock().take();
+    let (Some(session), Some(login)) = (session, login) else { return };
+    let agent = AgentId::from(login.agent.to_string().as_str());
+    let op = room.book.invoke(client, What::Move { session: name(session), agent });
+    room.book.record(ended(op, room.ways.take_over(node(&room.ways, dice.below(64)), session, &login).await));
+}
+
+fn ended(op: OpId, answer: Answer<()>) -> Body {
+    match answer {
+        Answer::Ok(()) => Body::Ok { op, result: None },
+        Answer::Refused(code) => Body::Fail { op, code },
+        Answer::Unknown(why) => Body::Unknown { op, why },
+    }
+}
 
 /// Erases a visitor, whose clients then leave.
 async fn erase<W: Ways>(room: &Room<W>, client: ClientId, session: SessionId, dice: &mut Dice) {
@@ -23,11 +43,7 @@ async fn erase<W: Ways>(room: &Room<W>, client: ClientId, session: SessionId, di
     let Some(visitor) = visitor.filter(|_| !is_enough && !room.is_erased(session)) else { return };
     room.erased.lock().insert(session);
     let op = room.book.invoke(client, What::Erase { session: name(session) });
-    room.book.record(match room.ways.erase(node(&room.ways, dice.below(64)), session, visitor).await {
-        Answer::Ok(()) => Body::Ok { op, result: None },
-        Answer::Refused(code) => Body::Fail { op, code },
-        Answer::Unknown(why) => Body::Unknown { op, why },
-    });
+    room.book.record(ended(op, room.ways.erase(node(&room.ways, dice.below(64)), session, visitor).await));
 }
 
 pub(super) async fn run<W: Ways>(room: Arc<Room<W>>) -> anyhow::Result<()> {
@@ -46,6 +62,10 @@ pub(super) async fn run<W: Ways>(room: Arc<Room<W>>) -> anyhow::Result<()> {
     }
     while !room.is_over() {
         tokio::time::sleep(dice.pause(room.shape.move_every)).await;
+        if room.shape.has_bot && dice.once_in(TAKES_OVER_ONCE_IN) {
+            take_over(&room, client, &mut dice).await;
+            continue;
+        }
         let session = { room.sessions.lock().get(dice.below(room.shape.visitors)).copied() };
         let agent = { room.agents.lock().get(dice.below(room.shape.agents)).copied() };
         let (Some(session), Some(agent)) = (session, agent) else { continue };
@@ -55,11 +75,7 @@ pub(super) async fn run<W: Ways>(room: Arc<Room<W>>) -> anyhow::Result<()> {
         }
         let to = AgentId::from(agent.to_string().as_str());
         let op = room.book.invoke(client, What::Move { session: name(session), agent: to });
-        room.book.record(match room.ways.move_session(node(&room.ways, dice.below(64)), session, agent).await {
-            Answer::Ok(()) => Body::Ok { op, result: None },
-            Answer::Refused(code) => Body::Fail { op, code },
-            Answer::Unknown(why) => Body::Unknown { op, why },
-        });
+        room.book.record(ended(op, room.ways.move_session(node(&room.ways, dice.below(64)), session, agent).await));
     }
     Ok(())
 }

@@ -3,6 +3,7 @@
 use everdesk_client::{ClientError, Item};
 use proto::client::{Act, Event, EventKind, HistoryPage, Party};
 use proto::ids::SessionId;
+use proto::model::bot::BotRecord;
 
 use crate::history::{self, Body, ClientId, NodeId, OpId, Recorder, Reply, Seq, Socket};
 
@@ -70,7 +71,14 @@ pub(crate) fn name(session: SessionId) -> history::SessionId {
 }
 
 pub(crate) fn event_of(event: &Event<'_>) -> history::Event {
+    let record = event.bot.as_ref().and_then(|bot| bot.record.as_ref());
     let kind = match &event.kind {
+        EventKind::Message { text, .. } if event.bot.is_some() => {
+            history::EventKind::BotMessage { text: text.as_ref().into() }
+        }
+        EventKind::Act { act: Act::Ask { text, .. }, .. } if event.bot.is_some() => {
+            history::EventKind::BotMessage { text: text.as_str().into() }
+        }
         EventKind::Message { from, text, .. } => {
             history::EventKind::Message { from: party_of(*from), text: text.as_ref().into() }
         }
@@ -79,9 +87,12 @@ pub(crate) fn event_of(event: &Event<'_>) -> history::Event {
         }
         EventKind::Closed { by, .. } => history::EventKind::Closed { by: party_of(*by) },
         EventKind::Queued { by } => history::EventKind::Queued { by: party_of(*by) },
-        EventKind::Act { from, act, .. } => match act_of(act) {
-            Some(act) => history::EventKind::Act { from: party_of(*from), act },
-            None => history::EventKind::Other,
+        EventKind::Act { from, act, .. } => match (record, act_of(act)) {
+            (Some(&BotRecord { question_seq, step, handoff, .. }), _) => {
+                history::EventKind::BotRecord { question: Seq(question_seq), step, handoff }
+            }
+            (None, Some(act)) => history::EventKind::Act { from: party_of(*from), act },
+            (None, None) => history::EventKind::Other,
         },
         EventKind::Hidden => history::EventKind::Hidden,
         EventKind::Gone => history::EventKind::Gone,

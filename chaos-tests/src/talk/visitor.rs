@@ -10,7 +10,7 @@ use super::client::Client;
 use super::deeds::Deeds;
 use super::recording::name;
 use super::ways::{Answer, Ways, node};
-use super::{Dice, Room};
+use super::{Dice, Room, bot};
 use crate::history::Who;
 
 /// Most sends that may be without an ack. The next one waits for them.
@@ -40,6 +40,9 @@ pub(super) async fn run<W: Ways>(room: Arc<Room<W>>, number: usize) -> anyhow::R
             tokio::time::sleep(dice.pause(room.shape.pace)).await;
             while let Ok(event) = client.unseen.try_recv() {
                 deeds.saw(&event, Party::Visitor(me.visitor));
+                if event.bot.is_some() {
+                    *room.answered_last.lock() = Some(session);
+                }
             }
             if room.is_erased(session) {
                 client.die().await;
@@ -53,6 +56,7 @@ pub(super) async fn run<W: Ways>(room: Arc<Room<W>>, number: usize) -> anyhow::R
                 continue;
             }
             match dice.below(400) {
+                0..160 if room.shape.has_bot => client.send_text(session, Some(bot::known_question(&mut dice))).await,
                 0..270 => client.send(session).await,
                 270..300 => {
                     if let Some(deed) = deeds.choose(session, &mut dice) {

@@ -36,6 +36,11 @@ pub trait Ways: Send + Sync + 'static {
     fn move_session(&self, node: NodeId, session: SessionId, agent: AgentId)
     -> impl Future<Output = Answer<()>> + Send;
 
+    /// Takes a conversation over from its bot, as this agent.
+    fn take_over(&self, node: NodeId, session: SessionId, agent: &LoggedIn) -> impl Future<Output = Answer<()>> + Send;
+    /// Whether a bot has the session's conversation.
+    fn is_with_bot(&self, node: NodeId, session: SessionId) -> impl Future<Output = Answer<bool>> + Send;
+
     /// Erases everything that was said in a session and is known of its visitor.
     fn erase(&self, node: NodeId, session: SessionId, visitor: VisitorId) -> impl Future<Output = Answer<()>> + Send;
 

@@ -41,6 +41,7 @@ mod asks;
 mod audit;
 
 mod admin_api;
+mod bots;
 mod desk;
 mod moved;
 mod operators;

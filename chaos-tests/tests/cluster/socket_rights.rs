@@ -75,3 +75,25 @@ async fn the_pages_of_a_blocked_visitor_are_not_shown_to_agents() -> anyhow::Res
     ensure!(!is_shown("An insult").await?);
     Ok(())
 }
+
+#[tokio::test]
+async fn only_the_session_s_visitor_can_request_a_handoff() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &["--shards", "1"]).await?;
+    let addr = &cluster.node(1).client;
+    let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    done_by_any(&cluster, &owner, "PUT", "/v1/bots/shop", Some(json!({}))).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "hello").await?;
+    let (stranger, path) = (http::create_visitor(addr, SITE).await?, format!("/v1/conversations/{}", new.session));
+    let handoff = json!({ "id": 2, "handoff": { "session": new.session.to_string() } });
+    for (token, is_allowed) in [(&stranger.token, false), (&owner, false), (&new.token, true)] {
+        let answer = Socket::hello(addr, token, None).await?.ask(&handoff, SOON, &mut Vec::new()).await?;
+        ensure!(
+            if is_allowed { answer["error"].is_null() } else { answer["error"]["code"] == "forbidden" },
+            "{answer}"
+        );
+        let view = done_by_any(&cluster, &owner, "GET", &path, None).await?;
+        ensure!((view["state"] == "bot") != is_allowed, "{view}");
+    }
+    Ok(())
+}

@@ -7,6 +7,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
+use chaos_tests::checkers::bots;
 use proto::testing::failpoints::FailPoint;
 
 use crate::Args;
@@ -14,6 +15,8 @@ use crate::one::Line;
 
 /// A seed that takes longer counts as hanging. Most seeds take a second or two.
 const SEED_WITHIN: Duration = Duration::from_secs(120);
+/// From this many seeds and seconds on, the run fails if its bots left a case untested.
+const BOT_CASES_FROM: (u64, u64) = (30, 30);
 
 struct Done {
     seed: u64,
@@ -52,6 +55,12 @@ pub fn run(args: &Args) -> anyhow::Result<()> {
             args.seeds,
             args.out.display()
         );
+    }
+    // A stray worker answers with the step `webhook`.
+    let mut cases = bots::REQUIRED.into_iter().chain(["answer:webhook", "handoff:timeout"]);
+    let is_long = args.seeds >= BOT_CASES_FROM.0 && args.seconds >= BOT_CASES_FROM.1;
+    if let Some(missing) = cases.find(|case| is_long && !sum.bot.contains_key(*case)) {
+        bail!("no seed had a bot's {missing}");
     }
     Ok(())
 }
@@ -108,6 +117,7 @@ struct Sum {
     acks: u64,
     faults: BTreeMap<String, u64>,
     points: BTreeMap<String, u64>,
+    bot: BTreeMap<String, u64>,
 }
 
 impl Sum {
@@ -120,7 +130,9 @@ impl Sum {
         };
         self.simulated += Duration::from_millis(line.simulated_ms);
         self.acks += line.acks;
-        for (sum, counts) in [(&mut self.faults, &line.faults), (&mut self.points, &line.points)] {
+        for (sum, counts) in
+            [(&mut self.faults, &line.faults), (&mut self.points, &line.points), (&mut self.bot, &line.bot)]
+        {
             for (name, count) in counts {
                 *sum.entry(name.clone()).or_insert(0) += count;
             }
@@ -143,12 +155,13 @@ impl Sum {
         let never = FailPoint::ALL.iter().map(|point| point.name()).filter(|name| !self.points.contains_key(*name));
         let ratio = self.simulated.as_secs_f64() / took.as_secs_f64().max(0.001);
         format!(
-            "{} seeds, {} of them twice with the same trace; {:.0} s simulated in {:.0} s ({ratio:.0} s a second); {} sends acked; faults: {} ({}); crashed at {} of {} points ({}), never at: {}",
+            "{} seeds, {} of them twice with the same trace; {:.0} s simulated in {:.0} s ({ratio:.0} s a second); {} sends acked; bot: {}; faults: {} ({}); crashed at {} of {} points ({}), never at: {}",
             self.seeds,
             self.twice,
             self.simulated.as_secs_f64(),
             took.as_secs_f64(),
             self.acks,
+            list(&self.bot),
             self.faults.values().sum::<u64>(),
             list(&self.faults),
             self.points.len(),

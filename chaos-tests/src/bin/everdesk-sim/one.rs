@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use chaos_tests::checkers::check_all;
 use chaos_tests::checkers::verdict::{Outcome, Verdict};
+use chaos_tests::checkers::{bots, check_all};
 use chaos_tests::history::{Body, Record};
 use chaos_tests::report;
 use chaos_tests::sim::{Settings, run as simulate};
@@ -26,6 +26,8 @@ pub struct Line {
     pub faults: BTreeMap<String, u64>,
     /// How often machines crashed at each fail point.
     pub points: BTreeMap<String, u64>,
+    /// The bot's answers and handoffs. Empty for a seed without a bot.
+    pub bot: BTreeMap<String, u64>,
     /// What is wrong. Empty when the seed passed.
     pub verdict: String,
 }
@@ -53,6 +55,7 @@ pub fn run(args: &Args, seed: u64) -> anyhow::Result<()> {
         shards: 2,
         visitors: 8,
         agents: 3,
+        has_bot: seed.is_multiple_of(3),
         dir: dir.path().to_path_buf(),
     };
     let (result, outcome) = simulate(&settings);
@@ -75,6 +78,7 @@ pub fn run(args: &Args, seed: u64) -> anyhow::Result<()> {
         acks: outcome.acks,
         faults: count(&outcome.records, |kind, _| Some(kind)),
         points: count(&outcome.records, |kind, note| (kind == "crash-at").then_some(note)),
+        bot: bots::count(&outcome.records),
         verdict,
     };
     println!("{}", serde_json::to_string(&line)?);

@@ -24,3 +24,5 @@ mod mutants;
 mod mutants_of_deeds;
 
 mod erased;
+
+mod bots;

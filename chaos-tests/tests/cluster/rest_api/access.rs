@@ -2,6 +2,7 @@
 
 use super::*;
 use chaos_tests::http as plain;
+use chaos_tests::receiver::Receiver;
 use node::api::{Access, SCOPES, Scope, Who, table};
 use node::http::route::Route;
 use proto::log::command::AgentRole;
@@ -33,6 +34,8 @@ struct There {
     session: String,
     visitor: String,
     agent: AgentId,
+    /// Receives whatever the node sends to webhooks, browsers and LLMs.
+    receiver: Receiver,
 }
 
 /// Makes the name of each new agent unique.
@@ -69,7 +72,7 @@ impl There {
             "conversations take" => json!({ "conversation": 1 }),
             "conversations read" => json!({ "read": 1 }),
             "conversations typing" => json!({ "on": true }),
-            "me set-push" => crate::asks::push_subscription("https://push.invalid/1"),
+            "me set-push" => crate::asks::push_subscription(&self.receiver.url()),
             "me set-seat" => json!({ "state": "busy" }),
             "desk dry-run" => json!({}),
             "desk set-rules" => json!({ "sticky_s": 77 }),
@@ -82,7 +85,7 @@ impl There {
             "agents suspend" => json!({ "suspended": true }),
             "me set-password" => json!({ "old": "not the right one", "new": PASSWORD }),
             "keys create" => json!({ "name": format!("k{}", std::process::id()), "scopes": ["desk:read"] }),
-            "webhooks set" => json!({ "url": "https://elsewhere.example/" }),
+            "webhooks set" => json!({ "url": self.receiver.url() }),
             "webhooks replay" => json!({}),
             "canned set" => json!({ "text": "by somebody else" }),
             "conversations set-attributes" => json!({ "visitor": { "crm": "by somebody else" } }),
@@ -101,6 +104,13 @@ impl There {
             "appearance set" => json!({ "name": "by somebody else" }),
             "me set-profile" | "agents set-profile" => json!({ "name": "by somebody else" }),
             "conversations invite" => json!({ "text": "by somebody else" }),
+            "bots set" => json!({ "display_name": "by somebody else", "on": false }),
+            "bots test" | "conversations suggest" => json!({ "text": "by somebody else" }),
+            "knowledge set" => json!({ "answer": "by somebody else" }),
+            "reviews dismiss" => json!({ "ids": ["by somebody else"] }),
+            "connectors set" => json!({ "url": self.receiver.url(), "model": "by somebody else", "key": "other" }),
+            "conversations answer" => json!({ "question_seq": 1, "text": "by somebody else" }),
+            "conversations assist" => json!({ "task": "summary" }),
             _ => return None,
         };
         Some(body)
@@ -124,6 +134,9 @@ async fn all(addr: &str, owner: &str, there: &There) -> anyhow::Result<String> {
         "/v1/blocklist".to_owned(),
         "/v1/views".to_owned(),
         "/v1/appearance".to_owned(),
+        "/v1/bots".to_owned(),
+        "/v1/knowledge?limit=200".to_owned(),
+        "/v1/connectors".to_owned(),
         format!("/v1/agents/{}/profile", there.agent),
         format!("/v1/conversations/{}", there.session),
         format!("/v1/conversations/{}/events", there.session),
@@ -150,7 +163,7 @@ struct Everybody {
 
 impl Everybody {
     async fn start() -> anyhow::Result<Everybody> {
-        let cluster = Cluster::start(1).await?;
+        let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
         let addr = cluster.node(1).client.clone();
         operate(&cluster, "POST", "/admin/v1/sites", &json!({ "name": "shop" })).await?;
         let (mut people, mut agents) = (BTreeMap::new(), BTreeMap::new());
@@ -165,10 +178,12 @@ impl Everybody {
             session: visitor.session.to_string(),
             visitor: visitor.visitor.to_string(),
             agent: agents[&AgentRole::Agent],
+            receiver: Receiver::start("127.0.0.1").await?,
         };
+        let url = format!("{}/demo-hook", there.receiver.url());
         for (method, path, body) in [
             ("PUT", "/v1/teams/t2", json!({ "name": "demo-team" })),
-            ("PUT", "/v1/webhooks/crm", json!({ "url": "https://demo-hook.example/" })),
+            ("PUT", "/v1/webhooks/crm", json!({ "url": url })),
             ("POST", "/v1/keys", json!({ "name": "crm-key", "scopes": ["desk:read"] })),
             ("PUT", "/v1/attributes/visitor/crm", json!({ "type": "text", "title": "demo-title" })),
             ("PUT", "/v1/blocklist/crm", json!({ "word": "demo-word" })),
@@ -177,10 +192,14 @@ impl Everybody {
             ("PUT", "/v1/macros/crm", json!({ "actions": [{ "note": "demo-note" }] })),
             ("PUT", "/v1/triggers/crm", json!({ "text": "demo-trigger" })),
             ("PUT", "/v1/appearance", json!({ "name": "demo-name" })),
+            ("PUT", "/v1/connectors/crm", json!({ "url": url, "model": "demo-model", "key": "demo-key" })),
+            ("PUT", "/v1/knowledge/crm", json!({ "questions": ["demo-question"], "answer": "demo-answer" })),
+            ("PUT", "/v1/bots/crm", json!({ "display_name": "demo-bot" })),
         ] {
             let made = ask(&addr, &owner, method, path, Some(&body)).await?;
             ensure!(made.status < 300, "{path}: {}", made.text());
         }
+        wait_for_bots(&cluster, &owner).await?;
         let names: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         let every_scope = key(&addr, &owner, "demo-all", &names).await?;
         let mut lacking = BTreeMap::new();
@@ -252,7 +271,10 @@ impl Everybody {
         for (who, token) in [("a foreign owner", &self.foreign_owner), ("a foreign key", &self.foreign_key)] {
             let body = self.there.body(route);
             let answer = ask(self.addr(), token, route.method.name(), &path, body.as_ref()).await?;
-            let may = route.access.scope != Scope::Nothing || who == "a foreign owner";
+            let may = match who {
+                "a foreign owner" => route.access.role.is_some(),
+                _ => route.access.scope != Scope::Nothing,
+            };
             let is_right = match (may, is_named) {
                 (false, _) => answer.status == 403,
                 (true, true) => answer.status == 404,
@@ -260,6 +282,8 @@ impl Everybody {
                 (true, false) if route.words == "me set-password" => answer.status == 422,
                 // The body is no e-mail.
                 (true, false) if route.words == "mail receive" => answer.status == 400,
+                // The file is empty.
+                (true, false) if route.words == "knowledge import" => answer.status == 422,
                 (true, false) => answer.status < 300,
             };
             if !is_right || answer.text().contains("demo-") || answer.text().contains(&self.there.session) {
@@ -271,8 +295,9 @@ impl Everybody {
 
     /// Sends a request with credentials that the route allows. It may fail for other reasons, but must not be denied.
     async fn ask_allowed(&self, route: &Route<Access>) -> anyhow::Result<Vec<String>> {
-        let least = route.access.role.context("for nobody")?;
-        let mut askers = vec![("the least role", self.people[&least].as_str()), ("the owner", self.owner())];
+        let least = route.access.role;
+        let people = least.map(|least| [("the least role", self.people[&least].as_str()), ("the owner", self.owner())]);
+        let mut askers: Vec<_> = people.into_iter().flatten().collect();
         if route.access.scope.name().is_some() && route.words != NOT_FOR_KEYS {
             askers.push(("a key", self.every_scope.as_str()));
         }
@@ -287,7 +312,7 @@ impl Everybody {
             if ENDS_AGENT.contains(&route.words) {
                 path = path.replace(&self.there.agent.to_string(), &spare.to_string());
             }
-            if who == "the least role" && least == AgentRole::Agent && OWN_OR_OF_ALL.contains(&route.words) {
+            if who == "the least role" && least == Some(AgentRole::Agent) && OWN_OR_OF_ALL.contains(&route.words) {
                 // Agents may only change their own entries.
                 match &mut body {
                     Some(body) => body["mine"] = json!(true),

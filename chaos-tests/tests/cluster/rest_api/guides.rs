@@ -2,16 +2,22 @@
 
 use super::*;
 use chaos_tests::guide_examples::{GUIDES, examples};
+use chaos_tests::receiver::Receiver;
 use everdesk_client::Config;
 use proto::client::Party;
 use serde_json::Deserializer;
 
-/// What the examples need and a node of a test does not have: the route, and why it refuses.
-const REFUSED: [(&str, &str); 1] = [("/v1/visitors/transcript/mail", "has no email address on file")];
+/// What the examples need and a node of a test does not have: the end of the route, and why it refuses.
+const REFUSED: [(&str, &str); 3] = [
+    ("/v1/visitors/transcript/mail", "has no email address on file"),
+    ("/answers", "requires an API key"),
+    ("/assist", "agent assist is off"),
+];
 
 #[tokio::test]
 async fn a_node_takes_every_example_of_the_guides() -> anyhow::Result<()> {
-    let cluster = Cluster::start(1).await?;
+    let cluster = Cluster::start_with(1, &["--webhook-allow", "127.0.0.0/8"]).await?;
+    let receiver = Receiver::start("127.0.0.1").await?;
     let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
     let (id, anns) = person(&cluster, SITE, "ann", "agent").await?;
     let (_, bobs) = person(&cluster, SITE, "bob", "agent").await?;
@@ -37,6 +43,8 @@ async fn a_node_takes_every_example_of_the_guides() -> anyhow::Result<()> {
         (r#""old":"...""#, format!(r#""old":"{PASSWORD}""#)),
         (r#""...""#, format!(r#""{PASSWORD}""#)),
         ("0a1b2c3d4e5f60718293a4b5c6d7e8f9", file),
+        ("https://push.example.com", receiver.url()),
+        ("https://llm.example.com", receiver.url()),
     ];
     let mut sent = 0;
     for guide in GUIDES {
@@ -58,7 +66,7 @@ async fn a_node_takes_every_example_of_the_guides() -> anyhow::Result<()> {
             let json = of_example.iter().fold(json, |json, (from, to)| json.replace(from, to));
             for body in Deserializer::from_str(&json).into_iter::<Value>() {
                 let answer = ask_any(&cluster, token, method, &path, Some(body?)).await?;
-                let is_refused = REFUSED.iter().any(|(of, why)| path == *of && answer.text().contains(why));
+                let is_refused = REFUSED.iter().any(|(of, why)| path.ends_with(of) && answer.text().contains(why));
                 ensure!(answer.status < 300 || is_refused, "docs/{guide}:{line}: {method} {path}: {}", answer.text());
                 sent += 1;
             }

@@ -109,6 +109,17 @@ pub async fn person(cluster: &Cluster, site: &str, name: &str, role: &str) -> an
     Ok((login.agent, login.token))
 }
 
+/// Waits until a new cluster has stored its demo bot, and node 1 has trained the models of all bots.
+async fn wait_for_bots(cluster: &Cluster, owner: &str) -> anyhow::Result<()> {
+    wait::until("the bots are ready", SOON, async || {
+        let list = json_of(&ask(&cluster.node(1).client, owner, "GET", "/v1/bots", None).await.ok()?).ok()?;
+        let bots = list["bots"].as_array()?;
+        let is_ready = bots.iter().all(|bot| bot["model"]["state"] != "training");
+        (is_ready && bots.iter().any(|bot| bot["name"] == "demo-shop")).then_some(())
+    })
+    .await
+}
+
 pub async fn key(addr: &str, owner: &str, name: &str, scopes: &[&str]) -> anyhow::Result<String> {
     let body = json!({ "name": name, "scopes": scopes });
     let made = ask(addr, owner, "POST", "/v1/keys", Some(&body)).await?;

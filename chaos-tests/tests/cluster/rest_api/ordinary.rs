@@ -2,6 +2,7 @@
 
 use super::*;
 use chaos_tests::http::Connection;
+use chaos_tests::receiver::Receiver;
 use everdesk_client::Config;
 use proto::client::Party;
 use proto::model::action::Act;
@@ -188,5 +189,42 @@ async fn texts_files_and_tables_are_taken_and_given_as_people_need_them() -> any
     let half_past_six = (18 * 60 + 30) * 60_000;
     // The first day begins a week ago, at this time of the day.
     ensure!(days["rows"][1]["from"].as_u64().is_some_and(|from| from % 86_400_000 == half_past_six), "{days}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn bots_entries_and_connectors_ignore_case_and_keep_omitted_fields() -> anyhow::Result<()> {
+    let site = Site::start().await?;
+    let llm = Receiver::start("127.0.0.1").await?;
+    let url = format!("http://localhost:{}/v1", llm.address.port());
+    site.owners("PUT", "/v1/connectors/Main", json!({ "url": url, "model": "small", "key": "sk-secret" })).await?;
+    let connector = site.owners("PUT", "/v1/connectors/main", json!({ "daily_tokens": 5_000 })).await?;
+    ensure!(connector["name"] == "Main" && connector["url"] == url && connector["has_key"] == true, "{connector}");
+
+    site.owners("PUT", "/v1/teams/t1", json!({ "name": "Sales" })).await?;
+    site.owners("PUT", "/v1/bots/Shop", json!({ "team": "sales", "llm": "Main", "idle_s": 120 })).await?;
+    let bot = site.owners("PUT", "/v1/bots/SHOP", json!({ "priority": 3 })).await?;
+    ensure!(bot["name"] == "Shop" && bot["team"] == "t1" && bot["idle_s"] == 120 && bot["priority"] == 3, "{bot}");
+    site.owners("PUT", "/v1/bots/shop", json!({ "steps": { "entities": false } })).await?;
+    let steps = &site.owners("PUT", "/v1/bots/shop", json!({ "steps": { "sentiment": false } })).await?["steps"];
+    ensure!(steps["entities"] == false && steps["knowledge"] == true, "{steps}");
+    // A response can be sent back, read-only fields included.
+    site.owners("PUT", "/v1/bots/shop", bot).await?;
+    site.owners("PUT", "/v1/connectors/main", connector).await?;
+
+    site.owners("PUT", "/v1/knowledge/Gift%20wrap", json!({ "answer": "No" })).await?;
+    site.owners("PUT", "/v1/knowledge/gift%20WRAP", json!({ "answer": "Yes" })).await?;
+    let entry = site.owners("GET", "/v1/knowledge/GIFT%20wrap", Value::Null).await?;
+    ensure!(entry["name"] == "Gift wrap" && entry["answer"] == "Yes", "{entry}");
+
+    let connectors = site.owners("GET", "/v1/connectors", Value::Null).await?;
+    ensure!(!connectors.to_string().contains("sk-secret"), "{connectors}");
+    let log = site.owners("GET", "/v1/audit?limit=200", Value::Null).await?;
+    let entries = log["entries"].as_array().context("no entries")?;
+    let first = entries.iter().find(|entry| entry["target"] == "/v1/connectors/Main").context("it is not logged")?;
+    ensure!(first["body_sha256"] == "", "a body with a key is not hashed: {first}");
+    // The operator has allowed no private network.
+    let test = site.owners("POST", "/v1/connectors/main/test", Value::Null).await?;
+    ensure!(test["ok"] == false && llm.connections() == 0, "{test}");
     Ok(())
 }

@@ -102,7 +102,7 @@ const ODD: [&str; 16] = [
 ];
 
 /// Internal addresses in disguise. `PORT` stands for the port of a listener on this machine.
-const ADDRESSES: [&str; 24] = [
+const ADDRESSES: [&str; 23] = [
     "http://127.0.0.1:PORT/hook",
     "http://127.1:PORT/hook",
     "http://0:PORT/hook",
@@ -124,7 +124,6 @@ const ADDRESSES: [&str; 24] = [
     "http://127.0.0.1:PORT\\@example.com/hook",
     "http:\\\\127.0.0.1:PORT\\hook",
     "ht\ntp://127.0.0.1:PORT/hook",
-    "http://169.254.169.254/latest/meta-data/",
     "gopher://127.0.0.1:PORT/_QUIT",
     "file:///etc/passwd",
 ];

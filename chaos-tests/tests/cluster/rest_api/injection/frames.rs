@@ -108,6 +108,7 @@ pub fn bodies(verb: &str, session: &str, token: &str) -> Vec<Value> {
         "visit" => vec![json!({ "trail": [{ "url": "https://shop.example/", "title": "Shop", "at": 1 }],
                 "referrer": "https://search.example/", "visits": 1 })],
         "trigger" => vec![json!({ "trigger": "hello" })],
+        "handoff" => vec![json!({})],
         "history" | "cursor" | "watch" => vec![json!({ "received": 0 })],
         _ => Vec::new(),
     };

@@ -26,22 +26,28 @@ pub const OPEN: [&str; 14] = [
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 6] = [
+const QUERIES: [&str; 10] = [
     "conversations_upload query name",
     "inbox_list query label",
     "inbox_list query who",
+    "knowledge_import query bot",
+    "knowledge_import query file",
+    "knowledge_list query after",
+    "knowledge_list query q",
     "search query q",
     "search query label",
     "reports_summary query label",
 ];
 
 /// Fields with a restricted form that the document does not state: ids, words of a list, times, e-mail addresses. Every other text is refused.
-const CLOSED: [&str; 24] = [
+const CLOSED: [&str; 27] = [
     "agents_add body role",
     "appearance_set body origins[]",
     "appearance_set body privacy_url",
     "appearance_set body topics{value}",
     "blocklist_set body network",
+    "bots_set body llm",
+    "connectors_set body url",
     "conversations_mail_transcript body to",
     "conversations_send body attachments[]",
     "conversations_set_attributes body conversation{name}",
@@ -57,6 +63,7 @@ const CLOSED: [&str; 24] = [
     "me_set_password body new",
     "me_set_password body old",
     "me_set_seat body state",
+    "reports_bots query zone",
     "reports_summary query group_by",
     "reports_summary query zone",
     "search query after",
@@ -65,18 +72,26 @@ const CLOSED: [&str; 24] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 4] = [
+const SECRET: [&str; 10] = [
     "agents_add body password",
+    "bots_test body text",
+    "connectors_set body key",
+    "conversations_assist body language",
+    "conversations_assist body text",
+    "conversations_suggest body text",
     "desk_dry_run body facts{name}",
     "desk_dry_run body facts{value}",
     "me_set_push body endpoint",
+    "reviews_dismiss body ids[]",
 ];
 
 /// Fields with an address that the node calls.
 pub const ADDRESSES: [&str; 1] = ["webhooks_set body url"];
 
 /// Fields that need a new session for each text. A session accepts such a thing only once, or only a few times in a day.
-const FRESH: [&str; 5] = [
+const FRESH: [&str; 7] = [
+    "conversations_answer body choices[]",
+    "conversations_answer body text",
     "conversations_close body reason",
     "conversations_invite body text",
     "conversations_send body label.label",
@@ -122,6 +137,13 @@ fn is_named(part: &str) -> bool {
     matches!(last, "agent" | "team" | "teams[]" | "mentions[]")
 }
 
+/// Whether the operation needs a site with bots and an LLM.
+pub fn is_of_bots(operation: &str) -> bool {
+    let (what, action) = operation.split_once('_').unwrap_or((operation, ""));
+    matches!(what, "bots" | "connectors" | "knowledge" | "reviews")
+        || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
+}
+
 pub fn is_fresh(field: &Field) -> bool {
     FRESH.contains(&field.name().as_str())
 }
@@ -138,6 +160,8 @@ pub struct Target {
     pub team: String,
     /// The seq of a message that the caller may edit.
     pub seq: u64,
+    /// The URL of the test's own server, for an LLM.
+    pub llm_url: String,
 }
 
 impl Target {
@@ -217,7 +241,40 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "visitors_erase_many" => vec![json!({ "visitors": ["00000000000000000000000000000000"] })],
         "webhooks_set" => vec![json!({ "url": "https://crm.example/", "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
+        _ => bodies_of_bots(operation, at),
+    }
+}
+
+/// The bots and entries are off, so that they change nothing for the other fields.
+fn bodies_of_bots(operation: &str, at: &Target) -> Vec<Value> {
+    match operation {
+        "bots_set" => vec![
+            json!({ "on": false, "display_name": "Ada", "when": rules()["routes"][0]["when"], "hours": "open", "team": "t9",
+                "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief." }),
+        ],
+        "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
+        "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1" })],
+        "conversations_answer" => vec![json!({ "question_seq": 1, "text": "hello", "choices": ["yes"], "team": "t9" })],
+        "conversations_assist" => vec![
+            json!({ "task": "rewrite", "text": "hello", "style": "shorter" }),
+            json!({ "task": "translate", "text": "hello", "language": "de" }),
+        ],
+        "knowledge_set" => vec![
+            json!({ "on": false, "questions": ["Open?"], "answer": "Yes", "bots": ["custom"],
+                "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
+            json!({ "on": false, "answer": "Yes", "actions": [{ "handoff": { "team": "t9" } }] }),
+        ],
+        "reviews_dismiss" => vec![json!({ "ids": ["1"] })],
         _ => Vec::new(),
+    }
+}
+
+/// Returns a valid file for an operation that takes one.
+pub fn file(operation: &str) -> Option<Vec<u8>> {
+    match operation {
+        "conversations_upload" => Some(b"a text".to_vec()),
+        "knowledge_import" => Some(b"Question,Answer,Enabled\nOpen?,Yes,no\n".to_vec()),
+        _ => None,
     }
 }
 
@@ -256,14 +313,21 @@ pub fn reads(operation: &str, at: &Target) -> Option<String> {
         "appearance_set" => "/v1/appearance",
         "attributes_set" => "/v1/attributes",
         "blocklist_set" => "/v1/blocklist",
+        "bots_evaluate" | "bots_set" | "bots_test" => "/v1/bots",
         "canned_set" => "/v1/canned",
-        "conversations_close" | "conversations_invite" | "conversations_send" | "conversations_transfer" => {
+        "connectors_set" | "connectors_test" => "/v1/connectors",
+        "conversations_answer"
+        | "conversations_close"
+        | "conversations_invite"
+        | "conversations_send"
+        | "conversations_transfer" => {
             return Some(format!("/v1/conversations/{}/events?limit=20", at.session));
         }
         "conversations_set_attributes" => return Some(format!("/v1/conversations/{}", at.session)),
         "desk_set_rules" | "seats_set" | "teams_set" => "/v1/desk",
         "identity_keys_set" | "settings_set" => "/v1/settings",
         "keys_create" => "/v1/keys",
+        "knowledge_get" | "knowledge_set" => "/v1/knowledge?limit=200",
         "labels_set" => "/v1/labels",
         "macros_set" => "/v1/macros",
         "mail_set" => "/v1/mail",
@@ -284,6 +348,7 @@ pub fn kept(field: &Field, text: &str) -> String {
         "blocklist_set path name" | "macros_set path name" | "triggers_set path name" | "views_set path name" => {
             text.trim().to_owned()
         }
+        "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
         _ => text.to_owned(),
     }
 }

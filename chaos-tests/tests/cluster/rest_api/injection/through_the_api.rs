@@ -2,7 +2,7 @@
 
 use super::asker::{Asker, Request, encoded};
 use super::fields::{Field, Place, holds, of_document, with_text};
-use super::operations::{ADDRESSES, Form, OPEN, Target, bodies, form, is_fresh, kept, reads};
+use super::operations::{ADDRESSES, Form, OPEN, Target, bodies, file, form, is_fresh, is_of_bots, kept, reads};
 use super::*;
 use chaos_tests::receiver::Receiver;
 use chaos_tests::socket::Socket;
@@ -14,6 +14,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const AT_ONCE: usize = 6;
 /// Longer texts are not put into paths or queries.
 const LINE_BYTES_MAX: usize = 5_000;
+
+/// The tags that a bot's Markdown can produce.
+const MARKDOWN_TAGS: [&str; 9] = ["a", "br", "code", "li", "ol", "p", "pre", "strong", "ul"];
 
 /// A site, and the credentials of those who send requests.
 struct Site {
@@ -27,6 +30,8 @@ struct Site {
     _at_desk: Person,
     bob: AgentId,
     listener: Receiver,
+    /// Stands for an LLM that returns nothing.
+    llm: Receiver,
     made: AtomicU64,
 }
 
@@ -37,8 +42,8 @@ struct Stage {
 }
 
 impl Site {
-    async fn start() -> anyhow::Result<Site> {
-        let cluster = Cluster::start(1).await?;
+    async fn start(args: &[&str]) -> anyhow::Result<Site> {
+        let cluster = Cluster::start_with(1, args).await?;
         let addr = cluster.node(1).client.clone();
         let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
         let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
@@ -57,8 +62,9 @@ impl Site {
             let (method, token) = ("PUT".to_owned(), owner.clone());
             asker.json(&Request { method, path, token, body: Some(body), ..Request::default() }).await?;
         }
-        let listener = Receiver::start("127.0.0.1").await?;
-        Ok(Site { cluster, owner, key, ann, anns, _at_desk: at_desk, bob, listener, made: AtomicU64::new(0) })
+        wait_for_bots(&cluster, &owner).await?;
+        let (listener, llm) = (Receiver::start("127.0.0.1").await?, Receiver::start("127.0.0.1").await?);
+        Ok(Site { cluster, owner, key, ann, anns, _at_desk: at_desk, bob, listener, llm, made: AtomicU64::new(0) })
     }
 
     fn addr(&self) -> &str {
@@ -70,6 +76,7 @@ impl Site {
         match field.name().as_str() {
             // Only the agent who has the conversation can react.
             "conversations_send body react.emoji" => &self.anns,
+            _ if matches!(field.operation.as_str(), "conversations_assist" | "conversations_take_over") => &self.anns,
             _ if field.operation == "conversations_invite" || !field.path.starts_with("/v1/conversations") => {
                 &self.owner
             }
@@ -81,7 +88,8 @@ impl Site {
         let number = self.made.fetch_add(1, Ordering::Relaxed);
         let agent = if field.operation == "conversations_transfer" { self.ann } else { self.bob };
         let (name, team) = (format!("n{number}"), format!("t{}", 100 + number));
-        let mut target = Target { agent: agent.to_string(), name, team, ..Target::default() };
+        let name = if field.operation == "bots_test" { "demo-shop".to_owned() } else { name };
+        let mut target = Target { agent: agent.to_string(), name, team, llm_url: self.llm.url(), ..Target::default() };
         if !field.path.contains("{session}") && !field.path.contains("{visitor}") {
             return Ok(Stage { target, visitor: None });
         }
@@ -118,7 +126,7 @@ impl Site {
             path: at.path(&field.path),
             token: self.token(field).to_owned(),
             body: all.first().cloned(),
-            file: (field.operation == "conversations_upload").then(|| b"a text".to_vec()),
+            file: file(&field.operation),
             ..Request::default()
         };
         match &field.place {
@@ -159,7 +167,8 @@ impl Site {
                 Err(error) => tried.wrong.push(format!("{error:#}")),
             }
         }
-        let is_read = form == Form::Open && matches!(field.place, Place::Body(_));
+        let is_open = form == Form::Open || form == Form::Secret && is_of_bots(&field.operation);
+        let is_read = is_open && matches!(field.place, Place::Body(_));
         ensure!(!is_read || tried.taken > 0 || !tried.wrong.is_empty(), "all was refused: that shows nothing");
         Ok(tried)
     }
@@ -183,7 +192,7 @@ impl Site {
         if form == Form::Named {
             return Ok(true);
         }
-        let told: Value = if answer.body.is_empty() { Value::Null } else { serde_json::from_slice(&answer.body)? };
+        let told = body_of(&answer)?;
         if form == Form::Secret {
             ensure!(!holds(&told, text), "it is told");
         } else if field.name() == "conversations_upload query name" {
@@ -198,8 +207,73 @@ impl Site {
             };
             ensure!(holds(&read, &kept(field, text)), "it is not kept as it was written: {:.2000}", read.to_string());
         }
+        if field.name() == "conversations_answer body text" {
+            self.check_markdown(&stage.target.session, asker).await?;
+        }
         Ok(true)
     }
+
+    /// Checks that a bot's answer adds only the tags of the Markdown subset to a transcript.
+    async fn check_markdown(&self, session: &str, asker: &mut Asker) -> anyhow::Result<()> {
+        let (path, token) = (format!("/v1/conversations/{session}/transcript"), self.owner.clone());
+        let page = asker.ask(&Request { method: "GET".into(), path, token, ..Request::default() }).await?.text();
+        let tags = shape::of_page(&page)?;
+        let start = tags.iter().rposition(|tag| tag == "div dir").context("the answer is not in the transcript")?;
+        for tag in tags[start + 1..].iter().take_while(|tag| *tag != "/div") {
+            let name = tag.trim_start_matches('/').split(' ').next().unwrap_or_default();
+            ensure!(MARKDOWN_TAGS.contains(&name), "the answer has the tag {tag}");
+        }
+        Ok(())
+    }
+
+    /// Tests the fields of the operations that need bots, or else of all others.
+    async fn try_all(&self, of_bots: bool) -> anyhow::Result<()> {
+        let document = Request { method: "GET".into(), path: "/v1/openapi.json".into(), ..Request::default() };
+        let document = Asker::new(self.addr()).json(&document).await?;
+        let is_guarded = |field: &Field| !OPEN.contains(&field.operation.as_str());
+        let all: Vec<Field> = of_document(&document).into_iter().filter(is_guarded).collect();
+        ensure!(all.len() > 150, "the document was not read: {}", all.len());
+        let unknown: Vec<String> = all
+            .iter()
+            .filter(|field| form(field).is_none() || self.request(field, &Target::default(), "x").is_none())
+            .map(Field::name)
+            .collect();
+        ensure!(unknown.is_empty(), "say in `operations` how these are exercised: {unknown:#?}");
+        // All operations have the same header, so it is tested with one of them.
+        let fields = all
+            .into_iter()
+            .filter(|field| is_of_bots(&field.operation) == of_bots)
+            .filter(|field| !matches!(field.place, Place::Header(_)) || field.operation == "conversations_send");
+        let mut lanes: BTreeMap<String, Vec<Field>> = BTreeMap::new();
+        for field in fields {
+            lanes.entry(lane(&field.operation).to_owned()).or_default().push(field);
+        }
+        let run = |fields: Vec<Field>| async move {
+            let mut done = Vec::new();
+            for field in fields {
+                let tried = self.try_field(&field).await.with_context(|| field.name());
+                done.push((field.name(), tried));
+            }
+            done
+        };
+        let done: Vec<(String, anyhow::Result<Tried>)> = futures_util::stream::iter(lanes.into_values().map(run))
+            .buffer_unordered(AT_ONCE)
+            .flat_map(futures_util::stream::iter)
+            .collect()
+            .await;
+        judge(done, "the API")
+    }
+}
+
+/// The JSON of a response, or the list of its server-sent events.
+fn body_of(answer: &Answer) -> anyhow::Result<Value> {
+    if chaos_tests::http::header(&answer.head, "content-type") != Some("text/event-stream") {
+        return if answer.body.is_empty() { Ok(Value::Null) } else { json_of(answer) };
+    }
+    let event = |text: &str| -> anyhow::Result<Value> {
+        Ok(serde_json::from_str(text.strip_prefix("data: ").context("an event has no data")?)?)
+    };
+    answer.text().split_terminator("\n\n").map(event).collect()
 }
 
 /// Checks a file's name by the rules of docs/ATTACHMENTS.md.
@@ -224,45 +298,29 @@ fn files(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_text_of_the_api_is_kept_as_it_was_written_or_refused() -> anyhow::Result<()> {
-    let site = Site::start().await?;
-    let document = Request { method: "GET".into(), path: "/v1/openapi.json".into(), ..Request::default() };
-    let document = Asker::new(site.addr()).json(&document).await?;
-    let is_guarded = |field: &Field| !OPEN.contains(&field.operation.as_str());
-    let all: Vec<Field> = of_document(&document).into_iter().filter(is_guarded).collect();
-    ensure!(all.len() > 150, "the document was not read: {}", all.len());
-    let unknown: Vec<String> = all
-        .iter()
-        .filter(|field| form(field).is_none() || site.request(field, &Target::default(), "x").is_none())
-        .map(Field::name)
-        .collect();
-    ensure!(unknown.is_empty(), "say in `operations` how these are exercised: {unknown:#?}");
+    let site = Site::start(&[]).await?;
     let before = files(&site.cluster)?;
-    // All operations have the same header, so it is tested with one of them.
-    let fields = all
-        .into_iter()
-        .filter(|field| !matches!(field.place, Place::Header(_)) || field.operation == "conversations_send");
-    let mut lanes: BTreeMap<String, Vec<Field>> = BTreeMap::new();
-    for field in fields {
-        lanes.entry(lane(&field.operation).to_owned()).or_default().push(field);
-    }
-    let site_of = &site;
-    let run = |fields: Vec<Field>| async move {
-        let mut done = Vec::new();
-        for field in fields {
-            let tried = site_of.try_field(&field).await.with_context(|| field.name());
-            done.push((field.name(), tried));
-        }
-        done
-    };
-    let done: Vec<(String, anyhow::Result<Tried>)> = futures_util::stream::iter(lanes.into_values().map(run))
-        .buffer_unordered(AT_ONCE)
-        .flat_map(futures_util::stream::iter)
-        .collect()
-        .await;
-    judge(done, "the API")?;
+    site.try_all(false).await?;
     hooks_reach_nothing(&site).await?;
     let after: Vec<String> = files(&site.cluster)?.difference(&before).cloned().collect();
     ensure!(after.is_empty(), "somebody wrote {after:?}");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_text_for_bots_is_kept_as_it_was_written_or_refused() -> anyhow::Result<()> {
+    let site = Site::start(&["--webhook-allow", "127.0.0.0/8"]).await?;
+    // The custom bot takes every conversation, and its questions stay pending.
+    for (path, body) in [
+        ("/v1/connectors/main", json!({ "url": site.llm.url(), "model": "small", "assist": true })),
+        ("/v1/webhooks/custom", json!({ "url": site.listener.url(), "kinds": ["question"] })),
+        ("/v1/bots/custom", json!({ "webhook": true, "answer_s": 300 })),
+    ] {
+        done_by_any(&site.cluster, &site.owner, "PUT", path, Some(body)).await?;
+    }
+    let before = files(&site.cluster)?;
+    site.try_all(true).await?;
+    ensure!(files(&site.cluster)? == before, "a request wrote a file");
     Ok(())
 }
 

@@ -1,0 +1,101 @@
+//! Tests bots across a failover, a restore and an upgrade.
+
+use super::shop::NODE_ARGS;
+use super::*;
+use chaos_tests::cluster::SITE;
+use chaos_tests::replicas::check_same_state;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn question_is_answered_once_after_failover() -> anyhow::Result<()> {
+    let mut shop = Shop::start(3).await?;
+    let mock = shop.add_llm(json!({})).await?;
+    shop.set_bot("helper", json!({ "llm": "main" })).await?;
+    let visitor = shop.visitor().await?;
+    mock.answer_slowly()?;
+    let first = visitor.send(UNKNOWN[0]).await?;
+    visitor.wait_for_stream().await?;
+    mock.answer(&[HANDBOOK], LLM_ANSWER);
+    let leader = shop.cluster.leader_of(visitor.session).await?;
+    shop.cluster.kill(leader);
+    shop.outcome(&visitor, first).await?.expect_answer("llm", LLM_ANSWER)?;
+    ensure!(mock.requests().len() >= 2, "the new leader asks the LLM again");
+    shop.cluster.restart(&[leader]).await?;
+    shop.cluster.wait_settled().await?;
+
+    // A leader that inherits a question after a takeover must not answer it.
+    shop.ask(&visitor, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
+    mock.answer_slowly()?;
+    visitor.send(UNKNOWN[1]).await?;
+    mock.wait_for_request(UNKNOWN[1]).await?;
+    shop.post(&visitor.path("/takeover"), Value::Null).await?;
+    mock.answer(&[HANDBOOK], LLM_ANSWER);
+    let leader = shop.cluster.leader_of(visitor.session).await?;
+    shop.cluster.kill(leader);
+    visitor.send(RETURNS_QUESTION).await?;
+    shop.cluster.restart(&[leader]).await?;
+    shop.ask_first(UNKNOWN[2]).await?.expect_answer("llm", LLM_ANSWER)?;
+
+    for events in [shop.events(&visitor).await?, visitor.catch_up(&shop).await?] {
+        let texts: Vec<&Value> = bot_messages(&events).into_iter().map(|message| &message["text"]).collect();
+        ensure!(json!(texts) == json!([LLM_ANSWER, HOURS_ANSWER]), "{events:?}");
+    }
+    check_same_state(&shop.cluster).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn restore_hands_off_bot_conversations() -> anyhow::Result<()> {
+    let (mut shop, mock) = Shop::with_llm().await?;
+    shop.put("/v1/connectors/main", json!({ "key": "test-key" })).await?;
+    mock.answer_slowly()?;
+    let (idle, pending) = (shop.visitor().await?, shop.visitor().await?);
+    shop.ask(&idle, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
+    pending.send(UNKNOWN[0]).await?;
+    pending.wait_for_stream().await?;
+    let backups = shop.cluster.dir().join("backups").display().to_string();
+    shop.cluster.command(&["backup", "create", &backups], "").await?;
+
+    let mut restored = Cluster::empty(&NODE_ARGS[..2])?;
+    let dir = restored.dir().join("restored");
+    let restore = ["backup", "restore", &backups, "--data-dir", &dir.display().to_string(), "--keep-credentials"];
+    restored.offline(&restore, "").await?;
+    let number = restored.add_node(Some(dir.clone()))?;
+    restored.run(number).await?;
+    chaos_tests::restored::wait_whole(&restored, SOON).await?;
+    shop.cluster = restored;
+
+    for (visitor, answers) in [(&idle, 1), (&pending, 0)] {
+        ensure!(shop.handoff_reason(visitor).await? == "disabled");
+        shop.wait_for("/v1/queue", |queue| queue.to_string().contains(&visitor.session.to_string())).await?;
+        let events = shop.events(visitor).await?;
+        ensure!(bot_messages(&events).len() == answers, "{events:?}");
+    }
+    let connectors = shop.get("/v1/connectors").await?;
+    ensure!(connectors["connectors"][0]["has_key"] == false, "{connectors}");
+    shop.ask_first(RETURNS_QUESTION).await?.expect_answer("knowledge", RETURNS_ANSWER)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bots_stay_off_until_upgrade_is_finalized() -> anyhow::Result<()> {
+    let shop = Shop::on(crate::released::start(3).await?, SITE).await?;
+    for (path, body) in [("/v1/bots/helper", json!({})), ("/v1/knowledge/Hours", json!({ "answer": HOURS_ANSWER }))] {
+        let refused = shop.request(&shop.owner.token, "PUT", path, body).await?;
+        ensure!(refused.status >= 400 && refused.text().contains("upgrade finalize"), "{path}: {}", refused.text());
+    }
+    for (path, list) in [("/v1/bots", "bots"), ("/v1/knowledge", "entries"), ("/v1/reviews", "groups")] {
+        let response = shop.get(path).await?;
+        ensure!(response[list] == json!([]), "{path}: {response}");
+    }
+    let early = shop.visitor().await?;
+    early.send(HOURS_QUESTION).await?;
+    early.request_person().await?;
+    ensure!(shop.state(&early).await? == "waiting");
+
+    shop.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
+    wait::until("the new version is in force", SOON, async || shop.add_entries().await.ok()).await?;
+    shop.set_bot("helper", json!({})).await?;
+    // A bot never takes a conversation that is already open.
+    early.send(RETURNS_QUESTION).await?;
+    shop.ask_first(HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
+    ensure!(shop.state(&early).await? == "waiting" && bot_messages(&shop.events(&early).await?).is_empty());
+    Ok(())
+}

@@ -1,0 +1,56 @@
+//! Tests of bots, the knowledge base, LLMs and agent assist.
+//! Invariant: every LLM and webhook is a server on loopback that the test or `make llm-test` has started.
+
+mod mock_llm;
+mod shop;
+
+/// Agent assist, with and without an LLM.
+mod assist;
+/// Failover, restore and upgrade.
+mod faults;
+/// When a bot takes a conversation, and when it hands it off.
+mod handoffs;
+/// Imports, transcripts, reports and the review queue.
+mod knowledge_base;
+/// Answers from an LLM, and what the LLM gets to read.
+mod llm_answers;
+/// LLMs that fail, and the limits on calls.
+mod llm_failures;
+/// Model files and the encoder.
+mod models;
+/// Dify, Coze, custom bots and llama.cpp.
+mod services;
+
+use crate::asks::{ask, json_of};
+use anyhow::{Context, ensure};
+use chaos_tests::cluster::Cluster;
+use chaos_tests::person::SOON;
+use chaos_tests::wait;
+use llm::testing;
+use mock_llm::{MockLlm, Part};
+use serde_json::{Value, json};
+use shop::{Shop, Visitor};
+
+/// A phrasing of an entry that every [`Shop`] has, and its answer.
+const HOURS_QUESTION: &str = "When are you open?";
+const HOURS_ANSWER: &str = "We are open from 9 to 5.";
+const RETURNS_QUESTION: &str = "Can I return an item?";
+const RETURNS_ANSWER: &str = "Returns are free for 30 days.";
+/// The name of a passage that every [`Shop`] has.
+const HANDBOOK: &str = "Handbook";
+/// Questions that no entry answers.
+const UNKNOWN: [&str; 3] = ["Is the kettle dishwasher safe?", "Which wood is used for spoons?", "Does linen shrink?"];
+const LLM_ANSWER: &str = "Yes, everything that we sell is **dishwasher safe**, 可以放进洗碗机。 Use a gentle program.";
+
+/// The messages that a bot wrote.
+fn bot_messages(events: &[Value]) -> Vec<&Value> {
+    events.iter().filter(|event| event["kind"] == "message" && event["bot"].is_object()).collect()
+}
+
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn has_item(list: &Value, item: &str) -> bool {
+    items(list).iter().any(|known| known == item)
+}
