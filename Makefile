@@ -192,8 +192,9 @@ encoder-test: setup-build ## compare the encoder with Hugging Face's tokenizers 
 	@ENCODER_TEST_MODELS='$(ENCODER_CACHE)/sources' cargo test $(ENCODER_FLAGS) --lib -- --ignored --nocapture $(ARGS)
 
 .PHONY: llm-test
-llm-test: setup-build ## test the LLM client against llama.cpp and a small model, which it downloads once (needs micromamba)
+llm-test: build-tests ## test the LLM client and a bot against llama.cpp and a small model, which it downloads once (needs micromamba)
 	@scripts/llm.sh cargo test --release --locked -p llm --test llm -- --ignored $(ARGS)
+	@scripts/llm.sh env $(NEXTEST) --run-ignored only -E 'test(/^bots::services::real_llm/)'
 
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
@@ -219,6 +220,11 @@ compare: build ## the same beside NATS JetStream with fsync, and the ratios (bui
 .PHONY: bench-guard
 bench-guard: build ## the same beside the build of BASE, a commit; fails when this one is more than a tenth slower
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
+
+.PHONY: bench-bots
+bench-bots: build ## measure a bot with 10,000 entries on three nodes (ARGS="--encoder DIR" also measures messages during encoding)
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' bots $(ARGS)
 
 .PHONY: bench-encoder
 bench-encoder: setup-build ## measure the encoder against onnxruntime on the same files (downloads 570 MB)

@@ -32,6 +32,8 @@ mod backup;
 
 mod search;
 
+mod bots;
+
 mod talk;
 mod texts;
 
@@ -89,6 +91,8 @@ enum Other {
         #[arg(default_value = "")]
         only: String,
     },
+    /// Measure a bot's answers, its answer cache, and other messages while the encoder works.
+    Bots(bots::BotsArgs),
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -201,6 +205,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(Other::Compare(args)) => compare::run(&args).await,
         Some(Other::Guard(args)) => guard::run(&args).await,
         Some(Other::Flood { only }) => flood::run(&only).await,
+        Some(Other::Bots(args)) => bots::run(&args).await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,

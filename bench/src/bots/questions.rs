@@ -1,0 +1,91 @@
+//! Generates a knowledge base, and the first questions of visitors. Invariant: the same seed generates the same questions.
+
+use fastrand::Rng;
+use serde_json::{Value, json};
+
+const ACTIONS: &str = "change cancel renew check print download update delete transfer extend activate reset share find \
+    verify pause restore upgrade replace register export hide confirm copy unlock";
+const THINGS: &str = "warranty invoice password subscription address manual license receipt settings backup contract \
+    label profile firmware insurance voucher schedule history reminder certificate";
+const PRODUCTS: &str = "laptop phone camera printer router watch tablet speaker monitor scooter fridge oven heater \
+    drone console keyboard projector bicycle thermostat dishwasher";
+
+/// The share of questions that nobody else asks.
+const UNIQUE_PERCENT: u8 = 15;
+
+/// The three phrasings of an entry.
+fn phrasings(entry: usize) -> [String; 3] {
+    let mut rest = entry;
+    let [action, thing, product] = [ACTIONS, THINGS, PRODUCTS].map(|words| {
+        let words: Vec<&str> = words.split_whitespace().collect();
+        let word = words[rest % words.len()];
+        rest /= words.len();
+        word
+    });
+    [
+        format!("How do I {action} the {thing} of my {product}?"),
+        format!("Can I {action} my {product} {thing}?"),
+        format!("I need to {action} the {thing} for a {product}."),
+    ]
+}
+
+/// A file to import. Up to 10,000 entries are all different.
+pub fn knowledge_base(entries: usize) -> Value {
+    let entry = |number| {
+        let answer =
+            format!("Open **Help > Article {number}** and follow the steps there. It takes about two minutes.");
+        json!({ "name": format!("Article {number}"), "questions": phrasings(number), "answer": answer })
+    };
+    (0..entries).map(entry).collect()
+}
+
+/// The entry of rank n is asked for 1/n as often as the first, in its three phrasings at 60, 25 and 15 %.
+/// Questions come as written, in lower case, without the final punctuation, or with both changes. A unique one also has a greeting and a number.
+pub fn mix(entries: usize, count: usize) -> Vec<String> {
+    let (mut dice, mut total) = (Rng::with_seed(1), 0.0);
+    let add = |rank| {
+        total += 1.0 / rank as f64;
+        total
+    };
+    let weights: Vec<f64> = (1..=entries).map(add).collect();
+    let question = |number| {
+        let at = dice.f64() * total;
+        let [first, second, third] = phrasings(weights.partition_point(|weight| *weight < at));
+        let mut text = match dice.u8(..100) {
+            0..60 => first,
+            60..85 => second,
+            _ => third,
+        };
+        if dice.bool() {
+            text = text.to_lowercase();
+        }
+        if dice.bool() {
+            text.pop();
+        }
+        if dice.u8(..100) < UNIQUE_PERCENT { format!("Hello, this is customer {number}. {text}") } else { text }
+    };
+    (0..count).map(question).collect()
+}
+
+/// For each question, whether an earlier one differs only in case and final punctuation. No cache of such texts can have more hits.
+pub fn repeats(questions: &[String]) -> Vec<bool> {
+    let mut seen = std::collections::HashSet::new();
+    questions.iter().map(|text| !seen.insert(text.trim_end_matches(['?', '.']).to_lowercase())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_phrasings_of_the_largest_base_differ() {
+        let all: Vec<String> = (0..10_000).flat_map(phrasings).collect();
+        assert!(!repeats(&all).contains(&true));
+    }
+
+    #[test]
+    fn only_unique_questions_are_new_in_a_base_of_one_entry() {
+        let new = repeats(&mix(1, 10_000)).into_iter().filter(|is_repeat| !is_repeat).count();
+        assert!((1_400..1_600).contains(&new), "{new}");
+    }
+}
