@@ -1,5 +1,5 @@
 // Everything that an agent can do by a key or in the palette, in one table.
-import { check, clock, moon, pen, undo as undoIcon } from '../ui/action-icons.ts'
+import { check, clock, moon, pen, robot, undo as undoIcon } from '../ui/action-icons.ts'
 import {
   eye,
   filter,
@@ -17,6 +17,8 @@ import {
 } from '../ui/console-icons.ts'
 import type { ConsoleKey } from '../ui/console-words.ts'
 import { currentTheme, toggleTheme } from '../ui/theme.ts'
+import { assistIcon } from './conversation/assist-menu.tsx'
+import { ASSIST_TASKS, type AssistTask } from './conversation/assist-tasks.ts'
 import type { ViewId } from './desk/views.ts'
 import type { Screen } from './screen.ts'
 
@@ -39,6 +41,14 @@ const viewCommand = (name: ConsoleKey, icon: string, key: string, view: ViewId):
   key,
   group: 'go',
   run: screen => screen.openView(view),
+})
+
+const assistCommand = (task: AssistTask): Command => ({
+  name: `assist.${task}`,
+  icon: assistIcon(task),
+  group: 'talk',
+  can: ({ writing }) => writing?.canAssist(task) ?? false,
+  run: ({ writing }) => writing?.assist(task),
 })
 
 export const COMMANDS: readonly Command[] = [
@@ -85,6 +95,7 @@ export const COMMANDS: readonly Command[] = [
   { name: 'do.take_over', icon: eye, group: 'talk', can: s => s.can('takeOver'), run: s => s.takeOver() },
   { name: 'do.write', icon: pen, group: 'talk', can: s => s.can('begin'), run: s => void s.startConversation() },
   { name: 'do.reopen', icon: undoIcon, group: 'talk', can: s => s.can('reopen'), run: s => void s.reopen() },
+  ...ASSIST_TASKS.map(assistCommand),
   {
     name: 'keys.panel',
     icon: person,
@@ -105,6 +116,7 @@ export const COMMANDS: readonly Command[] = [
   { name: 'filter.title', icon: filter, key: 'f', group: 'list', run: screen => screen.open('filter') },
   viewCommand('con.mine', inbox, 'g m', 'mine'),
   viewCommand('con.waiting', clock, 'g w', 'waiting'),
+  viewCommand('con.bot', robot, 'g b', 'bot'),
   viewCommand('con.mentions', note, 'g n', 'mentions'),
   viewCommand('con.snoozed', moon, 'g s', 'snoozed'),
   viewCommand('con.all', layers, 'g a', 'all'),

@@ -41,7 +41,14 @@ test('an agent writes first to a customer who is away', async () => {
   site.add('s1', { name: 'Lin' })
   await show('s1')
   const focus = vi.fn()
-  screen.writing = { focus, answer: () => {}, edit: () => {}, acceptFiles: () => true }
+  screen.writing = {
+    focus,
+    answer: () => {},
+    edit: () => {},
+    acceptFiles: () => true,
+    canAssist: () => false,
+    assist: () => {},
+  }
   expect((['begin', 'reopen', 'write'] as const).map(what => screen.can(what))).toEqual([true, false, false])
   void screen.startConversation()
   await vi.advanceTimersByTimeAsync(200)

@@ -2,6 +2,7 @@
 
 import type { SiteResponse } from '../api/schemas.ts'
 import { Observable } from '../protocol/observable.ts'
+import type { AssistTask } from './conversation/assist-tasks.ts'
 import type { Desk } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
 import type { Lists } from './desk/lists.ts'
@@ -24,7 +25,7 @@ export interface ScreenState {
   /** The visitor's column is there, where there is room for it. */
   hasVisitor: boolean
   /** Something could not be done: its words, until the next thing is done. */
-  refused: 'gone' | 'full' | 'failed' | null
+  refused: 'gone' | 'full' | 'failed' | 'no_bot' | null
 }
 
 export interface Undo {
@@ -44,6 +45,9 @@ export interface ComposerHandle {
   /** Writes the answer to this message, or this one anew. */
   answer(item: MessageItem): void
   edit(item: MessageItem): void
+  canAssist(task: AssistTask): boolean
+  /** Runs the task on the field that is shown. */
+  assist(task: AssistTask): void
   /** Returns whether files can be attached now, and shows the reason if not. */
   acceptFiles(): boolean
 }
@@ -188,7 +192,7 @@ export class Screen extends Observable<ScreenState> {
       case 'take':
         return view.state === 'waiting'
       case 'takeOver':
-        return isSupervisor && view.state === 'open' && !isMine
+        return view.state === 'bot' || (isSupervisor && view.state === 'open' && !isMine)
       case 'reopen':
         return (
           view.last_agent !== null &&
@@ -331,9 +335,17 @@ export class Screen extends Observable<ScreenState> {
 
   takeOver(): void {
     const { chosen } = this.#state
-    if (chosen && this.can('takeOver')) {
-      this.#set({ claimed: chosen })
-      this.desk.transfer(chosen, { agent: this.desk.state.me.agent }).catch(() => this.#set({ refused: 'failed' }))
-    }
+    if (!chosen || !this.can('takeOver')) return
+    this.#set({ claimed: chosen })
+    if (this.desk.conversation(chosen).state.view?.state === 'bot') void this.#takeFromBot(chosen)
+    else this.desk.transfer(chosen, { agent: this.desk.state.me.agent }).catch(() => this.#set({ refused: 'failed' }))
+  }
+
+  async #takeFromBot(session: string): Promise<void> {
+    const isTaken = await this.desk.takeFromBot(session)
+    if (this.#state.chosen !== session) return
+    if (isTaken) return this.#openTaken(session, session)
+    const hasBot = this.desk.conversation(session).state.view?.state === 'bot'
+    this.#set({ refused: hasBot ? 'failed' : 'no_bot' })
   }
 }

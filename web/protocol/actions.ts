@@ -40,6 +40,8 @@ export interface ChatActions {
   /** 1 (bad) to 5 (great). The last one counts. */
   rate(score: number, comment?: string): void
   endConversation(): void
+  /** Asks the bot that has the conversation to hand it off to an agent. */
+  handOff(): void
   /** Closes the card; declines when it is an agent's invitation. */
   dismissCard(): void
 

@@ -1,5 +1,4 @@
 // What an agent's client says and hears beyond a visitor's, as docs/PROTOCOL.md has it.
-import type { ServerFrame } from './frames.ts'
 
 export interface Seat {
   state: 'online' | 'busy' | 'away'
@@ -15,10 +14,7 @@ export interface Offer {
   until: number
 }
 
-/** Agents are told what a visitor has typed so far, too. */
-export type VisitorTyping = NonNullable<ServerFrame['typing']> & { draft?: string }
-
-export type SessionState = 'open' | 'waiting' | 'snoozed' | 'closed'
+export type SessionState = 'open' | 'waiting' | 'bot' | 'snoozed' | 'closed'
 
 /** One conversation as lists show it: the one that is open in a session, or was last. */
 export interface LineView {

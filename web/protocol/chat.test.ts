@@ -163,6 +163,23 @@ test('a visitor who proves who they are has one session, and what was sent befor
   again.stop()
 })
 
+test.each([
+  [{}, 'https://shop.example/cart'],
+  [{ page: 'checkout' }, 'checkout'],
+])('the fact page arrives before the opening message, with facts %o', async (facts, expected) => {
+  begin(10)
+  const chat = await openTab()
+  chat.about(facts)
+  for (const path of ['tents', 'cart', 'help']) {
+    chat.visit({ url: `https://shop.example/${path}`, title: path })
+    if (path !== 'tents') chat.send('Hello')
+    await vi.advanceTimersByTimeAsync(1000)
+  }
+  const sent = cluster.received.flatMap(({ about, send }) => about?.facts?.page ?? send?.text ?? [])
+  expect(sent).toEqual([expected, 'Hello', 'Hello'])
+  chat.stop()
+})
+
 describe('facts that are set while identify is pending', () => {
   const identityOf = (user: string) => ({ hmac: { user, hash: '00' } })
   const settle = () => vi.advanceTimersByTimeAsync(5000)

@@ -182,6 +182,8 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (replyTo) body.reply_to = replyTo
     this.typing('')
     this.#withOnline(online => online.activate())
+    if ((this.state.conversation?.state ?? 'ended') === 'ended')
+      this.#withOnline(({ profile }) => profile.setOpeningPage())
     const { cid } = this.#outbox.add(body, sent)
     this.#withOnline(({ profile }) => {
       if (this.state.conversation?.key !== cid) return
@@ -259,6 +261,10 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   endConversation(): void {
     this.#withOnline(online => online.end())
+  }
+
+  handOff(): void {
+    this.#withOnline(online => online.handOff())
   }
 
   dismissCard(): void {

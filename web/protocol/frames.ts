@@ -2,6 +2,36 @@
 
 export type Party = { kind: 'visitor' | 'agent'; id: string } | { kind: 'system' }
 
+export interface Bot {
+  id: string
+  name: string
+}
+
+export type HandoffReason =
+  'requested' | 'upset' | 'low_confidence' | 'entry' | 'timeout' | 'llm' | 'disabled' | 'taken_over'
+
+/** How a bot answered a question, or why it handed off. Only agents receive it. */
+export interface BotRecord {
+  step: string | null
+  entries: readonly string[]
+  confidence: number | null
+  question_seq: number | null
+  handoff: HandoffReason | null
+  /** The steps that the bot tried. */
+  steps: readonly string[]
+}
+
+export interface TypingFrame {
+  session: string
+  from: Party
+  on: boolean
+  /** A visitor's unsent text, which only agents receive, or the next chunk of a bot's answer. */
+  draft?: string
+  /** The position of a bot's chunk in its answer, in UTF-8 bytes. */
+  offset?: number
+  bot?: Bot
+}
+
 /** One thing that a `send` holds. */
 export interface SendBody {
   text?: string
@@ -26,6 +56,7 @@ export interface Requests {
   cursor: { session: string; received?: number; read?: number }
   typing: { session: string; on: boolean; draft?: string }
   close: { session: string; seen?: number }
+  handoff: { session: string }
   about: { session: string; facts: Readonly<Record<string, string>>; team?: string; channel?: string }
   visit: { session: string; trail: readonly VisitedPage[]; referrer?: string; visits?: number }
   trigger: { session: string; trigger: string }
@@ -62,6 +93,8 @@ export interface SessionEvent {
   attachments?: readonly WireFile[]
   reply_to?: number
   choices?: readonly string[]
+  /** Set if a bot is the author. A note with `record` explains an answer or a handoff. */
+  bot?: Bot & { record?: BotRecord }
   agent?: string
   of?: number
   emoji?: string
@@ -106,7 +139,7 @@ export interface ServerFrame {
   event?: SessionEvent
   history?: { session: string; events: readonly SessionEvent[]; head: number }
   cursor?: { session: string; from: Party; received?: number; read?: number }
-  typing?: { session: string; from: Party; on: boolean }
+  typing?: TypingFrame
   presence?: { session: string; who: Party; online: boolean }
   place?: { session: string; position: number; wait_ms?: number; opens?: number }
   triggers?: { session: string; triggers: readonly WireTrigger[] }

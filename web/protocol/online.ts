@@ -63,6 +63,7 @@ export class Online {
   #pendingVisitor: Promise<void> | null = null
   #retryTimer: ReturnType<typeof setTimeout> | undefined
   #isEnding = false
+  #wantsHandoff = false
   #isUnavailable = false
   /** The last `identify` call, until it settles. Never rejects. */
   #identifying: Promise<void> | null = null
@@ -328,6 +329,11 @@ export class Online {
     this.runDeferred()
   }
 
+  handOff(): void {
+    this.#wantsHandoff = true
+    this.runDeferred()
+  }
+
   rate(score: number, comment?: string): void {
     this.#rating = { score, ...(comment && { comment }) }
     this.runDeferred()
@@ -342,6 +348,10 @@ export class Online {
     if (this.#isEnding && !outbox.unsent.length) {
       this.#isEnding = false
       session.end()
+    }
+    if (this.#wantsHandoff && !outbox.unsent.length) {
+      this.#wantsHandoff = false
+      session.handOff()
     }
     if (!this.#rating || !session.hasHistory) return
     const { first } = session.log
@@ -375,6 +385,7 @@ export class Online {
       conversation,
       queue: conversation?.state === 'waiting' ? (session?.queue ?? null) : null,
       typing: session?.typing ? agentOf(session.typing) : null,
+      botDraft: conversation?.state === 'bot' ? (session?.botStream.draft ?? null) : null,
       isAgentOnline: session?.isAgentOnline ?? null,
       canRate: conversation?.state === 'ended' && conversation.agent !== null,
     }
@@ -386,6 +397,7 @@ export class Online {
     return buildTimeline({
       earlier: this.#earlier,
       events: session?.log.events ?? [],
+      typingBot: session?.bot,
       unsent,
       failed,
       agentOf,

@@ -25,6 +25,8 @@ function sanitizeFacts(facts: Facts): Facts {
 interface About {
   facts: Facts
   team?: string
+  /** The URL from which the visitor last started a conversation. */
+  page?: string
 }
 
 /** The newest conversation that this device began, and the team that was chosen by then. */
@@ -100,7 +102,16 @@ export class Profile {
   }
 
   setTeam(team: string | null): void {
-    this.#about = { facts: this.#about.facts, ...(team && { team }) }
+    const { team: _, ...others } = this.#about
+    this.#about = { ...others, ...(team && { team }) }
+    this.#sendAbout()
+  }
+
+  /** Sets the fact `page` before a message that opens a conversation. Doing so on every page view would cost a write each. */
+  setOpeningPage(): void {
+    const page = this.#visit?.trail.at(-1)?.url
+    if (!page || page === this.#about.page) return
+    this.#about = { ...this.#about, page }
     this.#sendAbout()
   }
 
@@ -156,7 +167,8 @@ export class Profile {
   /** Another person uses the chat now. They keep the page's language and team, but not the previous visitor's facts. */
   replaceVisitor(): void {
     const { language } = this.#about.facts
-    this.#about = { ...this.#about, facts: language ? { language } : {} }
+    const { team } = this.#about
+    this.#about = { facts: language ? { language } : {}, ...(team && { team }) }
     this.#earlyFacts &&= {}
     this.#visit &&= { ...this.#visit, trail: this.#visit.trail.slice(-1) }
     this.#session = null
@@ -178,11 +190,15 @@ export class Profile {
     this.save()
     if (!this.#session || !(this.#hasAbout || this.#hasSentAbout)) return
     this.#hasSentAbout = true
-    this.#request('about', { session: this.#session, ...this.#about })
+    const { page, facts, ...others } = this.#about
+    // The website's own fact `page` wins.
+    const all = page ? sanitizeFacts({ page, ...facts }) : facts
+    this.#request('about', { session: this.#session, facts: all, ...others })
   }
 
   get #hasAbout() {
-    return this.#about.team !== undefined || Object.keys(this.#about.facts).length > 0
+    const { team, page, facts } = this.#about
+    return team !== undefined || page !== undefined || Object.keys(facts).length > 0
   }
 
   #sendVisit() {

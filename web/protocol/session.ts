@@ -1,6 +1,7 @@
 // What this page knows of the visitor's session, and the talk with the node about it: events and history, who has read how
 // far, who writes, the place in the queue, and the end of the conversation.
-import type { Requests, ServerFrame, SessionEvent } from './frames.ts'
+import { BotStream, endsBotTurn } from './bot-stream.ts'
+import type { Bot, Requests, ServerFrame, SessionEvent } from './frames.ts'
 import { EventLog } from './log.ts'
 import type { QueueStatus } from './state.ts'
 
@@ -35,12 +36,17 @@ export class Session {
   queue: QueueStatus | null = null
   /** The id of the agent who is writing. */
   typing: string | null = null
+  readonly botStream = new BotStream(() => this.#events.onChange())
+  /** The bot that was seen typing in the open conversation. It has the conversation even before its first message. */
+  bot: Bot | undefined
   isAgentOnline: boolean | null = null
   isLoading = false
   /** The newest page of the history has come. */
   hasHistory = false
   #events: SessionEvents
   #seen: number | null = null
+  #wantsHandoff = false
+  #handoffTimer: ReturnType<typeof setTimeout> | undefined
   #liveFrom: number | undefined
   #typingTimer: ReturnType<typeof setTimeout> | undefined
   #cursorTimer: ReturnType<typeof setTimeout> | undefined
@@ -61,12 +67,18 @@ export class Session {
     if (!this.hasHistory) void this.load()
     this.#sendCursor()
     this.#sendEnd()
+    this.#sendHandoff()
   }
 
   push(event: SessionEvent): void {
     if (event.kind === 'assigned' || event.kind === 'closed') this.queue = null
     if (event.from?.kind === 'agent') this.#setTyping(null)
     const isNew = event.seq > (this.log.cursor ?? 0)
+    if (isNew) this.botStream.handleEvent(event)
+    if (isNew && endsBotTurn(event)) {
+      this.bot = undefined
+      this.#wantsHandoff = false
+    }
     const isWhole = this.log.push(event)
     if (!isWhole) this.#events.onGap()
     else if (isNew) this.#sendCursor()
@@ -81,6 +93,8 @@ export class Session {
     if (cursor?.from.kind === 'visitor') this.myRead = Math.max(this.myRead ?? 0, cursor.read ?? 0)
     else if (cursor) this.theirRead = Math.max(this.theirRead, cursor.read ?? 0)
     if (typing?.from.kind === 'agent') this.#setTyping(typing.on ? typing.from.id : null)
+    if (typing) this.botStream.handleTyping(typing)
+    this.bot = place ? undefined : (this.botStream.draft?.bot ?? this.bot)
     if (presence?.who.kind === 'agent') this.isAgentOnline = presence.online
     if (place) this.queue = { position: place.position, waitMs: place.wait_ms ?? null, opens: place.opens ?? null }
     this.#events.onChange()
@@ -127,7 +141,24 @@ export class Session {
     })
   }
 
+  /** Asks for a person. The request is repeated until a node confirms it or the bot no longer has the conversation. */
+  handOff(): void {
+    this.#wantsHandoff = true
+    this.#sendHandoff()
+  }
+
+  #sendHandoff() {
+    clearTimeout(this.#handoffTimer)
+    if (!this.#wantsHandoff) return
+    this.#events.request('handoff', { session: this.id }, ({ error }) => {
+      if (error?.retry_after_ms) this.#handoffTimer = setTimeout(() => this.#sendHandoff(), error.retry_after_ms)
+      else if (error?.code !== 'disconnected') this.#wantsHandoff = false
+    })
+  }
+
   stop(): void {
+    this.botStream.clear()
+    clearTimeout(this.#handoffTimer)
     clearTimeout(this.#typingTimer)
     clearTimeout(this.#cursorTimer)
   }

@@ -1,5 +1,6 @@
 // What the widget's screens are drawn from. A `ChatState` is a snapshot: it never changes, the next one takes its place,
 // and parts that stayed the same are the same objects.
+import type { Bot } from './frames.ts'
 
 export interface ChatState {
   /**
@@ -29,6 +30,8 @@ export interface ChatState {
   queue: QueueStatus | null
   /** The agent who is writing just now. */
   typing: Agent | null
+  /** Set while a bot is writing its answer. */
+  botDraft?: BotDraft | null
   /** Whether the conversation's agent has a console open. Null: not known. */
   isAgentOnline: boolean | null
   /** Messages of others that `read()` has not covered. */
@@ -82,6 +85,12 @@ export interface Agent {
   picture: string | null
 }
 
+export interface BotDraft {
+  bot: Bot
+  /** The answer so far, in Markdown. Empty before the first chunk and after a missed one. */
+  text: string
+}
+
 export type TimelineItem = MessageItem | PromptItem | JoinedItem | WaitingItem | EndedItem
 
 interface Item {
@@ -98,6 +107,8 @@ export interface MessageItem extends Item {
   from: 'visitor' | 'agent' | 'system'
   /** Who, when `from` is `agent`. */
   agent: Agent | null
+  /** The bot that wrote it. Only its messages are Markdown. */
+  bot?: Bot
   /** Text, not markup. Empty with `files`, or when it was recalled. */
   text: string
   files: readonly FileInfo[]
@@ -177,7 +188,9 @@ export interface Upload {
 export interface Conversation {
   /** The key of its first item. */
   key: string
-  state: 'waiting' | 'open' | 'ended'
+  state: 'bot' | 'waiting' | 'open' | 'ended'
+  /** The bot that has the conversation, or had it until it ended. */
+  bot?: Bot
   startedAt: number
   /** When something was last said in it. */
   lastAt: number

@@ -1,6 +1,7 @@
 // Turns the events of a session, and what is not sent yet, into what a screen shows. Pure: the same events make the same
 // timeline, in whatever order they came.
-import type { Party, SendBody, SessionEvent, WireFile } from './frames.ts'
+import { toPlainText } from '../ui/markdown-parser.ts'
+import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
 import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
 
@@ -14,6 +15,8 @@ export interface TimelineInput {
   earlier?: MergedHistory
   /** In the order of their seqs. */
   events: readonly SessionEvent[]
+  /** The bot that was seen typing in the open conversation. */
+  typingBot?: Bot | undefined
   unsent: readonly OutboxEntry[]
   failed: readonly OutboxEntry[]
   agentOf(id: string): Agent
@@ -36,6 +39,9 @@ export interface Timeline {
   /** Conversations that this session has had, by which nodes number them. */
   count: number
 }
+
+/** How much of a bot's message is converted to plain text for lists. */
+const PREVIEW_CHARS_MAX = 600
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
@@ -60,6 +66,8 @@ class TimelineBuilder {
   #conversations: Mutable<Conversation>[] = []
   #card: Card | null = null
   #count = 0
+  /** The newest conversation has been queued or assigned, so no bot can have it again. */
+  #isWithAgents = false
   #unread = 0
   #hasUnreadAnswer = false
   #firstUnread: number | null = null
@@ -73,6 +81,7 @@ class TimelineBuilder {
     for (const event of this.#facts.events) this.#add(event)
     const { unsent, failed } = this.#facts
     for (const entry of [...failed, ...unsent].sort((a, b) => a.at - b.at)) this.#addUnsent(entry)
+    this.#giveToBot(this.#facts.typingBot)
     return {
       items: this.#items,
       conversations: this.#conversations,
@@ -137,7 +146,8 @@ class TimelineBuilder {
       case 'reopened':
         this.#items.push({ ...head, kind: 'waiting' })
         // Whoever gave it back may have given it to another team.
-        if (this.#last) Object.assign(this.#last, { state: 'waiting', team: null })
+        if (this.#last) Object.assign(this.#last, { state: 'waiting', team: null, bot: undefined })
+        this.#isWithAgents = true
         return
       case 'closed':
         this.#items.push({ ...head, kind: 'ended', by: event.by?.kind ?? 'system', agent: this.#agent(event.by) })
@@ -166,6 +176,7 @@ class TimelineBuilder {
       at: ts,
       from,
       agent: this.#agent(event.from),
+      ...(event.bot && { bot: event.bot }),
       text,
       files: attachments.map(file => fileInfo(this.#facts.base, file)),
       replyTo: event.reply_to ?? null,
@@ -179,15 +190,22 @@ class TimelineBuilder {
     this.#messages.set(seq, item)
     this.#items.push(item)
     this.#recordMessage(item)
+    this.#giveToBot(event.bot)
     if (isMine) this.#card = null
     else if (this.#countUnread(seq)) this.#hasUnreadAnswer = true
   }
 
+  #giveToBot(bot: Bot | undefined) {
+    const last = this.#last
+    if (bot && last && last.state !== 'ended' && !this.#isWithAgents) Object.assign(last, { state: 'bot', bot })
+  }
+
   /** Keeps the conversation's last words; a visitor's message opens one when none is open. */
-  #recordMessage({ key, from, at, text, files }: MessageItem) {
+  #recordMessage({ key, from, at, text, files, bot }: MessageItem) {
     if (from === 'visitor') this.#ensureOpen(key, at)
     const last = this.#last
-    if (last) Object.assign(last, { lastAt: at, lastText: text || (files[0]?.name ?? '') })
+    const words = bot ? toPlainText(text.slice(0, PREVIEW_CHARS_MAX)) : text
+    if (last) Object.assign(last, { lastAt: at, lastText: words || (files[0]?.name ?? '') })
   }
 
   /** Sees to it that there is an open conversation: a message opens one, and so does merging. */
@@ -198,6 +216,7 @@ class TimelineBuilder {
       last = { key, state: 'waiting', startedAt: at, lastAt: at, lastText: '', agent: null, team, rating: null }
       this.#conversations.push(last)
       this.#count++
+      this.#isWithAgents = false
     }
     // One that was begun in the earlier session is the first of this one.
     this.#count ||= 1
@@ -217,7 +236,8 @@ class TimelineBuilder {
     const last = this.#ensureOpen(head.key, head.at)
     const isNew = last.state !== 'open' || last.agent?.agent !== agent.agent
     if (isNew) this.#items.push({ ...head, kind: 'joined', agent })
-    Object.assign(last, { agent, state: 'open' })
+    Object.assign(last, { agent, state: 'open', bot: undefined })
+    this.#isWithAgents = true
   }
 
   #addPrompt(event: SessionEvent) {

@@ -22,6 +22,7 @@ export const person = 'M7 7.2a3 3 0 1 0 6 0 3 3 0 1 0-6 0M3.8 16.4c.7-2.9 3-4.3 
 export const plus = 'M10 4.2v11.6M4.2 10h11.6'
 export const search = 'M3.6 9a5.4 5.4 0 1 0 10.8 0A5.4 5.4 0 1 0 3.6 9M13.2 13.2l3.6 3.6'
 export const shield = 'M10 2.8 4 5v4.6c0 3.6 2.2 6 6 7.6 3.8-1.6 6-4 6-7.6V5Z'
+export const sparkle = 'M8.6 4.6l1.6 4.6 4.6 1.6-4.6 1.6L8.6 17 7 12.4l-4.6-1.6L7 9.2ZM15.4 2.8v4M13.4 4.8h4'
 export const star = 'm10 3 2.1 4.4 4.9.6-3.6 3.3.9 4.8L10 13.7l-4.3 2.4.9-4.8L3 8l4.9-.6Z'
 export const tag = 'M3.4 4.6v5l7 7a1.4 1.4 0 0 0 2 0l4.2-4.2a1.4 1.4 0 0 0 0-2l-7-7h-5a1.2 1.2 0 0 0-1.2 1.2ZM6.8 7h.01'
 export const theme = 'M2.8 10a7.2 7.2 0 1 0 14.4 0 7.2 7.2 0 1 0-14.4 0M10 2.8v14.4M10 6a4 4 0 0 1 0 8'

@@ -4,7 +4,7 @@ import { safeHref } from './text.ts'
 export type TextSegment = { text: string; href?: string }
 
 const ADDRESS = /\bhttps?:\/\/[^\s<>"'`\u3000-\u303f\uff00-\uffef\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]+/gi
-const TRAILING = /[.,;:!?*_~)\]}]+$/
+const TRAILING = '.,;:!?*_~)]}'
 
 /** Finds the links in a text. Only `http` and `https` become one. */
 export function splitLinks(text: string): TextSegment[] {
@@ -24,9 +24,10 @@ export function splitLinks(text: string): TextSegment[] {
 
 /** Takes off the sentence's own signs, but leaves `)` where the address has its `(`. */
 function withoutTrailing(address: string): string {
-  const tail = TRAILING.exec(address)?.[0] ?? ''
-  const body = address.slice(0, address.length - tail.length)
-  return tail.startsWith(')') && body.lastIndexOf('(') > body.lastIndexOf(')') ? `${body})` : body
+  let end = address.length
+  while (end > 0 && TRAILING.includes(address.charAt(end - 1))) end--
+  const body = address.slice(0, end)
+  return address[end] === ')' && body.lastIndexOf('(') > body.lastIndexOf(')') ? `${body})` : body
 }
 
 const EMOJI_ONLY =

@@ -37,11 +37,15 @@ export function MenuRoot(props: MenuProps & { button: ComponentChildren; buttonL
     const leave = (event: Event) => {
       if (!root.current?.contains(event.target as Node)) setOpen(false)
     }
+    // Scrolling elsewhere, such as in a log that gets a new message, does not move the button.
+    const onScroll = ({ target }: Event) => {
+      if ((target as Node).contains(root.current)) setOpen(false)
+    }
     document.addEventListener('pointerdown', leave)
-    document.addEventListener('scroll', leave, true)
+    document.addEventListener('scroll', onScroll, true)
     return () => {
       document.removeEventListener('pointerdown', leave)
-      document.removeEventListener('scroll', leave, true)
+      document.removeEventListener('scroll', onScroll, true)
     }
   }, [isOpen])
 
@@ -106,9 +110,20 @@ function placeBeside(button: HTMLElement, menu: HTMLElement) {
   menu.style.left = `${Math.max(EDGE, Math.min(left, innerWidth - EDGE - width))}px`
 }
 
-export function MenuItem(props: { icon: string; onPick: () => void; children: ComponentChildren }) {
+export function MenuItem(props: {
+  icon: string
+  onPick: () => void
+  isDisabled?: boolean
+  children: ComponentChildren
+}) {
   return (
-    <button type="button" role="menuitem" tabIndex={-1} onClick={props.onPick}>
+    <button
+      type="button"
+      role="menuitem"
+      tabIndex={-1}
+      aria-disabled={props.isDisabled}
+      onClick={props.isDisabled ? undefined : props.onPick}
+    >
       <Icon path={props.icon} />
       {props.children}
     </button>

@@ -1,11 +1,14 @@
 import type { AttributeView, Person } from '../../api/types.ts'
+import { botName } from '../../ui/bot.tsx'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { memo } from '../../ui/memo.ts'
 import { personName } from '../../ui/names.ts'
 import { sanitizeName, truncate } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
+import { attributeTitle } from '../attribute-title.ts'
 import type { ActivityItem } from '../desk/timeline.ts'
 import { formatFutureTime } from '../format-time.ts'
+import { HandoffCard } from './handoff-card.tsx'
 
 interface ActivityRowProps {
   item: ActivityItem
@@ -21,6 +24,7 @@ const TEXT_CHARS_MAX = 300
 export const ActivityRow = memo((props: ActivityRowProps) => {
   const { item } = props
   const say = useWords()
+  if (item.handoff) return <HandoffCard handoff={item.handoff} at={item.at} attributes={props.attributes} />
   const comment = item.event.comment ?? (item.event.reason && say('did.reason', { text: item.event.reason }))
   return (
     <li class="sys">
@@ -40,7 +44,8 @@ export const ActivityRow = memo((props: ActivityRowProps) => {
 function describeActivity({ item, people, attributes, me }: ActivityRowProps, say: ConsoleTranslator): string {
   const { what, by, agent, before, event } = item
   const nameOf = (id: string | null) => (id === me ? say('did.you') : personName(people, id))
-  const name = by === 'agent' || agent ? nameOf(agent) : say(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
+  const other = event.bot ? botName(event.bot) : say(by === 'visitor' ? 'con.visitor_short' : 'talk.system')
+  const name = by === 'agent' || agent ? nameOf(agent) : other
   const own = (text = '') => truncate(sanitizeName(text), TEXT_CHARS_MAX)
   switch (what) {
     case 'assigned':
@@ -58,7 +63,7 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, sa
     case 'label':
       return say(event.on === false ? 'did.unlabel' : 'did.label', { name, label: own(event.label) })
     case 'attribute': {
-      const fact = own(attributes.find(each => each.name === event.name)?.title || event.name)
+      const fact = own(attributeTitle(event.name ?? '', attributes, say))
       return event.value === undefined
         ? say('did.no_attribute', { name, fact })
         : say('did.attribute', { name, fact, value: own(event.value) })
@@ -67,6 +72,8 @@ function describeActivity({ item, people, attributes, me }: ActivityRowProps, sa
       return say('did.rated', { n: event.score ?? 0 })
     case 'merged':
       return say('did.merged')
+    case 'handoff':
+      return say('bot.handoff')
     case 'declined':
       return say('did.declined')
   }

@@ -1,3 +1,5 @@
+import { robot } from '../../ui/action-icons.ts'
+import { botName } from '../../ui/bot.tsx'
 import { eye } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -13,6 +15,7 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
   const { me, people } = useDesk()
   if (!view || view.head === 0 || (view.state === 'open' && view.agent === me.agent)) return null
   const text = {
+    bot: () => say('talk.is_bot', { name: view.bot ? botName(view.bot) : '' }),
     closed: () => say('talk.is_closed'),
     waiting: () => say('talk.is_waiting'),
     snoozed: () => say('talk.is_snoozed', { time: formatFutureTime(view.snoozed_until_ms ?? 0, say) }),
@@ -21,6 +24,7 @@ export function AssignmentBanner({ state: { view } }: { state: ConversationState
   return (
     <p class={`strip ${view.state === 'open' ? 'watched' : ''}`}>
       {view.state === 'open' && <Icon path={eye} size={16} />}
+      {view.state === 'bot' && <Icon path={robot} size={16} />}
       <span class="cut">{text}</span>
       <span class="gap" />
       {screen.can('take') && (

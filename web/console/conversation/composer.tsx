@@ -1,5 +1,5 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { CannedView } from '../../api/types.ts'
+import type { CannedView, SuggestedReply } from '../../api/types.ts'
 import { canEdit, FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { clip, smile } from '../../ui/action-icons.ts'
 import { bolt } from '../../ui/console-icons.ts'
@@ -8,6 +8,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { isSendKey } from '../../ui/keys.ts'
 import { lazy } from '../../ui/lazy.tsx'
+import { plainTextOf } from '../../ui/markdown-parser.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Files } from '../../ui/use-files.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
@@ -15,11 +16,17 @@ import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import './composer.css'
 import { sanitizeName } from '../../ui/text.ts'
+import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
+import { ReplacementBar } from './replacement-bar.tsx'
 import type { Suggestion } from './suggest.ts'
+import { SuggestedReplyList } from './suggested-reply-list.tsx'
 import { SuggestionList } from './suggestion-list.tsx'
 import { Uploads } from './uploads.tsx'
+import { useComposerAssist } from './use-composer-assist.ts'
 import { useComposerFocus } from './use-composer-focus.ts'
 import { type ComposerState, useComposerState } from './use-composer-state.ts'
+import { useReplacement } from './use-replacement.ts'
+import { handleReplyKey, useSuggestedReplies } from './use-suggested-replies.ts'
 import { useSuggestions } from './use-suggestions.ts'
 
 const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
@@ -48,13 +55,18 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
   const isEditing = writing.field === 'edit'
   const isOwnReply = writing.field === 'reply' && talk.isMine
   const suggestions = useSuggestions(text, caret, mode, isOwnReply)
+  const replacement = useReplacement(writing)
+  const assist = useComposerAssist(talk, writing, replacement)
+  const isAssisting = assist.call?.status === 'running'
+  const replies = useSuggestedReplies(state, text, isOwnReply && !suggestions && !replacement.current && !isAssisting)
+  const listed = suggestions ?? replies
   const label = isNote ? say('write.for_team') : say(canInvite ? 'write.first' : 'write.to', { name })
   const uploads = writing.field === 'reply' ? state.uploads : []
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > NEAR_END_BYTES / 4 ? byteLength(text) : 0
   const canSend = (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX
-  useComposerFocus(writing, field)
+  useComposerFocus(writing, assist, field)
 
   const isFilling = useRef(false)
   // Set with the text that it belongs to, before the next key comes.
@@ -118,6 +130,15 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       await talk.refresh()
     }
   }
+  const insertReply = ({ entry, answer }: SuggestedReply) => {
+    replacement.replace(answer, [entry])
+    field.current?.focus()
+  }
+  /** For buttons that disappear when they are pressed. */
+  const withFocus = (action: () => void) => () => {
+    action()
+    field.current?.focus()
+  }
   const editLast = () => {
     const last = state.items.findLast(item => item.kind === 'message' && item.agent === me.agent && canEdit(item))
     if (last?.kind === 'message' && last.text) aim({ kind: 'edit', item: last })
@@ -126,6 +147,11 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
 
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.isComposing) return
+    // Escape must still leave the composer. Otherwise "Escape, N" would start typing a note into the reply.
+    if (event.key === 'Escape') {
+      replies?.close()
+      assist.cancel()
+    }
     if (suggestions && suggestions.choices.length > 0) {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
       const choice = suggestions.choices[suggestions.at]
@@ -133,7 +159,9 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       else if (choice && (isSendKey(event) || (event.key === 'Tab' && !choice.macro))) void pick(choice)
       else if (event.key === 'Escape') suggestions.close()
       else return
-    } else if (isSendKey(event)) go()
+    } else if (replies && handleReplyKey(event, replies, insertReply)) event.preventDefault()
+    else if (replacement.canUndo && isUndoKey(event)) replacement.undo()
+    else if (isSendKey(event)) go()
     else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target) {
       if (!editLast()) return
     } else if (event.key === 'Escape' && target) aim(null)
@@ -160,6 +188,10 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
           }}
         />
       )}
+      {replies && <SuggestedReplyList replies={replies} onPick={insertReply} onHide={withFocus(replies.close)} />}
+      {assist.call?.status === 'running' && (
+        <AssistPreview text={assist.call.text} onCancel={withFocus(assist.cancel)} />
+      )}
       <div class="modes">
         {(writing.canReply || writing.hasReply || !isNote) && (
           <button type="button" aria-pressed={!isNote} onClick={() => screen.write('reply')}>
@@ -175,7 +207,7 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
         <p class="target">
           <span class="cut">
             {isEditing ? say('act.editing') : say('act.replying', { name })}
-            {!isEditing && <span dir="auto"> {target.item.text.slice(0, 100)}</span>}
+            {!isEditing && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
           </span>
           <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => aim(null)}>
             <Icon path={close} size={14} />
@@ -209,8 +241,8 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
         aria-label={label}
         placeholder={label}
         aria-autocomplete="list"
-        aria-controls={suggestions?.choices.length ? 'suggestions' : undefined}
-        aria-activedescendant={suggestions?.choices.length ? `suggestion-${suggestions.at}` : undefined}
+        aria-controls={listed?.choices.length ? 'suggestions' : undefined}
+        aria-activedescendant={listed?.choices.length ? `suggestion-${listed.at}` : undefined}
         value={text}
         onInput={event => {
           setCaret(event.currentTarget.selectionStart)
@@ -221,8 +253,10 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
         onKeyDown={onKeyDown}
       />
       <p class="sr" role="status">
-        {suggestions && say('write.how_many', { n: suggestions.choices.length })}
+        {listed && say('write.how_many', { n: listed.choices.length })}
+        {replies && ` ${say('write.tab_inserts')}`}
       </p>
+      <ReplacementBar replacement={replacement} onUndo={withFocus(replacement.undo)} />
       <div class="tools">
         {isOwnReply && (
           <button
@@ -257,6 +291,7 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
             <Icon path={bolt} size={16} />
           </button>
         )}
+        <AssistMenu assist={assist} />
         <span class="gap room-left" role="status">
           {bytes > NEAR_END_BYTES &&
             (bytes > TEXT_BYTES_MAX
@@ -271,6 +306,7 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
           {say(isEditing ? 'write.save' : isNote ? 'write.add' : 'write.send')} <KeyHint of="↵" />
         </button>
       </div>
+      {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
     </form>
   )
 }
@@ -291,6 +327,9 @@ function BlockedReply({ writing, canSend }: { writing: ComposerState; canSend: b
     </p>
   )
 }
+
+const isUndoKey = ({ key, ctrlKey, metaKey, shiftKey }: KeyboardEvent) =>
+  key === 'z' && (ctrlKey || metaKey) && !shiftKey
 
 /** As high as its text, up to a limit. */
 function autosize(element: HTMLTextAreaElement | null) {

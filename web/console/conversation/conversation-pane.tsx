@@ -19,7 +19,12 @@ import { useFiles } from '../../ui/use-files.ts'
 import { rowFromConversation } from '../desk/inbox-row.ts'
 import { downloadTranscript } from './transcript.ts'
 
-const REFUSED: Record<string, ConsoleKey> = { gone: 'do.gone', full: 'do.full', failed: 'do.failed' }
+const REFUSED: Record<string, ConsoleKey> = {
+  gone: 'do.gone',
+  full: 'do.full',
+  failed: 'do.failed',
+  no_bot: 'do.no_bot',
+}
 
 /** One conversation: what was said and what happened, and what is written next. */
 export function ConversationPane({ session }: { session: string }) {
@@ -52,7 +57,7 @@ export function ConversationPane({ session }: { session: string }) {
     [session],
   )
   useFollow(talk.isMine, () => talk.refresh())
-  const isTheirs = state.view?.state === 'open' && !talk.isMine
+  const isTheirs = state.view?.state === 'bot' || (state.view?.state === 'open' && !talk.isMine)
   useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
 
   return (

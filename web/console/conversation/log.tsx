@@ -1,5 +1,8 @@
 import { useRef } from 'preact/hooks'
+import { botName } from '../../ui/bot.tsx'
 import { useWords } from '../../ui/console-words.ts'
+import { Markdown } from '../../ui/markdown.tsx'
+import { closeOpenMarks, plainTextOf } from '../../ui/markdown-parser.ts'
 import { MessageLog } from '../../ui/message-log.tsx'
 import { shortName } from '../../ui/names.ts'
 import { RichText } from '../../ui/rich-text.tsx'
@@ -17,7 +20,7 @@ import { buildThread } from './thread.ts'
 export function Log({ talk, state, name }: { talk: Conversation; state: ConversationState; name: string }) {
   const say = useWords()
   const { me, people, attributes } = useDesk()
-  const { items, visitorDraft } = state
+  const { items, visitorDraft, botDraft } = state
   const parts = buildThread(items, me.agent)
   const bySeq = new Map(items.map(item => [item.seq, item]))
   const last = items.at(-1)
@@ -31,7 +34,7 @@ export function Log({ talk, state, name }: { talk: Conversation; state: Conversa
   })
   const quotedBy = ({ replyTo }: MessageItem) => {
     const quoted = replyTo === null ? undefined : bySeq.get(replyTo)
-    return quoted && quoted.kind !== 'happened' ? quoted.text : undefined
+    return quoted && quoted.kind !== 'happened' ? plainTextOf(quoted) : undefined
   }
   return (
     <MessageLog
@@ -69,6 +72,12 @@ export function Log({ talk, state, name }: { talk: Conversation; state: Conversa
             canWrite={talk.isMine}
           />
         ),
+      )}
+      {botDraft && (
+        <li class="said me is-draft" aria-hidden="true" inert>
+          <div class="m">{botDraft.text ? <Markdown text={closeOpenMarks(botDraft.text)} /> : '…'}</div>
+          <p class="meta">{say('talk.wrote', { name: botName(botDraft.bot) })}</p>
+        </li>
       )}
       {visitorDraft !== null && (
         <li class="said they is-draft" aria-hidden="true">

@@ -1,10 +1,14 @@
+import { useState } from 'preact/hooks'
 import type { Person } from '../../api/types.ts'
 import { canEdit, canRecall } from '../../protocol/actions.ts'
 import { check, checks, clock, more, pen, reply, undo } from '../../ui/action-icons.ts'
+import { BotAvatar, botName } from '../../ui/bot.tsx'
+import { globe } from '../../ui/console-icons.ts'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { FileView } from '../../ui/file-view.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { isEmojiOnly } from '../../ui/links.ts'
+import { Markdown } from '../../ui/markdown.tsx'
 import { memo } from '../../ui/memo.ts'
 import { MenuButton, MenuItem, openMenuByTap } from '../../ui/menu.tsx'
 import { personName, shortName } from '../../ui/names.ts'
@@ -16,7 +20,9 @@ import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
+import { BotFooter } from './bot-footer.tsx'
 import { NoteText } from './note-text.tsx'
+import { Translation } from './translation.tsx'
 
 interface MessageProps {
   item: MessageItem
@@ -34,13 +40,14 @@ interface MessageProps {
 export const Message = memo((props: MessageProps) => {
   const { item } = props
   const say = useWords()
+  const [isTranslated, setTranslated] = useState(false)
   const name = authorName(props, say)
   const at = timeFormats(say.locale).clock(item.at)
   const sr = <span class="sr">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
     return (
       <li class="note">
-        <AgentAvatar agent={item.agent} size={24} />
+        {item.bot ? <BotAvatar size={24} /> : <AgentAvatar agent={item.agent} size={24} />}
         <div class="note-lines">
           <p>
             <b dir="auto">{name}</b>{' '}
@@ -56,15 +63,26 @@ export const Message = memo((props: MessageProps) => {
   }
   const side = item.from === 'visitor' ? 'they' : 'me'
   return (
-    <li id={`said-${item.seq}`} class={`said ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''}`}>
+    <li
+      id={`said-${item.seq}`}
+      class={`said ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''}`}
+    >
       {sr}
       {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
       <div class="parts" title={at} onClick={openMenuByTap}>
         <MessageBody item={item} quoted={props.quoted} />
         {item.seq !== null && !item.isRecalled && item.kind === 'message' && props.canWrite && (
-          <MessageMenu item={item} talk={props.talk} isMine={item.agent === props.me} />
+          <MessageMenu
+            item={item}
+            talk={props.talk}
+            isMine={item.agent === props.me}
+            onTranslate={() => setTranslated(true)}
+          />
         )}
       </div>
+      {isTranslated && item.text && (
+        <Translation session={props.talk.session} text={item.text} onClose={() => setTranslated(false)} />
+      )}
       <Reactions item={item} talk={props.talk} canWrite={props.canWrite} />
       <MessageFooter {...props} name={name} at={at} />
     </li>
@@ -73,6 +91,7 @@ export const Message = memo((props: MessageProps) => {
 
 function authorName({ item, people, me, visitor }: MessageProps, say: ConsoleTranslator): string {
   if (item.from === 'visitor') return visitor
+  if (item.bot) return `${botName(item.bot)} (${say('talk.bot')})`
   if (item.from === 'system') return sanitizeName(item.name ?? '') || say('talk.system')
   return item.agent === me ? say('did.you') : personName(people, item.agent)
 }
@@ -96,7 +115,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
               {quoted.slice(0, 200)}
             </blockquote>
           )}
-          <RichText text={item.text} />
+          {item.bot ? <Markdown text={item.text} /> : <RichText text={item.text} />}
           {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
         </div>
       )}
@@ -113,7 +132,14 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
 
 const REACTIONS = ['👍', '❤️', '😂', '🎉', '😮', '😢']
 
-function MessageMenu({ item, talk, isMine }: { item: MessageItem; talk: Conversation; isMine: boolean }) {
+interface MessageMenuProps {
+  item: MessageItem
+  talk: Conversation
+  isMine: boolean
+  onTranslate: () => void
+}
+
+function MessageMenu({ item, talk, isMine, onTranslate }: MessageMenuProps) {
   const say = useWords()
   const screen = useScreen()
   const { seq } = item
@@ -143,6 +169,11 @@ function MessageMenu({ item, talk, isMine }: { item: MessageItem; talk: Conversa
           <MenuItem icon={reply} onPick={() => screen.writing?.answer(item)}>
             {say('act.reply')}
           </MenuItem>
+          {item.from === 'visitor' && item.text && screen.desk.assist.availability.isOn && (
+            <MenuItem icon={globe} onPick={onTranslate}>
+              {say('assist.translate_message')}
+            </MenuItem>
+          )}
           {isMine && item.text && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => screen.writing?.edit(item)}>
               {say('act.edit')}
@@ -194,6 +225,7 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
       </p>
     )
   }
+  if (item.bot) return <BotFooter bot={item.bot} record={item.record} at={at} />
   if (!isLast && !hasState) return null
   const about = item.kind === 'prompt' ? ` · ${say(item.agent ? 'talk.invited' : 'talk.prompted')}` : ''
   if (hasState) {

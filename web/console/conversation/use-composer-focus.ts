@@ -1,10 +1,15 @@
 import type { RefObject } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { useScreen } from '../use-screen.ts'
+import type { ComposerAssist } from './use-composer-assist.ts'
 import type { ComposerState } from './use-composer-state.ts'
 
 /** Lets shortcuts, menus and the list reach the composer, and keeps the focus in it when its field is replaced. */
-export function useComposerFocus(writing: ComposerState, field: RefObject<HTMLTextAreaElement | null>): void {
+export function useComposerFocus(
+  writing: ComposerState,
+  assist: ComposerAssist,
+  field: RefObject<HTMLTextAreaElement | null>,
+): void {
   const screen = useScreen()
   const hadFocus = useRef(false)
   // Read while rendering, because the old field is gone when effects run.
@@ -29,6 +34,11 @@ export function useComposerFocus(writing: ComposerState, field: RefObject<HTMLTe
       },
       edit(item) {
         writing.aim({ kind: 'edit', item })
+        focusLater()
+      },
+      canAssist: assist.can,
+      assist(task) {
+        assist.run(task)
         focusLater()
       },
       acceptFiles: writing.acceptFiles,

@@ -4,15 +4,15 @@
 import type { SiteApi } from '../../api/site-api.ts'
 import type { ConversationView } from '../../api/types.ts'
 import { FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
-import type { VisitorTyping } from '../../protocol/agent-frames.ts'
 import { ApiError } from '../../protocol/api.ts'
+import { BotStream } from '../../protocol/bot-stream.ts'
 import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { EventLog } from '../../protocol/log.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { Outbox, type OutboxEntry, randomId } from '../../protocol/outbox.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import type { SendRequest } from '../../protocol/session.ts'
-import type { Upload } from '../../protocol/state.ts'
+import type { BotDraft, Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
 import { Uploads } from '../../protocol/uploads.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
@@ -41,6 +41,8 @@ export interface ConversationState {
   isGone: boolean
   /** What the visitor writes just now; null: nothing. */
   visitorDraft: string | null
+  /** The answer that a bot is writing. Only supervisors who watch the conversation receive it. */
+  botDraft: BotDraft | null
   /** Whether the visitor has a page open; null: nobody said so. */
   isVisitorOnline: boolean | null
   uploads: readonly Upload[]
@@ -62,6 +64,7 @@ export class Conversation extends Observable<ConversationState> {
   readonly session: string
   readonly #options: ConversationOptions
   readonly #log = new EventLog()
+  readonly #botStream = new BotStream(() => this.#changed())
   readonly #outbox: Outbox
   readonly #uploads: Uploads
   #view: ConversationView | null = null
@@ -155,6 +158,7 @@ export class Conversation extends Observable<ConversationState> {
       isLoading: this.#isLoading,
       isGone: this.#isGone,
       visitorDraft: this.#visitorDraft,
+      botDraft: this.#view?.state === 'bot' ? this.#botStream.draft : null,
       isVisitorOnline: this.#isVisitorOnline,
       uploads: this.#uploads.list,
     }
@@ -204,7 +208,10 @@ export class Conversation extends Observable<ConversationState> {
     while ((this.#log.cursor ?? -1) < head) {
       const { cursor } = this.#log
       const events = await this.#fetchPage(cursor === undefined ? `limit=${PAGE}` : `after=${cursor}&limit=${PAGE_MAX}`)
-      for (const event of events) this.#log.push(event)
+      for (const event of events) {
+        if (cursor !== undefined && !this.#log.get(event.seq)) this.#botStream.handleEvent(event)
+        this.#log.push(event)
+      }
       // A session in which nothing has happened.
       if (events.length === 0) break
     }
@@ -258,6 +265,7 @@ export class Conversation extends Observable<ConversationState> {
 
   push(event: SessionEvent): void {
     if (event.from?.kind === 'visitor') this.#setVisitorDraft(null)
+    if (event.seq > (this.#log.cursor ?? 0)) this.#botStream.handleEvent(event)
     // What lies between was not this agent's, so nobody told it.
     const isWhole = this.#log.push(event)
     if (isWhole && this.#view) this.#view = applyEvent(this.#view, event)
@@ -269,8 +277,9 @@ export class Conversation extends Observable<ConversationState> {
     if (cursor?.from.kind === 'visitor') this.#theirRead = Math.max(this.#theirRead, cursor.read ?? 0)
     else if (cursor) this.#myRead = Math.max(this.#myRead, cursor.read ?? 0)
     if (typing?.from.kind === 'visitor') {
-      this.#setVisitorDraft(typing.on ? ((typing as VisitorTyping).draft ?? '') : null)
+      this.#setVisitorDraft(typing.on ? (typing.draft ?? '') : null)
     }
+    if (typing) this.#botStream.handleTyping(typing)
     if (presence?.who.kind === 'visitor') this.#isVisitorOnline = presence.online
     this.#changed()
   }
@@ -368,6 +377,7 @@ export class Conversation extends Observable<ConversationState> {
   }
 
   stop(): void {
+    this.#botStream.clear()
     clearTimeout(this.#lapse)
     clearTimeout(this.#refreshTimer)
   }

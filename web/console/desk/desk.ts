@@ -25,11 +25,13 @@ import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { deferredStore, openStore, type Store } from '../../protocol/store.ts'
 import type { Connect } from '../../protocol/transport.ts'
 import { onWake } from '../../protocol/wake.ts'
+import { Assist } from './assist.ts'
 import { Conversation } from './conversation.ts'
 import { Drafts } from './drafts.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { pollInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
+import { SuggestedReplies } from './suggested-replies.ts'
 
 const LOOK_EVERY_MS = 5000
 const AGAIN_MS = 1000
@@ -83,6 +85,8 @@ export class Desk extends Observable<DeskState> {
   readonly api: SiteApi
   readonly drafts: Drafts
   readonly replies: Replies
+  readonly suggestedReplies: SuggestedReplies
+  readonly assist: Assist
   readonly account: Account
   #options: DeskOptions
   #store: Store
@@ -108,6 +112,8 @@ export class Desk extends Observable<DeskState> {
     this.#store = parts.store ?? deferredStore(openStore())
     this.api = new SiteApi(parts.nodes, account.token, () => this.#end())
     this.replies = new Replies(this.api)
+    this.suggestedReplies = new SuggestedReplies(this.api)
+    this.assist = new Assist(this.api)
     this.drafts = new Drafts(this.#store, this.#accountKey)
     const fallback = new Fallback({ mayStore: () => true, onBetter: () => this.#connection.restartWhenIdle() })
     this.#connection = new Connection(parts.nodes, parts.connect ?? fallback.connect, {
@@ -360,7 +366,12 @@ export class Desk extends Observable<DeskState> {
     return this.#take('take', session, { conversation })
   }
 
-  async #take(how: 'accept' | 'take', session: string, body: object): Promise<boolean> {
+  /** Takes a conversation from its bot. False: it is not this agent's now. */
+  async takeFromBot(session: string): Promise<boolean> {
+    return (await this.#take('takeover', session)) || this.conversation(session).isMine
+  }
+
+  async #take(how: 'accept' | 'take' | 'takeover', session: string, body?: object): Promise<boolean> {
     const isTaken = await this.api.writeWithRetry('POST', `conversations/${session}/${how}`, body).then(
       () => true,
       () => false,

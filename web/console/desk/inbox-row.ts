@@ -48,6 +48,8 @@ export function rowFromConversation(
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
     if (event.kind === 'recalled') edits.set(event.of ?? 0, '')
     if (event.kind === 'closed') waitsSince = null
+    // The wait for an agent starts at the handoff.
+    if (event.bot?.record?.handoff) waitsSince = event.ts
     if (event.kind !== 'message') continue
     last = event
     if (event.from?.kind === 'visitor') {
@@ -60,7 +62,7 @@ export function rowFromConversation(
       unread = 0
     }
   }
-  const isOver = view.state === 'closed'
+  const needsNoAgent = view.state === 'closed' || view.state === 'bot'
   return {
     session: view.session,
     visitor: view.visitor,
@@ -77,8 +79,8 @@ export function rowFromConversation(
     author: last?.from?.kind === 'agent' ? last.from.id : null,
     asked,
     at: last?.ts ?? events.at(-1)?.ts ?? 0,
-    waitsSince: isOver ? null : waitsSince,
-    unread: isOver ? 0 : unread,
+    waitsSince: needsNoAgent ? null : waitsSince,
+    unread: needsNoAgent ? 0 : unread,
     score: view.rating?.score ?? null,
     comment: events.findLast(({ kind }) => kind === 'rated')?.comment ?? null,
     snoozedUntil: view.snoozed_until_ms,
@@ -100,8 +102,8 @@ export const rowFromView = (view: LineView): InboxRow => ({
   author: view.author,
   asked: view.by === 'visitor' ? view.text : '',
   at: view.at_ms,
-  waitsSince: view.waits_since_ms,
-  unread: view.unread,
+  waitsSince: view.state === 'bot' ? null : view.waits_since_ms,
+  unread: view.state === 'bot' ? 0 : view.unread,
   score: view.score,
   comment: view.comment ?? null,
   snoozedUntil: view.snoozed_until_ms,

@@ -1,5 +1,5 @@
 // Turns the events of a session, and what an agent has not sent yet, into what the log shows. Pure.
-import type { Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
+import type { Bot, BotRecord, Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
 import type { OutboxEntry } from '../../protocol/outbox.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import { fileInfo } from '../../protocol/timeline.ts'
@@ -21,6 +21,9 @@ export interface MessageItem extends Item {
   agent: string | null
   /** As whom a trigger spoke. */
   name: string | null
+  /** The bot that wrote it, and how it found this answer. */
+  bot?: Bot
+  record?: BotRecord
   text: string
   files: readonly FileInfo[]
   mentions: readonly string[]
@@ -54,11 +57,26 @@ export interface ActivityItem extends Item {
     | 'rated'
     | 'merged'
     | 'declined'
+    | 'handoff'
   by: 'visitor' | 'agent' | 'system'
   agent: string | null
   /** Who had it before, when it was `assigned` without waiting in between. */
   before: string | null
   event: SessionEvent
+  /** Set for `handoff`. */
+  handoff?: Handoff
+}
+
+/** What an agent needs to know to continue after a bot. */
+export interface Handoff {
+  bot: Bot
+  record: BotRecord
+  /** Null if there was none, or it is not loaded. */
+  question: string | null
+  /** Written by the bot's LLM, and added a few seconds after the handoff. */
+  summary?: string
+  /** The conversation attributes that were detected before the handoff. */
+  entities: readonly { name: string; value: string }[]
 }
 
 export interface TimelineInput {
@@ -93,7 +111,11 @@ export function buildTimeline(facts: TimelineInput): TimelineItem[] {
   let holder: string | null = null
   for (const event of facts.events) {
     const target = said.get(event.of ?? -1)
-    if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
+    // After a handoff, the only note that a bot adds is the summary.
+    const handoff = event.bot && event.kind === 'note' ? currentItems(items).findLast(isHandoff)?.handoff : undefined
+    if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
+    else if (handoff) handoff.summary = event.text ?? ''
+    else if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
       const item = toMessageItem(event, facts)
       said.set(event.seq, item)
       items.push(item)
@@ -101,8 +123,8 @@ export function buildTimeline(facts: TimelineInput): TimelineItem[] {
     else if (HAPPENED.has(event.kind)) {
       const what = event.kind as ActivityItem['what']
       const agent = event.agent ?? idOf(event.by ?? event.from)
-      // To open it again is to let it wait again.
-      const isSaid = what === 'queued' && isReopening(items.at(-1))
+      // Reopening and a handoff already imply that the conversation is queued.
+      const isSaid = what === 'queued' && ['reopened', 'handoff'].includes(activityOf(items.at(-1)) ?? '')
       const isSame = (what === 'assigned' && agent === holder) || isSaid
       if (!isSame && !isIdentityAttribute(event))
         items.push(toActivityItem(event, what, agent, what === 'assigned' ? holder : null))
@@ -118,10 +140,39 @@ export function buildTimeline(facts: TimelineInput): TimelineItem[] {
 const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
 
 /** The server records these when a visitor signs in. The visitor panel already shows them. */
-const isIdentityAttribute = ({ kind, name = '', by, from }: SessionEvent) =>
-  kind === 'attribute' && IDENTITY_ATTRIBUTES.includes(name) && (by ?? from)?.kind !== 'agent'
+const isIdentityAttribute = ({ kind, name = '', by, from, bot }: SessionEvent) =>
+  kind === 'attribute' && !bot && IDENTITY_ATTRIBUTES.includes(name) && (by ?? from)?.kind !== 'agent'
 
-const isReopening = (item: TimelineItem | undefined) => item?.kind === 'happened' && item.what === 'reopened'
+const activityOf = (item: TimelineItem | undefined) => (item?.kind === 'happened' ? item.what : undefined)
+
+const isHandoff = (item: TimelineItem): item is ActivityItem => activityOf(item) === 'handoff'
+
+/** The items since the last conversation ended. */
+const currentItems = (items: readonly TimelineItem[]) =>
+  items.slice(items.findLastIndex(item => activityOf(item) === 'closed') + 1)
+
+/** A bot's record is stored as a note. It is shown below the answer that it describes, or as a handoff card. */
+function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: Bot, record: BotRecord) {
+  const current = currentItems(items)
+  const answer = items.findLast(item => item.kind === 'message' && item.bot)
+  const isAfterQuestion = (answer?.seq ?? 0) > (record.question_seq ?? 0)
+  if (answer?.kind === 'message' && isAfterQuestion) answer.record ??= record
+  if (!record.handoff) return
+  if (activityOf(items.at(-1)) === 'queued') items.pop()
+  const question = current.find(({ seq }) => seq === record.question_seq)
+  const entities = new Map<string, string | undefined>()
+  for (const item of current) {
+    const isDetected = item.kind === 'happened' && item.what === 'attribute' && item.by === 'system'
+    if (isDetected && item.event.whose !== 'visitor') entities.set(item.event.name ?? '', item.event.value)
+  }
+  const handoff = {
+    bot: { id, name },
+    record,
+    question: question?.kind === 'message' ? question.text || (question.files[0]?.name ?? null) : null,
+    entities: [...entities].flatMap(([name, value]) => (value ? [{ name, value }] : [])),
+  }
+  items.push({ ...toActivityItem(event, 'handoff', null, null), handoff })
+}
 
 const idOf = (party: Party | undefined) => (party?.kind === 'agent' ? party.id : null)
 
@@ -138,6 +189,7 @@ function toMessageItem(event: SessionEvent, { me, base, theirRead }: TimelineInp
     from,
     agent,
     name: event.name ?? null,
+    ...(event.bot && { bot: event.bot }),
     text,
     files: attachments.map(file => fileInfo(base, file)),
     mentions: event.mentions ?? [],

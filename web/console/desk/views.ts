@@ -6,6 +6,7 @@ import type { InboxRow } from './inbox-row.ts'
 export type ViewId =
   | 'mine'
   | 'waiting'
+  | 'bot'
   | 'mentions'
   | 'snoozed'
   | 'all'
@@ -16,7 +17,7 @@ export type ViewId =
   | `filter:${string}`
 
 export const isView = (text: string): text is ViewId =>
-  /^(mine|waiting|mentions|snoozed|all|ratings|visitors|(team|saved|filter):.+)$/s.test(text)
+  /^(mine|waiting|bot|mentions|snoozed|all|ratings|visitors|(team|saved|filter):.+)$/s.test(text)
 
 /** `wait`: who waits longest for an answer comes first. `last`: what happened last. */
 export type Order = 'wait' | 'last'
@@ -31,7 +32,7 @@ const UNRESOLVED = 'open,waiting'
 
 /** What the conversations of a view have in common; null: it is found in another way. */
 export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | null {
-  if (view === 'waiting' || view === 'snoozed') return { state: view }
+  if (view === 'waiting' || view === 'bot' || view === 'snoozed') return { state: view }
   if (view === 'all') return { state: UNRESOLVED }
   if (view === 'ratings') return { rating_min: 1 }
   const [, kind, rest = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
@@ -55,7 +56,7 @@ export const isSearch = (filters: Filters) => filters.q !== undefined || filters
 
 /** Nobody waits where everything is resolved or rated: what happened last comes first. */
 export const hasOrder = ({ state, rating_min, rating_max }: Filters) =>
-  !(state === 'closed' || state === 'snoozed' || rating_min || rating_max)
+  !(state === 'closed' || state === 'snoozed' || state === 'bot' || rating_min || rating_max)
 
 /** Whether the list has an end that is known. */
 export const isCounted = ({ state }: Filters) => state !== undefined && !state.split(',').includes('closed')

@@ -13,7 +13,7 @@ import { channelName, ratingRange, stateName, withoutFilters } from '../list/chi
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
-const STATES = ['open', 'waiting', 'snoozed', 'closed']
+const STATES = ['open', 'waiting', 'bot', 'snoozed', 'closed']
 const RATINGS = [
   [1, 5],
   [4, 5],

@@ -6,12 +6,20 @@ import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
 import { personName } from '../../ui/names.ts'
 import type { Option } from '../../ui/picker.tsx'
+import { useStore } from '../../ui/store.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
+import { TransferNote } from './transfer-note.tsx'
 
 /** To a team, to a colleague who is there and has room, or back to the queue; perhaps with a note. */
 export function Transfer() {
+  const { chosen } = useStore(useScreen())
+  // The key discards the note if another conversation opens behind the dialog.
+  return chosen ? <TransferPicker key={chosen} session={chosen} /> : null
+}
+
+function TransferPicker({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
   const { site, people, me } = useDesk()
@@ -55,17 +63,7 @@ export function Transfer() {
         { options: narrow([queue]) },
       ]}
     >
-      <div class="below-options">
-        <textarea
-          class="in"
-          rows={2}
-          dir="auto"
-          aria-label={say('give.note')}
-          placeholder={say('give.note')}
-          value={note}
-          onInput={event => setNote(event.currentTarget.value)}
-        />
-      </div>
+      <TransferNote session={session} note={note} onChange={setNote} />
     </Picker>
   )
 }

@@ -17,6 +17,7 @@ const TEXT_CHARS_MAX = 40
 const STATES: Record<string, ConsoleKey> = {
   open: 'state.open',
   waiting: 'state.waiting',
+  bot: 'con.bot',
   snoozed: 'state.snoozed',
   closed: 'state.closed',
 }

@@ -97,5 +97,5 @@ export function titleOf(
   if (kind === 'team') return teams.find(({ team }) => team === name)?.name ?? name
   if (kind === 'filter') return say('con.filtered')
   if (kind === 'saved') return name
-  return say(`con.${view as 'mine' | 'waiting' | 'mentions' | 'snoozed' | 'all' | 'ratings' | 'visitors'}`)
+  return say(`con.${view as 'mine' | 'waiting' | 'bot' | 'mentions' | 'snoozed' | 'all' | 'ratings' | 'visitors'}`)
 }

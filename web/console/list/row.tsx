@@ -3,6 +3,7 @@ import { undo as undoIcon } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { closeOpenMarks, toPlainText } from '../../ui/markdown-parser.ts'
 import { memo } from '../../ui/memo.ts'
 import { personName, visitorName } from '../../ui/names.ts'
 import type { ListEntry } from '../desk/lists.ts'
@@ -97,6 +98,8 @@ function previewText(
   }
   if (!line) return ''
   const text = line.text.slice(0, WORDS_CHARS_MAX)
+  // Lists do not distinguish bots from other system authors.
+  if (line.by === 'system') return toPlainText(closeOpenMarks(text))
   if (line.by !== 'agent') return text
   if (line.author === me) return say('con.you_said', { text })
   return say('con.they_said', { name: personName(people, line.author), text })

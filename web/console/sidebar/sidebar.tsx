@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { CAPACITY_MAX } from '../../api/people.ts'
-import { clock, moon } from '../../ui/action-icons.ts'
+import { clock, moon, robot } from '../../ui/action-icons.ts'
 import { globe, inbox, layers, note, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -39,6 +39,9 @@ export function Sidebar() {
       )}
       <NavItem view="waiting" icon={clock} count={counts?.waiting ?? site?.queued ?? null} isHot>
         {say('con.waiting')}
+      </NavItem>
+      <NavItem view="bot" icon={robot} count={counts?.bot ?? null}>
+        {say('con.bot')}
       </NavItem>
       {!isViewer && (
         <NavItem view="mentions" icon={note} count={mentions.length} isNew>

@@ -259,3 +259,15 @@ it.runIf(process.env.MEASURE)('measures a list of 10,000 conversations', async (
     console.log(`opened after ${opened.toFixed()} ms; tasks above 50 ms while scrolling: ${long.length}`)
   }
 })
+
+it('an agent takes over from a bot and replies at once', async () => {
+  const page = await show('bot')
+  await page.getByText('The bot Pinemoss assistant is answering.').waitFor()
+  expect(await page.locator('.note').count()).toBe(0)
+  await page.getByRole('button', { name: 'Take over' }).click()
+  await page.getByRole('textbox', { name: 'Reply to Ivy Larch…' }).and(focusedField(page)).waitFor()
+  await page.keyboard.type('Fern here')
+  await page.keyboard.press('Enter')
+  await expect.poll(() => said(page)).toContain('Fern here')
+  await page.getByText('No conversations are with a bot').waitFor()
+})

@@ -8,6 +8,7 @@ function fill(site: FakeSite, text: string) {
   site.desk = { ...site.desk, teams: [{ team: 't1', name: text }] }
   site.views = [{ name: text, filters: {}, mine: true }]
   site.canned = [{ shortcut: text.slice(0, 64), text, team: 't1', mine: false }]
+  site.entries = [{ entry: text, answer: text, score: 1 }]
   site.attributes = [{ whose: 'visitor', name: 'plan', type: 'text', title: text, options: [] }]
   const attributes = { visitor: { plan: text, [text]: text }, conversation: {} }
   site.add('s1', { name: text, email: text, language: text, [text]: text }, { labels: [text], attributes })
@@ -26,6 +27,13 @@ function fill(site: FakeSite, text: string) {
   site.append('s1', { kind: 'label', from: agent, label: text })
   site.append('s1', { kind: 'attribute', from: agent, name: text, value: text })
   site.append('s1', { kind: 'rated', from: visitor, score: 1, comment: text })
+  site.append('s1', { kind: 'attribute', by: { kind: 'system' }, name: text, value: text })
+  const record = { step: text, entries: [text], confidence: 1, question_seq: 1, steps: [text] }
+  const bot = { id: 'b1', name: text }
+  site.append('s1', { kind: 'message', from: { kind: 'system' }, bot, text: `- **${text}** [a](${text})` })
+  site.append('s1', { kind: 'note', from: { kind: 'system' }, bot: { ...bot, record: { ...record, handoff: 'llm' } } })
+  site.botNote('s1', text)
+  site.assign('s1')
   const page = { url: 'javascript:window.harmed=1', title: text, at_ms: Date.now() }
   const visit = { trail: [page], referrer: text, visits: 1 }
   site.online = [online('s1', { visit, browser: text, system: text, country: text, city: text })]
@@ -41,7 +49,7 @@ export const harmful: Record<string, State> = Object.fromEntries(
       act(screen, site) {
         screen.select('s1')
         const from = { kind: 'visitor', id: 'v' } as const
-        site.push({ typing: { session: 's1', from, on: true, draft: text } as never })
+        site.push({ typing: { session: 's1', from, on: true, draft: text } })
       },
     },
   ]),

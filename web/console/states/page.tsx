@@ -47,6 +47,7 @@ async function show(state: State) {
   void desk.start()
   render(<Workspace screen={screen} />, document.body)
   await pause(200)
+  while (!desk.state.isSeated || desk.state.mine.some(({ line }) => !line)) await pause(20)
   await state.act?.(screen, site)
   await pause(150)
   // Dialogs come with code of their own.

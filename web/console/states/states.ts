@@ -1,7 +1,7 @@
 // Every screen of the console, as a site and what an agent did there.
-import type { OnlineView } from '../../api/types.ts'
+import type { OnlineView, Role } from '../../api/types.ts'
 import type { Screen } from '../screen.ts'
-import { type FakeSite, minutes } from '../testing/fake-site.ts'
+import { BOT, type FakeSite, minutes } from '../testing/fake-site.ts'
 
 export interface State {
   site(site: FakeSite): void
@@ -169,9 +169,61 @@ function offered(site: FakeSite) {
   site.offer('qing', 30_000)
 }
 
-const supervised = (site: State['site']) => (held: FakeSite) => {
-  site(held)
-  held.people = held.people.map(each => ({ ...each, role: 'supervisor' }))
+const supervised =
+  (site: State['site'], role: Role = 'supervisor') =>
+  (held: FakeSite) => {
+    site(held)
+    held.people = held.people.map(each => ({ ...each, role }))
+  }
+
+/** One conversation that a bot has, and one that it has handed off. */
+function withBots(site: FakeSite) {
+  morning(site)
+  const answer =
+    'You can return anything within **30 days**:\n\n1. Open [your orders](https://shop.example/orders).\n2. Print the label.'
+  for (const [session, name] of [
+    ['ivy', 'Ivy Larch'],
+    ['rowan', 'Rowan Birch'],
+  ] as const) {
+    site.add(session, { name })
+    site.visitor(session, 'How do I return something?')
+    site.bot(session, answer, { step: 'knowledge', entries: ['Returns & exchanges'], confidence: 0.82 })
+  }
+  site.visitor('rowan', 'My tent from order 10-2418 leaks')
+  site.append('rowan', {
+    kind: 'attribute',
+    by: { kind: 'system' },
+    whose: 'conversation',
+    name: 'order',
+    value: '10-2418',
+  })
+  const entries = ['Warranty', 'Tent repairs']
+  site.bot(
+    'rowan',
+    'Did you mean one of these?',
+    { step: 'suggestions', entries },
+    { choices: [...entries, 'Talk to a person'] },
+  )
+  const { seq } = site.visitor('rowan', 'No, I need a replacement before Friday')
+  site.handOff('rowan', {
+    handoff: 'low_confidence',
+    question_seq: seq,
+    steps: ['handoff_intent', 'entities', 'sentiment', 'knowledge', 'llm', 'fallback'],
+  })
+  site.botNote('rowan', 'The tent from order 10-2418 leaks. Rowan needs a replacement before Friday.')
+}
+
+function withEntries(site: FakeSite) {
+  morning(site)
+  site.entries = [
+    {
+      entry: 'Spare parts',
+      answer: 'We send spare poles **free of charge**. [Order one](https://shop.example/parts).',
+      score: 0.8,
+    },
+    { entry: 'Warranty', answer: 'Every tent has a two-year warranty.', score: 0.4 },
+    { entry: '帐篷维修', answer: '请把帐篷寄给我们，运费由我们承担。', score: 0.2 },
+  ]
 }
 
 /** As if somebody typed it. */
@@ -185,7 +237,15 @@ async function type(text: string, into = '.compose textarea') {
   await pause(100)
 }
 
-const onWren = (more?: State['act']): State => ({
+async function until(selector: string): Promise<HTMLElement> {
+  for (;;) {
+    const element = document.querySelector<HTMLElement>(selector)
+    if (element) return element
+    await pause(20)
+  }
+}
+
+const onWren = (more?: (screen: Screen, site: FakeSite) => unknown): State => ({
   site: morning,
   async act(screen, site) {
     screen.select('wren')
@@ -193,6 +253,28 @@ const onWren = (more?: State['act']): State => ({
     await more?.(screen, site)
   },
 })
+
+/** Starts an assist call with `start`, and sends `events` in response. */
+const assisted = (start: (screen: Screen) => unknown, ...events: object[]): State => ({
+  ...onWren(async (screen, site) => {
+    await until('.assist-menu')
+    await start(screen)
+    while (events.length > 0 && !site.assist.isOpen) await pause(20)
+    site.assist.send(...events)
+  }),
+  site(site) {
+    morning(site)
+    site.assist.isOn = true
+  },
+})
+const draftReply = (screen: Screen) => screen.writing?.assist('draft')
+const DRAFT = { text: 'Thanks for the photo! We will send you a new pole today, free of charge.' }
+const SUMMARY = { text: 'A tent pole from order 10-2418 arrived cracked. Wren has sent a photo and wants a new pole.' }
+
+async function translateMessage() {
+  ;(await until('.said.they:last-child .message-menu > button')).click()
+  ;(await until('.menu [role=menuitem]:last-child')).click()
+}
 
 const asks = (dialog: Parameters<Screen['open']>[0]) => onWren(screen => screen.open(dialog))
 const list = (view: Parameters<Screen['openView']>[0]): State => ({
@@ -304,6 +386,43 @@ export const states: Record<string, State> = {
     },
     act: screen => screen.select('4f2d'),
   },
+  bot: {
+    site: withBots,
+    act(screen) {
+      screen.openView('bot')
+      screen.select('ivy')
+    },
+  },
+  'bot-streaming': {
+    site(site) {
+      supervised(withBots)(site)
+      site.visitor('ivy', 'And a tent that I have used?')
+    },
+    async act(screen, site) {
+      screen.select('ivy')
+      await pause(100)
+      const draft = 'See [our policy](https://shop.example/returns): a used tent is **covered for two'
+      site.push({ typing: { session: 'ivy', from: { kind: 'system' }, bot: BOT, on: true, draft, offset: 0 } })
+    },
+  },
+  suggested: { ...onWren(() => until('.suggested-replies')), site: withEntries },
+  'suggested-inserted': {
+    ...onWren(async () => (await until('.suggested-replies .option')).click()),
+    site: withEntries,
+  },
+  assist: assisted(() => {}),
+  'assist-menu': assisted(async () => {
+    await type('new pole goes out today')
+    ;(await until('.assist-menu > button')).click()
+  }),
+  'assist-streaming': assisted(draftReply, DRAFT),
+  'assist-done': assisted(draftReply, DRAFT, { done: true, sources: ['Spare parts', 'Warranty'] }),
+  'assist-failed': assisted(draftReply, { error: 'the daily token budget is used up' }),
+  'assist-translated': assisted(translateMessage, { text: '这是从侧面拍的' }, { done: true }),
+  'summary-streaming': assisted(screen => screen.open('transfer'), SUMMARY),
+  'summary-done': assisted(screen => screen.open('transfer'), SUMMARY, { done: true }),
+  'bot-empty': list('bot'),
+  handoff: { site: supervised(withBots, 'admin'), act: screen => screen.select('rowan') },
   viewer: {
     site(site) {
       morning(site)

@@ -92,6 +92,7 @@ export function inboxCounts(sessions: Iterable<FakeSession>): CountsView {
   return {
     open: count('open'),
     waiting: count('waiting'),
+    bot: count('bot'),
     snoozed: count('snoozed'),
     agents: distinct(all.map(({ agent }) => agent)).map(agent => ({
       agent,

@@ -12,11 +12,13 @@ import type {
   OnlineView,
   Person,
   ProfileView,
+  SuggestedReply,
 } from '../../api/types.ts'
 import type { Offer, Seat } from '../../protocol/agent-frames.ts'
-import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
+import type { BotRecord, SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import type { Connect, TransportEvents } from '../../protocol/transport.ts'
 import type { SavedView } from '../desk/views.ts'
+import { FakeAssist } from './fake-assist.ts'
 import { inboxCounts, inboxPage, lineView } from './fake-inbox.ts'
 
 export interface FakeSession {
@@ -28,11 +30,14 @@ export interface FakeSession {
 type FakeResponse = { status: number; body?: unknown }
 type Event = Partial<SessionEvent> & { kind: string }
 
+export const BOT = { id: 'b1', name: 'Pinemoss assistant' }
+const SYSTEM = { kind: 'system' } as const
 const MINUTE = 60_000
 const INBOX_EVERY_MS = 500
 
 export class FakeSite {
   readonly sessions = new Map<string, FakeSession>()
+  readonly assist = new FakeAssist()
   people: Person[] = [{ agent: 'a1', name: 'Fern', role: 'agent', suspended: false }]
   desk: DeskView = {
     teams: [],
@@ -46,6 +51,10 @@ export class FakeSite {
   seat: Seat = { state: 'online', offers: [], mentions: [] }
   canned: CannedView[] = []
   macros: MacroView[] = []
+  /** The knowledge base. Every entry is suggested for every text. */
+  entries: SuggestedReply[] = []
+  /** Every request, for tests that count them. */
+  requests: { path: string; body: unknown }[] = []
   views: SavedView[] = []
   attributes: AttributeView[] = []
   online: OnlineView[] = []
@@ -121,6 +130,27 @@ export class FakeSite {
 
   agent(session: string, text: string, ago_ms = 0, agent = 'a1'): SessionEvent {
     return this.append(session, { kind: 'message', from: { kind: 'agent', id: agent }, text }, ago_ms)
+  }
+
+  /** A bot's answer and its record. */
+  bot(session: string, text: string, record: Partial<BotRecord>, more: Partial<SessionEvent> = {}): void {
+    this.append(session, { kind: 'message', from: SYSTEM, bot: BOT, text, ...more })
+    this.#record(session, record)
+  }
+
+  handOff(session: string, record: Partial<BotRecord>): void {
+    this.append(session, { kind: 'queued', by: SYSTEM })
+    this.#record(session, record)
+  }
+
+  botNote(session: string, text: string): void {
+    this.append(session, { kind: 'note', from: SYSTEM, bot: BOT, text })
+  }
+
+  #record(session: string, part: Partial<BotRecord>) {
+    const blank = { step: null, entries: [], confidence: null, question_seq: null, handoff: null, steps: [] }
+    const record = { ...blank, ...part }
+    this.append(session, { kind: 'note', from: SYSTEM, text: 'English fallback', bot: { ...BOT, record } })
   }
 
   assign(session: string, agent = 'a1', ago_ms = 0): void {
@@ -233,6 +263,8 @@ export class FakeSite {
     if (this.isAway || this.#random() < this.faults.lostRequests) throw new TypeError('no network')
     const key = new Headers(init.headers).get('Idempotency-Key')
     const body = typeof init.body === 'string' ? JSON.parse(init.body) : {}
+    this.requests.push({ path, body })
+    if (path.endsWith('/assist')) return this.assist.respond()
     const known = key ? this.#answers.get(key) : undefined
     const answer = known ?? this.#respond(init.method ?? 'GET', path, url.searchParams, body)
     if (key) this.#answers.set(key, answer)
@@ -267,6 +299,8 @@ export class FakeSite {
       agents: () => ({ agents: this.people.map(person => this.#agentView(person)), next: null }),
       canned: () => ({ canned: this.canned }),
       macros: () => ({ macros: this.macros }),
+      assist: () => ({ on: this.assist.isOn }),
+      knowledge: () => ({ total: this.entries.length }),
       views: () => ({ views: this.views }),
       attributes: () => ({ attributes: this.attributes }),
       'visitors/online': () => ({ visitors: this.online, count: this.online.length, next: null }),
@@ -360,6 +394,13 @@ export class FakeSite {
       this.sit({ offers: this.seat.offers.filter(offer => offer.session !== session) })
       this.assign(session)
     }
+    if (what === 'suggestions') return { status: 200, body: { suggestions: this.entries } }
+    if (what === 'takeover') {
+      if (held.view.state !== 'bot') return { status: 409 }
+      this.handOff(session, { handoff: 'taken_over' })
+      this.assign(session)
+      return { status: 204 }
+    }
     if (what === 'decline') this.sit({ offers: this.seat.offers.filter(({ offer }) => offer !== body.offer) })
     if (what === 'close' && held.view.state !== 'closed') this.append(session, { kind: 'closed', by: from })
     if (what === 'transfer') {
@@ -400,6 +441,7 @@ function next(view: ConversationView, event: SessionEvent): ConversationView {
   const conversation = view.conversation ?? (event.conversation || Math.ceil(head / 2))
   if (kind === 'message' && event.from?.kind === 'visitor' && view.state === 'closed')
     return { ...view, head, state: 'waiting', conversation }
+  if (kind === 'message' && event.bot) return { ...view, head, state: 'bot', bot: BOT }
   if (kind === 'assigned') return { ...view, head, state: 'open', agent, last_agent: agent, conversation }
   if (kind === 'queued' || kind === 'reopened')
     return { ...view, head, state: 'waiting', agent: null, conversation, snoozed_until_ms: null }

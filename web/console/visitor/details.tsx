@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import type { AttributeView, ConversationView, OnlineView } from '../../api/types.ts'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { sanitizeName } from '../../ui/text.ts'
+import { attributeTitle } from '../attribute-title.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { channelName } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
@@ -67,12 +68,12 @@ function rowsOf(
       .map(([name, value]) => {
         const known = attributes.find(each => each.whose === whose && each.name === name)
         const shown = known?.type === 'boolean' ? say(value === 'true' ? 'who.yes' : 'who.no') : sanitizeName(value)
-        return [known ? titleOf(known) : name, shown] as const
+        return [known ? titleOf(known) : attributeTitle(name, [], say), shown] as const
       }),
   )
   const told = view.facts
     .filter(({ name }) => !KNOWN.has(name))
-    .map(({ name, value }) => [sanitizeName(name), sanitizeName(value)] as const)
+    .map(({ name, value }) => [attributeTitle(name, [], say), sanitizeName(value)] as const)
   const rows = [
     [say('who.place'), place],
     [say('who.device'), device],

@@ -51,6 +51,8 @@ export const en = {
   'talk.older': 'Show more',
   'talk.emoji': 'Emoji',
   'talk.file': 'Attachment',
+  'talk.bot': 'Bot',
+  'talk.person': 'Talk to a person',
   'talk.choices': 'Suggested replies',
 
   'act.more': 'Message actions',

@@ -50,6 +50,8 @@ export const zhCN: Words = {
   'talk.older': '查看更多',
   'talk.emoji': '表情',
   'talk.file': '附件',
+  'talk.bot': '机器人',
+  'talk.person': '转人工',
   'talk.choices': '回复选项',
 
   'act.more': '消息操作',

@@ -8,6 +8,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { isSendKey } from '../../ui/keys.ts'
 import { lazy } from '../../ui/lazy.tsx'
+import { plainTextOf } from '../../ui/markdown-parser.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { useTranslator } from '../../ui/translator.ts'
 import { agentName } from '../agent-name.ts'
@@ -110,7 +111,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
                   name:
                     target.item.from === 'visitor' ? say('talk.you') : agentName(target.item.agent, state.site, say),
                 })}
-            {target.kind === 'reply' && <span dir="auto"> {target.item.text.slice(0, 100)}</span>}
+            {target.kind === 'reply' && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
           </span>
           <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => onTarget(null)}>
             <Icon path={close} size={14} />

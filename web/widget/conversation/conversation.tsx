@@ -4,6 +4,7 @@ import type { HostState } from '../../protocol/host.ts'
 import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
 import { upload } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { BotAvatar, BotBadge, botName } from '../../ui/bot.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { last } from '../../ui/list.ts'
 import { sanitizeName } from '../../ui/text.ts'
@@ -14,6 +15,7 @@ import { lastEnd, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
 import { Composer, type Target } from './composer.tsx'
 import { ConnectionBanner } from './connection-banner.tsx'
 import { ConversationMenu, EndedActions } from './ending.tsx'
+import { HandoffButton } from './handoff-button.tsx'
 import { Log } from './log.tsx'
 import './conversation.css'
 import { useFiles } from '../../ui/use-files.ts'
@@ -63,6 +65,12 @@ export function ConversationScreen({
   const files = useFiles(chat, state.uploads)
   const transcript = useTranscript(chat)
   const agent = conversation?.agent ?? null
+  const bot = conversation?.bot
+  const handOff = () => {
+    chat.handOff()
+    // The button is about to disappear. On a phone, focusing the composer would open the keyboard.
+    ;(page.isFullScreen ? document.querySelector<HTMLElement>('.log') : field.current)?.focus()
+  }
   const team = state.site.teams.find(each => each.team === conversation?.team)
   // Where nodes tell no names, the site's would stand there twice.
   const below = isOver
@@ -74,10 +82,12 @@ export function ConversationScreen({
   return (
     <main class={`talk ${files.isOver ? 'is-dropping' : ''}`} {...(isOver ? {} : files.drop)}>
       <Header
-        title={agentName(agent, state.site, say)}
-        below={below}
+        title={bot ? botName(bot) : agentName(agent, state.site, say)}
+        below={bot && !isOver ? <BotBadge /> : below}
         faces={
-          agent ? (
+          bot ? (
+            <BotAvatar size={36} />
+          ) : agent ? (
             <Avatar
               size={36}
               id={agent.agent}
@@ -114,6 +124,7 @@ export function ConversationScreen({
         field={page.isFullScreen ? null : field}
         onPickFile={files.pick}
       />
+      {conversation?.state === 'bot' && <HandoffButton onHandOff={handOff} />}
       {isOver ? (
         <EndedActions transcript={transcript} onNew={onNew} />
       ) : (

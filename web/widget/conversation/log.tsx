@@ -2,7 +2,9 @@ import type { RefObject } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
+import { botName } from '../../ui/bot.tsx'
 import { last } from '../../ui/list.ts'
+import { plainTextOf } from '../../ui/markdown-parser.ts'
 import { MessageLog } from '../../ui/message-log.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
@@ -19,7 +21,7 @@ import { Notice } from './notice.tsx'
 import { QueuePosition } from './queue-position.tsx'
 import { Rating } from './rating.tsx'
 import { type BubbleItem, openChoices, rowsOf } from './thread.ts'
-import { Typing } from './typing.tsx'
+import { BotTyping, Typing } from './typing.tsx'
 import { useMarkRead } from './use-mark-read.ts'
 
 interface LogProps {
@@ -54,15 +56,18 @@ export function Log(props: LogProps) {
     if (draft) chat.typing(draft)
     ;(props.field ?? scroll.log).current?.focus()
   }
+  const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== say('talk.person')
   const isWaiting = isNewest && conversation?.state === 'waiting'
   const typing = isNewest ? state.typing : null
+  const botDraft = isNewest ? state.botDraft : null
+  const typist = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, say)
   const failed = state.uploads.filter(upload => upload.state === 'failed')
 
   return (
     <MessageLog
       scroll={scroll}
       isLoading={state.isLoadingEarlier}
-      status={typing && say('talk.typing', { name: agentName(typing, state.site, say) })}
+      status={typist && say('talk.typing', { name: typist })}
       jumpLabel={say('talk.new')}
     >
       {!isWhole && state.isLoadingEarlier && <li class="between">{say('talk.earlier')}</li>}
@@ -90,7 +95,7 @@ export function Log(props: LogProps) {
             item={row.item}
             isFirst={row.isFirst}
             isLast={row.isLast}
-            hasTime={row.hasTime && !(typing && row === last(rows))}
+            hasTime={row.hasTime && !(typist && row === last(rows))}
             hasState={row.hasState}
             name={nameFor(row.item, state, say)}
             quoted={quoted}
@@ -107,6 +112,7 @@ export function Log(props: LogProps) {
         <FailedUpload key={upload.key} upload={upload} chat={chat} onPick={props.onPickFile} />
       ))}
       {typing && <Typing agent={typing} />}
+      {botDraft && <BotTyping draft={botDraft} />}
       {isWaiting && (
         <QueuePosition queue={state.queue} answerTo={props.answerTo} hasDelivered={thread.some(isDelivered)} />
       )}
@@ -115,7 +121,7 @@ export function Log(props: LogProps) {
       )}
       {choices && (
         <li class="choices-now">
-          <Choices choices={choices.choices} onPick={choice => choose(choice, choices.seq)} />
+          <Choices choices={choices.choices.filter(isNotOnButton)} onPick={choice => choose(choice, choices.seq)} />
         </li>
       )}
     </MessageLog>
@@ -125,7 +131,7 @@ export function Log(props: LogProps) {
 /** The text that it answers. A chosen answer is marked there, and needs no quote. */
 function quotedBy(item: BubbleItem, bySeq: Map<number | null, TimelineItem>): string | undefined {
   const quoted = item.kind === 'message' && item.replyTo ? bySeq.get(item.replyTo) : undefined
-  return quoted?.kind === 'message' && !quoted.choices.includes(item.text) ? quoted.text : undefined
+  return quoted?.kind === 'message' && !quoted.choices.includes(item.text) ? plainTextOf(quoted) : undefined
 }
 
 /** The visitor has just sent it: then they want to see it. */
@@ -133,6 +139,7 @@ const isJustSent = (item: TimelineItem | undefined) => item?.kind === 'message' 
 
 function nameFor(item: TimelineItem, state: ChatState, say: ReturnType<typeof useTranslator>): string {
   if (item.kind === 'message' && item.from === 'visitor') return say('talk.you')
+  if (item.kind === 'message' && item.bot) return `${botName(item.bot)} (${say('talk.bot')})`
   if (item.kind === 'prompt' && item.name) return sanitizeName(item.name)
   return agentName('agent' in item ? item.agent : null, state.site, say)
 }

@@ -2,9 +2,11 @@ import type { ChatActions } from '../../protocol/actions.ts'
 import type { MessageItem } from '../../protocol/state.ts'
 import { check, checks, clock } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { BotAvatar } from '../../ui/bot.tsx'
 import { FileView } from '../../ui/file-view.tsx'
 import { Icon } from '../../ui/icon.tsx'
 import { isEmojiOnly } from '../../ui/links.ts'
+import { Markdown } from '../../ui/markdown.tsx'
 import { memo } from '../../ui/memo.ts'
 import { openMenuByTap } from '../../ui/menu.tsx'
 import { RichText } from '../../ui/rich-text.tsx'
@@ -12,6 +14,7 @@ import { SendFailure } from '../../ui/send-failure.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { useTranslator } from '../../ui/translator.ts'
+import { BotLabel } from './bot-label.tsx'
 import { Choices } from './choices.tsx'
 import type { Target } from './composer.tsx'
 import { MessageMenu } from './message-menu.tsx'
@@ -43,11 +46,14 @@ export const Message = memo((props: MessageProps) => {
   const isMine = item.from === 'visitor'
   const side = `${isMine ? 'me' : 'they'}${props.isFirst ? ' is-first' : ''}${isLast ? ' is-last' : ''}`
   const at = timeFormats(say.locale).clock(item.at)
+  const bot = item.kind === 'message' ? item.bot : undefined
   return (
     <li class={`said ${side}`}>
       <span class="sr">{`${sanitizeName(name)}, ${at}: `}</span>
+      {bot && props.isFirst && <BotLabel bot={bot} />}
       <div class="said-row">
-        {!isMine && isLast && (
+        {bot && isLast && <BotAvatar size={28} />}
+        {!isMine && !bot && isLast && (
           <Avatar size={28} id={item.agent?.agent} name={avatarName(item, name)} picture={item.agent?.picture} />
         )}
         {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
@@ -88,7 +94,7 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
           {quoted.slice(0, 200)}
         </blockquote>
       )}
-      <RichText text={item.text} />
+      {item.bot ? <Markdown text={item.text} /> : <RichText text={item.text} />}
       {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
     </div>
   )

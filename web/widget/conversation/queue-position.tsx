@@ -23,7 +23,8 @@ export function QueuePosition({ queue, answerTo, hasDelivered }: QueuePositionPr
   const isClosed = queue !== null && queue.opens !== null
   const before = Math.min((queue?.position ?? 1) - 1, BEFORE_MAX)
   return (
-    <li>
+    // A bot may be about to answer, so the card waits a moment unless the position is known.
+    <li class={queue ? undefined : 'queue-pending'}>
       <div class="queue" role="status">
         {isClosed ? (
           <Icon path={moon} />

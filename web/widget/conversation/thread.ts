@@ -27,7 +27,8 @@ export type Row =
 
 const isBubble = (item: TimelineItem | undefined): item is BubbleItem =>
   item?.kind === 'message' || item?.kind === 'prompt'
-const authorOf = (item: BubbleItem) => (item.from === 'agent' ? `agent ${item.agent?.agent}` : item.from)
+const authorOf = (item: BubbleItem) =>
+  item.from === 'agent' ? `agent ${item.agent?.agent}` : (item.kind === 'message' && item.bot?.id) || item.from
 
 function isSameGroup(one: TimelineItem | undefined, next: TimelineItem | undefined): boolean {
   return (
@@ -73,9 +74,10 @@ export function rowsOf(thread: readonly TimelineItem[], firstUnread: number | nu
   return rows
 }
 
-/** Answers to choose from, until the visitor says something. */
+/** Answers to choose from, until the visitor says something. A bot's choices also end with its handoff. */
 export function openChoices(thread: readonly TimelineItem[]): { seq: number; choices: readonly string[] } | null {
   const said = findLast(thread, item => item.kind === 'message' || item.kind === 'ended')
   if (said?.kind !== 'message' || said.from === 'visitor' || said.isRecalled || said.seq === null) return null
+  if (said.bot && thread.at(-1) !== said) return null
   return said.choices.length ? { seq: said.seq, choices: said.choices } : null
 }

@@ -1,5 +1,9 @@
-import type { Agent } from '../../protocol/state.ts'
+import type { Agent, BotDraft } from '../../protocol/state.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { BotAvatar } from '../../ui/bot.tsx'
+import { Markdown } from '../../ui/markdown.tsx'
+import { closeOpenMarks } from '../../ui/markdown-parser.ts'
+import { BotLabel } from './bot-label.tsx'
 
 /** Three dots where the answer will be. It is told in words once, beside the log. */
 export function Typing({ agent }: { agent: Agent }) {
@@ -7,12 +11,38 @@ export function Typing({ agent }: { agent: Agent }) {
     <li class="said they is-last is-typing" aria-hidden="true">
       <div class="said-row">
         <Avatar size={28} id={agent.agent} name={agent.name} picture={agent.picture} />
-        <span class="dots">
-          <i />
-          <i />
-          <i />
-        </span>
+        <Dots />
       </div>
     </li>
   )
 }
+
+/** A bot's answer while it is streamed. Screen readers skip it, and announce the complete message. */
+export function BotTyping({ draft }: { draft: BotDraft }) {
+  const text = closeOpenMarks(draft.text)
+  return (
+    <li class="said they is-first is-last is-streaming" aria-hidden="true" inert>
+      <BotLabel bot={draft.bot} />
+      <div class="said-row">
+        <BotAvatar size={28} />
+        {text.trim() ? (
+          <div class="parts">
+            <div class="bubble">
+              <Markdown text={text} />
+            </div>
+          </div>
+        ) : (
+          <Dots />
+        )}
+      </div>
+    </li>
+  )
+}
+
+const Dots = () => (
+  <span class="dots">
+    <i />
+    <i />
+    <i />
+  </span>
+)

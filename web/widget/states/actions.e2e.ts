@@ -254,3 +254,21 @@ it('nothing moves for those who want no motion', async () => {
   )
   expect(moving).toBe(0)
 })
+
+it('"Talk to a person" replaces the bot with the queue position', async () => {
+  const page = await show('bot-choices')
+  expect(await page.locator('.queue').count()).toBe(0)
+  await page.getByRole('button', { name: 'Talk to a person' }).click()
+  await page.getByText("You're number 2 in line").waitFor()
+  expect(await page.locator('.handoff, .choices-now').count()).toBe(0)
+  expect(await field(page).and(page.locator(':focus')).count()).toBe(1)
+})
+
+it("screen readers get a bot's complete messages, and not its streamed text", async () => {
+  const page = await show('bot-streaming')
+  expect(await page.locator('.is-streaming strong').textContent()).toBe('covered for two')
+  const spoken = await page.getByRole('main').ariaSnapshot()
+  expect(spoken).toContain('Pinemoss assistant (Bot)')
+  expect(spoken).toContain('Pinemoss assistant is typing')
+  expect(spoken).not.toContain('covered for two')
+})

@@ -53,6 +53,10 @@ function statesOf(text: string): Record<string, Shown> {
     draft: text,
     uploads: [upload, { ...upload, key: 'f', state: 'failed', failure: 'refused' }],
   })
+  const bot = { id: 'b1', name: text }
+  const markdown = `**${text}**\n- [link](${text})\n- [link](javascript:window.harmed=1)\n\`\`\`\n${text}`
+  const botItems = [message('visitor', 'Hello', now), message('system', markdown, now, { bot })]
+  const withBot = conversation(botItems, { state: 'bot', bot })
   const closed = { ...open, state: 'ended', rating: null } as const
   return {
     home: {
@@ -61,6 +65,16 @@ function statesOf(text: string): Record<string, Shown> {
     },
     write: { chat: state({ site: shop, draft: text }), first: { name: 'write' } },
     talk: { chat: talk, first: { name: 'talk', shown: 'newest' } },
+    bot: {
+      chat: state({
+        site: shop,
+        items: botItems,
+        conversation: withBot,
+        conversations: [withBot],
+        botDraft: { bot, text },
+      }),
+      first: { name: 'talk', shown: 'newest' },
+    },
     ended: {
       chat: { ...talk, items: over, conversation: closed, conversations: [closed], canRate: true },
       first: { name: 'talk', shown: 'newest' },

@@ -4,7 +4,7 @@ import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostActions, HostState } from '../../protocol/host.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { ChatState, MessageItem } from '../../protocol/state.ts'
-import { message } from './fixtures.ts'
+import { message, waiting } from './fixtures.ts'
 
 class PreviewStore<State extends object> extends Observable<State> {
   state: State
@@ -107,6 +107,18 @@ export class PreviewChat extends PreviewStore<ChatState> implements ChatActions 
     this.set({ conversation: rated, conversations: [...this.state.conversations.slice(0, -1), rated] })
   }
   endConversation() {}
+  handOff() {
+    const { conversation, items } = this.state
+    if (!conversation) return
+    const queued = { ...conversation, state: 'waiting', bot: undefined } as const
+    this.set({
+      items: [...items, waiting(Date.now())],
+      conversation: queued,
+      conversations: [queued],
+      botDraft: null,
+      queue: { position: 2, waitMs: null, opens: null },
+    })
+  }
   dismissCard() {
     this.set({ card: null })
   }

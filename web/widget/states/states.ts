@@ -1,7 +1,7 @@
 // The states of the page of states. The shop and what is said there are made up.
 import type { ChatState, MessageItem, TimelineItem, Upload } from '../../protocol/state.ts'
 import type { Screen } from '../panel.tsx'
-import { agent, conversation, ended, file, joined, message, prompt, site, state } from './fixtures.ts'
+import { agent, conversation, ended, file, joined, message, prompt, site, state, waiting } from './fixtures.ts'
 
 export interface Shown {
   chat: ChatState
@@ -72,6 +72,32 @@ const upload = (name: string, more: Partial<Upload>): Upload => ({
   file: null,
   ...more,
 })
+
+const shopBot = (locale: string) => ({ id: 'b1', name: says(locale, 'Pinemoss assistant', '松苔小助手') })
+const returnsAnswer = (locale: string) =>
+  says(
+    locale,
+    'You can return anything within **30 days**:\n\n1. Open [your orders](https://shop.example/orders).\n2. Print the label and add the code `RETURN30`.\n\nQuestions? [Email us](mailto:help@shop.example).',
+    '签收后 **30 天**内可以退货：\n\n1. 打开[我的订单](https://shop.example/orders)。\n2. 打印面单，并填写代码 `RETURN30`。\n\n还有疑问？请[发邮件给我们](mailto:help@shop.example)。',
+  )
+
+/** A conversation in which a bot has answered one question, followed by `items`. */
+function withBot(
+  locale: string,
+  items: () => TimelineItem[],
+  more: Partial<ChatState> = {},
+  about: Parameters<typeof talk>[3] = {},
+): Shown {
+  const bot = shopBot(locale)
+  const first = [
+    message('visitor', says(locale, 'How do I return something?', '怎么退货？'), noon()),
+    message('system', returnsAnswer(locale), noon(), { bot }),
+  ]
+  return talk(locale, [...first, ...items()], more, { state: 'bot', bot, agent: null, team: null, ...about })
+}
+
+const unknownQuestion = (locale: string) =>
+  message('visitor', says(locale, 'And a tent that I have used?', '用过的帐篷呢？'), noon() + MINUTE)
 
 export const states: Record<string, (locale: string) => Shown> = {
   loading: () => ({ chat: state({ site: site({ isLoaded: false }) }) }),
@@ -204,6 +230,41 @@ export const states: Record<string, (locale: string) => Shown> = {
       { state: 'waiting', agent: null },
     )
   },
+
+  bot: locale => withBot(locale, () => []),
+
+  'bot-choices': locale =>
+    withBot(locale, () => [
+      unknownQuestion(locale),
+      message('system', says(locale, 'Did you mean one of these?', '您想问的是这些吗？'), noon() + MINUTE, {
+        bot: shopBot(locale),
+        choices: isChinese(locale)
+          ? ['保修政策', '帐篷维修', '转人工']
+          : ['Warranty', 'Tent repairs', 'Talk to a person'],
+      }),
+    ]),
+
+  'bot-typing': locale =>
+    withBot(locale, () => [unknownQuestion(locale)], { botDraft: { bot: shopBot(locale), text: '' } }),
+
+  'bot-streaming'(locale) {
+    const text = says(
+      locale,
+      'See [our policy](https://shop.example/returns): a used tent is **covered for two',
+      '请看[退货政策](https://shop.example/returns)：用过的帐篷**享有两年',
+    )
+    return withBot(locale, () => [unknownQuestion(locale)], { botDraft: { bot: shopBot(locale), text } })
+  },
+
+  'bot-handed-off': locale =>
+    withBot(
+      locale,
+      () => [unknownQuestion(locale), waiting(noon() + MINUTE)],
+      { queue: { position: 2, waitMs: 2 * MINUTE, opens: null } },
+      { state: 'waiting', bot: undefined },
+    ),
+
+  'bot-ended': locale => withBot(locale, () => [ended('system', noon() + 15 * MINUTE)], {}, { state: 'ended' }),
 
   marks(locale) {
     const at = Date.now() - 4 * MINUTE

@@ -1,0 +1,19 @@
+import type { AttributeView } from '../api/types.ts'
+import type { ConsoleKey, ConsoleTranslator } from '../ui/console-words.ts'
+import { sanitizeName } from '../ui/text.ts'
+
+/** What bots detect and the widget reports, without the site having to define it. */
+const BUILT_IN = new Map<string, ConsoleKey>([
+  ['order_number', 'who.order_number'],
+  ['email', 'pre.email'],
+  ['phone', 'pre.phone'],
+  ['date', 'who.date'],
+  ['amount', 'who.amount'],
+  ['page', 'who.page'],
+])
+
+/** The site's own title for an attribute, or else the built-in one, or else its name. */
+export function attributeTitle(name: string, attributes: readonly AttributeView[], say: ConsoleTranslator): string {
+  const key = BUILT_IN.get(name)
+  return sanitizeName(attributes.find(each => each.name === name)?.title || (key ? say(key) : name))
+}

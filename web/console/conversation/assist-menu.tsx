@@ -1,0 +1,78 @@
+import { pen } from '../../ui/action-icons.ts'
+import { globe, sparkle } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
+import { useScreen } from '../use-screen.ts'
+import { ASSIST_TASKS, type AssistTask } from './assist-tasks.ts'
+import type { ComposerAssist } from './use-composer-assist.ts'
+
+export const assistIcon = (task: AssistTask) => (task === 'draft' ? sparkle : task === 'translate' ? globe : pen)
+
+export function AssistMenu({ assist }: { assist: ComposerAssist }) {
+  const say = useWords()
+  const screen = useScreen()
+  if (!ASSIST_TASKS.some(assist.can)) return null
+  const labelOf = (task: AssistTask) => {
+    if (task !== 'translate' || !assist.language) return say(`assist.${task}`)
+    const language = new Intl.DisplayNames(say.locale, { type: 'language' }).of(assist.language)
+    return say('assist.translate_to', { language: language ?? assist.language })
+  }
+  return (
+    <MenuRoot
+      label={say('assist.title')}
+      class="assist-menu"
+      buttonClass="btn bare small"
+      button={
+        <>
+          <Icon path={sparkle} size={16} />
+          <span class="word">{say('assist.title')}</span>
+        </>
+      }
+    >
+      {() =>
+        ASSIST_TASKS.map(task => (
+          <MenuItem
+            key={task}
+            icon={assistIcon(task)}
+            isDisabled={!assist.can(task)}
+            onPick={() => screen.writing?.assist(task)}
+          >
+            {labelOf(task)}
+          </MenuItem>
+        ))
+      }
+    </MenuRoot>
+  )
+}
+
+/** The text as it streams in. Screen readers are only told that assist is writing. */
+export function AssistPreview({ text, onCancel }: { text: string; onCancel: () => void }) {
+  const say = useWords()
+  return (
+    <div class="assist-preview">
+      <p class="suggested-title">
+        <span class="gap" role="status">
+          {say('assist.running')}
+        </span>
+        <button type="button" class="btn bare small" onClick={onCancel}>
+          {say('cancel')}
+        </button>
+      </p>
+      <div class="assist-text" aria-hidden="true">
+        <span class="text" dir="auto">
+          {text}
+        </span>
+      </div>
+    </div>
+  )
+}
+
+export function AssistError({ detail }: { detail: string }) {
+  const say = useWords()
+  return (
+    <p class="hint bad assist-error" role="alert">
+      {say(detail ? 'assist.failed_because' : 'assist.failed')} <span lang="en">{detail}</span>
+    </p>
+  )
+}

@@ -1,0 +1,26 @@
+import type { Bot, BotRecord } from '../../protocol/frames.ts'
+import { BotBadge, botName } from '../../ui/bot.tsx'
+import { useWords } from '../../ui/console-words.ts'
+import { stepName } from './bot-steps.ts'
+import { EntryLinks } from './entry-links.tsx'
+
+/** Below a bot's message: who answered, and from which entries. */
+export function BotFooter({ bot, record, at }: { bot: Bot; record: BotRecord | undefined; at: string }) {
+  const say = useWords()
+  const percent = typeof record?.confidence === 'number' && Math.round(record.confidence * 100)
+  return (
+    <div class="meta bot-footer">
+      {record?.step && (
+        <p>
+          {stepName(record.step, say)}
+          {percent !== false && ` · ${say('bot.confidence', { n: percent })}`}
+          {record.entries.length > 0 && ' · '}
+          <EntryLinks entries={record.entries} />
+        </p>
+      )}
+      <p>
+        <span dir="auto">{botName(bot)}</span> <BotBadge /> · {at}
+      </p>
+    </div>
+  )
+}

@@ -1,0 +1,18 @@
+import type { ConsoleTranslator } from '../../ui/console-words.ts'
+
+const STEPS = [
+  'handoff_intent',
+  'entities',
+  'sentiment',
+  'knowledge',
+  'llm',
+  'suggestions',
+  'webhook',
+  'fallback',
+] as const
+
+/** A step that this page does not know, such as a plug-in's, keeps its API name. */
+export function stepName(step: string, say: ConsoleTranslator): string {
+  const known = STEPS.find(each => each === step)
+  return known ? say(`tried.${known}`) : step
+}

@@ -1,0 +1,26 @@
+import { undo } from '../../ui/action-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { EntryLinks } from './entry-links.tsx'
+import type { ReplacementState } from './use-replacement.ts'
+
+/** Names the sources of an inserted text, and offers to restore the agent's own. */
+export function ReplacementBar({ replacement, onUndo }: { replacement: ReplacementState; onUndo: () => void }) {
+  const say = useWords()
+  const { current, canUndo } = replacement
+  if (!current || (!canUndo && current.sources.length === 0)) return null
+  return (
+    <p class="replacement">
+      <span class="gap" role="status">
+        {current.sources.length > 0 ? `${say('write.sources')} ` : say('write.replaced')}
+        <EntryLinks entries={current.sources} />
+      </span>
+      {canUndo && (
+        <button type="button" class="btn bare small" onClick={onUndo}>
+          <Icon path={undo} size={14} />
+          {say('do.undo')}
+        </button>
+      )}
+    </p>
+  )
+}

@@ -1,0 +1,53 @@
+import type { SuggestedReply } from '../../api/types.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { SuggestedReplies } from './use-suggested-replies.ts'
+
+interface SuggestedReplyListProps {
+  replies: SuggestedReplies
+  onPick: (reply: SuggestedReply) => void
+  onHide: () => void
+}
+
+/** These appear unasked, so they are part of the composer: a popup would cover the visitor's question. */
+export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyListProps) {
+  const say = useWords()
+  return (
+    <div class="suggested-replies">
+      <p class="suggested-title">
+        <span class="gap">{say('write.suggested')}</span>
+        <span class="suggested-key" aria-hidden="true">
+          <kbd>Tab</kbd> {say('write.insert')}
+        </span>
+        <button type="button" class="ib small" aria-label={say('write.hide_suggested')} onClick={onHide}>
+          <Icon path={close} size={14} />
+        </button>
+      </p>
+      <div role="listbox" id="suggestions" aria-label={say('write.suggested')}>
+        {replies.choices.map((reply, at) => (
+          // biome-ignore lint/a11y/useKeyWithClickEvents: the text field handles the keys
+          // biome-ignore lint/a11y/useFocusableInteractive: the text field keeps the focus
+          <div
+            key={reply.entry}
+            id={`suggestion-${at}`}
+            class={`option ${at === replies.at ? 'on' : ''}`}
+            role="option"
+            aria-selected={at === replies.at}
+            title={reply.answer}
+            onPointerDown={event => event.preventDefault()}
+            onClick={() => onPick(reply)}
+          >
+            <b class="cut" dir="auto">
+              {sanitizeName(reply.entry)}
+            </b>
+            <span class="cut" dir="auto">
+              {reply.answer.slice(0, 200)}
+            </span>
+          </div>
+        ))}
+      </div>
+    </div>
+  )
+}

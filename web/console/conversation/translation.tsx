@@ -1,0 +1,32 @@
+import { useEffect } from 'preact/hooks'
+import { useWords } from '../../ui/console-words.ts'
+import { useAssistCall } from '../use-assist.ts'
+import { AssistError } from './assist-menu.tsx'
+
+/** A visitor's message in the agent's language. It is not stored. */
+export function Translation({ session, text, onClose }: { session: string; text: string; onClose: () => void }) {
+  const say = useWords()
+  const { call, start } = useAssistCall(session)
+  useEffect(() => void start({ task: 'translate', text, language: say.language }), [text])
+  const isRunning = !call || call.status === 'running'
+  return (
+    <div class="translation">
+      {call?.status === 'failed' ? (
+        <AssistError detail={call.detail} />
+      ) : (
+        // The key replaces the element at the end, so that screen readers announce the translation once.
+        <p key={call?.status} class="m" aria-hidden={isRunning}>
+          <span class="text" dir="auto">
+            {call?.text || '…'}
+          </span>
+        </p>
+      )}
+      <p class="meta">
+        {call?.status !== 'failed' && `${say(isRunning ? 'assist.translating' : 'assist.translated')} · `}
+        <button type="button" onClick={onClose}>
+          {say(isRunning ? 'cancel' : 'assist.hide')}
+        </button>
+      </p>
+    </div>
+  )
+}

@@ -1,0 +1,35 @@
+// Invariant: an assist result reaches only the draft that the call started from, and only if that is unchanged.
+// The text streams into a preview, so Enter can never send half of it.
+import { useLayoutEffect } from 'preact/hooks'
+import { toPlainText } from '../../ui/markdown-parser.ts'
+import type { Conversation } from '../desk/conversation.ts'
+import { factOf } from '../desk/inbox-row.ts'
+import { useAssistCall, useHasAssist } from '../use-assist.ts'
+import { type AssistTask, assistRequest, validLanguage } from './assist-tasks.ts'
+import type { ComposerState } from './use-composer-state.ts'
+import type { ReplacementState } from './use-replacement.ts'
+
+export type ComposerAssist = ReturnType<typeof useComposerAssist>
+
+export function useComposerAssist(talk: Conversation, { field, text }: ComposerState, replacement: ReplacementState) {
+  const isOn = useHasAssist() && talk.isMine && field !== 'edit'
+  const { call, start, cancel } = useAssistCall(talk.session)
+  const { view } = talk.state
+  const input = { field, text, language: validLanguage(view && factOf(view, 'language')) }
+  useLayoutEffect(() => cancel, [field, text, isOn])
+  return {
+    isOn,
+    language: input.language,
+    call,
+    cancel,
+    can: (task: AssistTask) => isOn && assistRequest(task, input) !== null,
+    run(task: AssistTask) {
+      const request = isOn && assistRequest(task, input)
+      if (!request) return
+      // Drafts are written from entries, which are Markdown.
+      void start(request, (result, sources) =>
+        replacement.replace(task === 'draft' ? toPlainText(result) : result, sources),
+      )
+    },
+  }
+}

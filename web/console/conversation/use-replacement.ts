@@ -1,0 +1,34 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { ComposerState } from './use-composer-state.ts'
+
+interface Replacement {
+  field: ComposerState['field']
+  before: string
+  after: string
+  /** The entries that the new text is based on. */
+  sources: readonly string[]
+}
+
+export type ReplacementState = ReturnType<typeof useReplacement>
+
+/** Replaces the composer's text with a suggestion, and remembers the agent's own text for undo. */
+export function useReplacement(writing: ComposerState) {
+  const [last, setLast] = useState<Replacement | null>(null)
+  const { field, text } = writing
+  useEffect(() => setLast(was => (was?.field === field && text ? was : null)), [field, text === ''])
+  const current = last?.field === field && text ? last : null
+  return {
+    current,
+    /** Undo would discard what the agent has typed since. */
+    canUndo: current?.after === text,
+    /** Applies to the draft that was shown when this function was created, and only if its text is unchanged. */
+    replace(after: string, sources: readonly string[]) {
+      writing.update(now => (now === text ? after : now))
+      setLast({ field, before: text, after, sources })
+    },
+    undo() {
+      if (current) writing.update(now => (now === current.after ? current.before : now))
+      setLast(null)
+    },
+  }
+}

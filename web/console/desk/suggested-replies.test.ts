@@ -1,0 +1,26 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import { SiteApi } from '../../api/site-api.ts'
+import { FakeSite } from '../testing/fake-site.ts'
+import { SuggestedReplies } from './suggested-replies.ts'
+
+afterEach(() => vi.unstubAllGlobals())
+
+function begin() {
+  const site = new FakeSite()
+  site.visitor('s', 'Hello')
+  vi.stubGlobal('fetch', site.fetch)
+  return { site, replies: new SuggestedReplies(new SiteApi(['http://node/'], 'at_1', () => {})) }
+}
+
+test('a site without entries is asked once', async () => {
+  const { site, replies } = begin()
+  for (const text of ['', 're', 'refund']) expect(await replies.find('s', text)).toEqual([])
+  expect(site.requests.map(({ path }) => path)).toEqual(['knowledge'])
+})
+
+test('answers are returned without Markdown marks', async () => {
+  const { site, replies } = begin()
+  site.entries = [{ entry: 'Refunds', answer: '**Yes**, [here](https://a.example).', score: 1 }]
+  expect(await replies.find('s', 'refund')).toMatchObject([{ answer: 'Yes, here (https://a.example).' }])
+  expect(site.requests.at(-1)?.body).toEqual({ text: 'refund' })
+})

@@ -1,0 +1,45 @@
+import { useEffect, useRef } from 'preact/hooks'
+import { useWords } from '../../ui/console-words.ts'
+import { useAssistCall, useHasAssist } from '../use-assist.ts'
+
+interface TransferNoteProps {
+  session: string
+  note: string
+  onChange: (note: string) => void
+}
+
+/**
+ * The private note of a transfer. With assist, a summary prefills it unless the agent types first.
+ * Until the summary is complete it is only the placeholder, so a transfer never waits for it or sends half of it.
+ */
+export function TransferNote({ session, note, onChange }: TransferNoteProps) {
+  const say = useWords()
+  const hasAssist = useHasAssist()
+  const { call, start, cancel } = useAssistCall(session)
+  const hasTyped = useRef(false)
+  useEffect(() => {
+    if (hasAssist && !hasTyped.current) void start({ task: 'summary' }, onChange)
+  }, [hasAssist])
+  return (
+    <div class="below-options">
+      <textarea
+        class="in"
+        rows={hasAssist ? 4 : 2}
+        dir="auto"
+        aria-label={say('give.note')}
+        placeholder={(call?.status === 'running' && call.text) || say('give.note')}
+        value={note}
+        onInput={event => {
+          hasTyped.current = true
+          cancel()
+          onChange(event.currentTarget.value)
+        }}
+      />
+      {hasAssist && (
+        <p class="hint summary-status" role="status">
+          {call && say(`assist.summary_${call.status}`)}
+        </p>
+      )}
+    </div>
+  )
+}
