@@ -15,6 +15,19 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
   routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run'],
+  bots: [
+    ...['GET /v1/bots', 'PUT /v1/bots/{name}', 'DELETE /v1/bots/{name}', 'POST /v1/bots/{name}/test'],
+    ...['GET /v1/bots/{name}/evaluation', 'PUT /v1/bots/{name}/model', 'DELETE /v1/bots/{name}/model'],
+  ],
+  'bots/knowledge': [
+    ...['GET /v1/knowledge', 'PUT /v1/knowledge', 'GET /v1/knowledge/{name}', 'PUT /v1/knowledge/{name}'],
+    'DELETE /v1/knowledge/{name}',
+  ],
+  'bots/review': ['GET /v1/reviews', 'POST /v1/reviews/dismiss'],
+  'bots/llms': [
+    ...['GET /v1/connectors', 'PUT /v1/connectors/{name}', 'DELETE /v1/connectors/{name}'],
+    'POST /v1/connectors/{name}/test',
+  ],
   triggers: ['GET /v1/triggers', 'PUT /v1/triggers/{name}', 'DELETE /v1/triggers/{name}'],
   canned: ['GET /v1/canned', 'PUT /v1/canned/{shortcut}', 'DELETE /v1/canned/{shortcut}'],
   macros: ['GET /v1/macros', 'PUT /v1/macros/{name}', 'DELETE /v1/macros/{name}'],
@@ -37,15 +50,16 @@ const PAGES: Record<string, readonly string[]> = {
   visitors: ['GET /v1/inbox', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   audit: ['GET /v1/audit'],
-  reports: ['GET /v1/reports/summary'],
+  reports: ['GET /v1/reports/summary', 'GET /v1/reports/bots'],
 }
 
 /** By the reason why the administration has no page for them. `*`: whatever follows. */
 const NO_PAGE: Record<string, readonly string[]> = {
   'agents do this in the console': [
     ...['* /v1/conversations*', '* /v1/inbox/*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
-    'GET /v1/visitors/online',
+    ...['GET /v1/visitors/online', 'GET /v1/assist'],
   ],
+  'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems follow what happens': ['GET /v1/events'],
   'the page erases one visitor after another, so that nobody erases many by a slip': ['POST /v1/visitors/erase'],
   'erasing a visitor logs them out, too; to log them out alone is for systems': [

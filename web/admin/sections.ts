@@ -3,11 +3,11 @@
 import { mail } from '../ui/action-icons.ts'
 import { bolt, shield, tag, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
-import { chart, link, palette, route } from './icons.ts'
+import { chart, link, palette, robot, route } from './icons.ts'
 import type { AdminKey } from './words.ts'
 
 export interface Section {
-  /** In the address, behind `#`. */
+  /** In the address, after `#`. It can be followed by a slash and the name of an item. */
   id: string
   name: AdminKey
   View: ReturnType<typeof lazy<object>>
@@ -46,6 +46,16 @@ export const pages: readonly [Page, ...Page[]] = [
     name: 'nav.routing',
     icon: route,
     sections: [section('routing', 'nav.routing', () => import('./routing/routing.tsx').then(file => file.Routing))],
+  },
+  {
+    name: 'nav.bots',
+    icon: robot,
+    sections: [
+      section('bots', 'nav.bots', () => import('./bots/bots.tsx').then(file => file.Bots)),
+      section('bots/knowledge', 'tab.knowledge', () => import('./bots/knowledge.tsx').then(file => file.Knowledge)),
+      section('bots/review', 'tab.review', () => import('./bots/review.tsx').then(file => file.Review)),
+      section('bots/llms', 'tab.llms', () => import('./bots/llms.tsx').then(file => file.Llms)),
+    ],
   },
   {
     name: 'nav.replies',

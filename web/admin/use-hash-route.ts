@@ -3,7 +3,8 @@ import { sections } from './sections.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
-const read = () => sections.find(({ id }) => id === location.hash.slice(1))?.id ?? sections[0]?.id ?? ''
+// The last match is the longest, because "bots/knowledge" is listed after "bots".
+const read = () => sections.findLast(({ id }) => `${location.hash}/`.startsWith(`#${id}/`))?.id ?? sections[0]?.id ?? ''
 
 /** The section that is open. With changes that are not saved, another address waits until somebody has said what becomes of them. */
 export function useHashRoute(): string {

@@ -1,11 +1,13 @@
 import type { ConsoleKey } from '../ui/console-words.ts'
 import { useTranslator } from '../ui/translator.ts'
+import type { adminBotsEn } from '../ui/words/admin-bots-en.ts'
 import type { adminEn } from '../ui/words/admin-en.ts'
 import type { adminSystemsEn } from '../ui/words/admin-systems-en.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
 import { createTranslator, type Language, localeOf, resolveLanguage, type Translator, type Word } from '../ui/words.ts'
 
-export type AdminKey = ConsoleKey | keyof typeof adminEn | keyof typeof adminSystemsEn | keyof typeof sharedEn
+export type AdminKey =
+  ConsoleKey | keyof typeof adminEn | keyof typeof adminSystemsEn | keyof typeof adminBotsEn | keyof typeof sharedEn
 export type AdminTranslator = Translator<AdminKey>
 
 type AdminWords = Readonly<Record<AdminKey, Word>>
@@ -17,6 +19,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
     ...(await import('../ui/words/console-en.ts')).consoleEn,
     ...(await import('../ui/words/admin-en.ts')).adminEn,
     ...(await import('../ui/words/admin-systems-en.ts')).adminSystemsEn,
+    ...(await import('../ui/words/admin-bots-en.ts')).adminBotsEn,
     ...(await import('../ui/words/shared-en.ts')).sharedEn,
   }),
   'zh-CN': async () => ({
@@ -24,6 +27,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
     ...(await import('../ui/words/console-zh-CN.ts')).consoleZhCN,
     ...(await import('../ui/words/admin-zh-CN.ts')).adminZhCN,
     ...(await import('../ui/words/admin-systems-zh-CN.ts')).adminSystemsZhCN,
+    ...(await import('../ui/words/admin-bots-zh-CN.ts')).adminBotsZhCN,
     ...(await import('../ui/words/shared-zh-CN.ts')).sharedZhCN,
   }),
 }

@@ -60,6 +60,12 @@ export class SiteApi {
     return answer.status === 204 ? (undefined as Answer) : answer.json()
   }
 
+  /** A POST that changes nothing. It has no idempotency key, so that nodes do not store its response. */
+  query(path: string, body: object): Promise<Response> {
+    const headers = { 'Content-Type': 'application/json' }
+    return this.#request(path, { method: 'POST', headers, body: JSON.stringify(body) })
+  }
+
   /** Asks until a node has done it, or refuses it for good. */
   async writeWithRetry<Answer>(method: Method, path: string, body?: unknown): Promise<Answer> {
     const key = randomId(12)

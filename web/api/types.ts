@@ -38,7 +38,8 @@ export type ConversationView = SiteResponse<
   | 'snoozed_until_ms'
   | 'visitor_cursor'
   | 'agent_cursor'
->
+> &
+  Pick<SiteSchema<'Conversation'>, 'bot'>
 
 export type TeamView = SiteResponse<'TeamView', 'team' | 'name'>
 export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels'>
@@ -63,3 +64,5 @@ export type MacroView = Override<SiteSchema<'MacroView'>, { actions: readonly Re
 /** The schema has a plain string for `whose`. */
 export type AttributeView = Override<SiteResponse<'AttributeView'>, { whose: keyof SiteSchema<'AttributesView'> }>
 export type OnlineView = Omit<SiteResponse<'Online'>, 'campaign' | 'tabs'>
+export type SuggestedReply = SiteSchema<'SuggestedReply'>
+export type AssistRequest = SiteSchema<'AssistBody'>

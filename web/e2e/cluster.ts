@@ -48,10 +48,13 @@ const ended = (running: ChildProcess) =>
 export class Cluster {
   readonly nodes: Node[] = []
   #root = mkdtempSync(join(tmpdir(), 'everdesk-e2e-'))
+  #flags: readonly string[] = []
 
-  static async start(count = 3): Promise<Cluster> {
+  /** `flags` are passed to every node. */
+  static async start(count = 3, flags: readonly string[] = []): Promise<Cluster> {
     if (!BINARY) throw new Error('EVERDESK_BIN names no binary: run this by `make test-web`')
     const cluster = new Cluster()
+    cluster.#flags = flags
     try {
       for (let i = 0; i < count; i++) await cluster.#add(i)
     } catch (error) {
@@ -87,7 +90,7 @@ export class Cluster {
     await node.gone
     const at = (port: number) => `127.0.0.1:${port}`
     const listen = ['--listen', at(node.port), '--peer-listen', at(node.peer), '--admin-listen', at(node.admin)]
-    const running = spawn(BINARY, ['start', '--data-dir', node.data, ...listen, ...more], {
+    const running = spawn(BINARY, ['start', '--data-dir', node.data, ...listen, ...this.#flags, ...more], {
       stdio: ['ignore', 'pipe', 'pipe'],
     })
     const log = createWriteStream(`${node.data}.log`, { flags: 'a' })

@@ -28,6 +28,8 @@ export class Front {
   upgrades: 'pass' | 'refuse' | 'swallow' = 'pass'
   /** Passes an answer on when it has all of it, as scanners for viruses do: no stream ever arrives. */
   isBuffering = false
+  /** Serves the pages from `dist/` even if there are nodes, so that they need not be built into the binary. */
+  servesDist = false
   #icon: Answer = { status: 204, body: '' }
   /** Below which the widget lies. */
   readonly prefix: string
@@ -45,7 +47,8 @@ export class Front {
         answer.writeHead(own.status ?? 200, { 'Content-Type': 'text/html; charset=utf-8', ...own.headers })
         return answer.end(own.body)
       }
-      const isForNodes = path.startsWith(`${prefix}v1/`) || (this.nodes.length > 0 && path.startsWith(prefix))
+      const isForNodes =
+        path.startsWith(`${prefix}v1/`) || (this.nodes.length > 0 && !this.servesDist && path.startsWith(prefix))
       if (isForNodes) {
         // Kept, so that the next node gets all of it when the first is gone.
         const pieces: Buffer[] = []

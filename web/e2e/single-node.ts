@@ -1,4 +1,4 @@
-// One real node behind a proxy, with an owner named Fern, a shop page and a browser. The node serves the pages.
+// One real node, or more, behind a proxy, with an owner named Fern, a shop page and a browser. The node serves the pages.
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { Chat } from '../protocol/chat.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
@@ -23,8 +23,8 @@ export class SingleNode {
   token = ''
   #chats: Chat[] = []
 
-  async start(): Promise<void> {
-    this.cluster = await Cluster.start(1)
+  async start(nodes = 1, flags: readonly string[] = []): Promise<void> {
+    this.cluster = await Cluster.start(nodes, flags)
     this.token = await this.cluster.agent('fern', 'owner')
     this.front = await Front.start('/desk/')
     this.front.nodes = this.cluster.nodes.map(({ port }) => port)

@@ -16,7 +16,12 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
   const [question, answer] = studio.shop.first
   const { shop, widget, field } = await openChat(studio, admin, 'demo/')
   await send(field, question, widget.getByRole('log'))
+  await widget
+    .getByRole('log')
+    .getByText(/2 p\.m\.|14:00/)
+    .waitFor()
   await studio.save('first-message', shop)
+  await studio.click(widget, 'talk.person')
 
   const console_ = await studio.open(studio.url('console/'), admin.context())
   await select(console_, question)
@@ -39,6 +44,7 @@ export async function killNode(studio: Studio): Promise<void> {
   const others = [1, 2].map(index => `127.0.0.1:${studio.node(index).port}`).join(',')
   const { shop, widget, field } = await openChat(studio, admin, `demo/?nodes=${others}`)
   await send(field, question, widget.getByRole('log'))
+  await studio.click(widget, 'talk.person')
   const console_ = await studio.open(studio.url(`console/?nodes=${others}`), admin.context())
   await select(console_, question)
   await send(composer(console_), before, widget)

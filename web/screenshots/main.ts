@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { beforeAll, describe, test } from 'vitest'
 import { workAsAgent } from './agent.ts'
+import { setUpBot } from './bots.ts'
 import { answerFirstMessage, killNode } from './getting-started.ts'
 import { Studio } from './studio.ts'
 import { setBusinessHours, setUpTeam, supervise } from './team-lead.ts'
@@ -20,12 +21,15 @@ describe.each(['en', 'zh-CN'] as const)('%s', language => {
   test('one node', () =>
     Studio.run(language, 1, async studio => {
       const owner = await answerFirstMessage(studio)
+      await studio.turnOffBots(owner)
       const agent = await setUpTeam(studio, owner)
       await workAsAgent(studio, owner, agent)
       await supervise(studio, owner)
       // Last, because no conversations are assigned outside business hours.
       await setBusinessHours(studio, owner)
     }))
+
+  test('bots', () => Studio.run(language, 1, setUpBot))
 
   test('three nodes', () => Studio.run(language, 3, killNode))
 })

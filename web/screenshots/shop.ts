@@ -7,8 +7,8 @@ const en = {
   timeZone: 'Europe/London',
   owner: { username: 'ann', name: 'Ann' },
   agent: { username: 'ben', name: 'Ben' },
-  first: ['Hi! Is the Ridgeline 2 tent in stock?', 'Yes, it is. Order today and it ships tomorrow.'] as Pair,
-  failover: ['Do you ship to Canada?', 'Let me check.', 'Yes, delivery takes five days.', 'Great, thank you!'] as [
+  first: ['How long does shipping take?', 'Hi! Order now and your parcel arrives on Thursday.'] as Pair,
+  failover: ['Where is my order?', 'Let me check.', 'Your parcel arrives tomorrow.', 'Great, thank you!'] as [
     ...Pair,
     ...Pair,
   ],
@@ -45,8 +45,8 @@ const zhCN: typeof en = {
   timeZone: 'Asia/Shanghai',
   owner: { username: 'anna', name: '安娜' },
   agent: { username: 'xiaolin', name: '小林' },
-  first: ['你好，Ridgeline 2 帐篷有现货吗？', '有现货的，今天下单，明天就能发出。'],
-  failover: ['可以寄到拉萨吗？', '请稍等，我查一下。', '可以的，大约五天送达。', '太好了，谢谢！'],
+  first: ['多久能发货？', '您好，现在下单，预计周四送达。'],
+  failover: ['我的订单到哪里了？', '请稍等，我查一下。', '您的包裹明天送达。', '太好了，谢谢！'],
   greeting: '您好，准备去哪里露营？',
   topics: ['我的订单到哪里了？', '怎么挑选帐篷？'],
   teams: { support: '客服组', wholesale: '团购组' },

@@ -2,11 +2,14 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Browser, BrowserContext, FrameLocator, Locator, Page } from 'playwright-core'
+import { SiteApi } from '../api/site-api.ts'
 import { launch } from '../e2e/browser.ts'
 import { Cluster, type Node, until } from '../e2e/cluster.ts'
 import '../e2e/socket.ts'
 import { Chat } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
+import { adminBotsEn } from '../ui/words/admin-bots-en.ts'
+import { adminBotsZhCN } from '../ui/words/admin-bots-zh-CN.ts'
 import { adminEn } from '../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../ui/words/admin-systems-en.ts'
 import { adminSystemsZhCN } from '../ui/words/admin-systems-zh-CN.ts'
@@ -25,8 +28,8 @@ const TIMEOUT_MS = 15_000
 /** The time zone in which it is now about 2 PM. */
 const AFTERNOON = `Etc/GMT${new Intl.NumberFormat('en', { signDisplay: 'always' }).format(new Date().getUTCHours() - 14)}`
 const WORDS = {
-  en: { ...clusterEn, ...en, ...consoleEn, ...adminEn, ...adminSystemsEn },
-  'zh-CN': { ...clusterZhCN, ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN },
+  en: { ...clusterEn, ...en, ...consoleEn, ...adminEn, ...adminSystemsEn, ...adminBotsEn },
+  'zh-CN': { ...clusterZhCN, ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN, ...adminBotsZhCN },
 }
 
 type Key = keyof typeof WORDS.en
@@ -90,6 +93,14 @@ export class Studio {
     page.setDefaultTimeout(TIMEOUT_MS)
     await page.goto(url)
     return page
+  }
+
+  /** New clusters have a bot in the demo shop, but most guides show agents. `owner` is signed in. */
+  async turnOffBots(owner: Page): Promise<void> {
+    const { token } = JSON.parse(await owner.evaluate(() => localStorage.getItem('everdesk.console') ?? '{}'))
+    const api = new SiteApi([this.url('')], token, () => {})
+    const { bots } = await api.get<{ bots: { name: string }[] }>('bots')
+    for (const { name } of bots) await api.write('PUT', `bots/${name}`, { on: false })
   }
 
   /** Starts a conversation without a browser. */

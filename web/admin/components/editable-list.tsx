@@ -33,13 +33,18 @@ interface EditableListProps<Value, Row> {
   removing?: AdminKey
   /** `others`: those that are there beside it, whose names are taken. */
   edit: (row: Row | null, onClose: () => void, others: readonly Row[]) => ComponentChildren
+  /** More buttons for a row, before those that edit and remove it. */
+  actions?: (row: Row) => ComponentChildren
+  /** Replaces the default empty state and the button that adds a row. `add` opens the form for a new row. */
+  empty?: (add: () => void) => ComponentChildren
   /** Beside the button that adds one. */
   children?: ComponentChildren
 }
 
 /** A list of named things, each with a form to change it: canned replies, macros, labels and the like. */
 export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
-  const { title, about, one, path, rows, nameOf, draw, textOf, pathOf, removing, edit, children } = props
+  const { title, about, one, path, rows, nameOf, draw, textOf, pathOf, removing, edit, actions, empty, children } =
+    props
   const say = useWords()
   const site = useSite()
   const known = useResource<Value>(path)
@@ -52,21 +57,25 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
     if (pathOf && (await site.confirm(question))) await act(() => site.write('DELETE', pathOf(row)))
   }
   const others = known.value ? rows(known.value).filter(row => row !== opened?.row) : []
+  const isIntroShown = empty && known.value && rows(known.value).length === 0
   const isFound = (row: Row) => matchesQuery(`${nameOf(row)} ${textOf?.(row) ?? ''}`, query)
   return (
     <>
       <SectionTitle of={say(title)}>
         {children}
-        <button type="button" class="btn main small" onClick={() => open({ row: null })}>
-          <Icon path={plus} size={14} />
-          {say(one)}
-        </button>
+        {!isIntroShown && (
+          <button type="button" class="btn main small" onClick={() => open({ row: null })}>
+            <Icon path={plus} size={14} />
+            {say(one)}
+          </button>
+        )}
       </SectionTitle>
       <p class="about">{say(about)}</p>
       <ErrorMessage problem={problem} />
       <AsyncContent path={path} known={known}>
         {value => {
           const all = rows(value)
+          if (isIntroShown) return empty(() => open({ row: null }))
           const found = all.filter(isFound)
           return (
             <>
@@ -77,6 +86,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                   <li key={nameOf(row)}>
                     <div>{draw(row)}</div>
                     <span class="acts">
+                      {actions?.(row)}
                       <button
                         type="button"
                         class="ib small"

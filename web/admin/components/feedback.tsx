@@ -1,12 +1,20 @@
 import { Alert } from '../../ui/alert.tsx'
 import type { Problem } from '../site/problem.ts'
-import { useWords } from '../words.ts'
+import { type AdminKey, useWords } from '../words.ts'
+
+interface ErrorMessageProps {
+  problem: Problem | null
+  /** Replaces "Couldn't save your changes" and "This conflicts", for a request that is not a form being saved. */
+  text?: AdminKey
+  onNewer?: () => void
+}
 
 /** What went wrong, what to do next, and what the node said of it. */
-export function ErrorMessage({ problem, onNewer }: { problem: Problem | null; onNewer?: () => void }) {
+export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
   const say = useWords()
+  const isRejected = problem?.text === 'bad.wrong' || problem?.text === 'bad.taken'
   return (
-    <Alert text={problem && say(problem.text)} detail={problem?.detail}>
+    <Alert text={problem && say(text && isRejected ? text : problem.text)} detail={problem?.detail}>
       {problem?.status === 412 && onNewer && (
         <button type="button" class="btn small" onClick={onNewer}>
           {say('bad.newer')}

@@ -1,5 +1,5 @@
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { useEffect, useId, useRef } from 'preact/hooks'
+import { useEffect, useId, useLayoutEffect, useRef } from 'preact/hooks'
 
 interface FieldProps {
   label: string
@@ -10,16 +10,20 @@ interface FieldProps {
 
 /** What an input takes besides. */
 interface Attributes {
-  type?: 'text' | 'number' | 'email' | 'url' | 'date' | 'time'
+  type?: 'text' | 'number' | 'email' | 'url' | 'date' | 'time' | 'password' | 'search'
   required?: boolean
   pattern?: string
   maxLength?: number
   min?: number
   max?: number
+  step?: number | 'any'
+  /** Of a field with several lines. Default: 3. */
+  rows?: number
   placeholder?: string
   /** The id of what is offered. */
   list?: string
   lang?: string
+  autocomplete?: 'new-password'
   disabled?: boolean
 }
 
@@ -31,7 +35,7 @@ type TextProps = FieldProps & {
 } & Attributes
 
 /** A field with its label, and what is to be known about it below. */
-export function TextField({ label, hint, fault, value, onText, isLong, ...more }: TextProps) {
+export function TextField({ label, hint, fault, value, onText, isLong, rows = 3, ...more }: TextProps) {
   const id = useId()
   const field = useRef<HTMLInputElement & HTMLTextAreaElement>(null)
   const about = fault || hint ? `${id}-hint` : undefined
@@ -54,7 +58,7 @@ export function TextField({ label, hint, fault, value, onText, isLong, ...more }
         <textarea
           {...(shared as ComponentProps<'textarea'>)}
           id={id}
-          rows={3}
+          rows={rows}
           onInput={event => onText(event.currentTarget.value)}
         />
       ) : (
@@ -133,6 +137,33 @@ export function Switch({ label, hint, isOn, onSwitch }: SwitchProps) {
         onClick={() => onSwitch(!isOn)}
       />
     </div>
+  )
+}
+
+/** A switch in a row of a list, whose label is for screen readers only. */
+export function RowSwitch({ label, isOn, onSwitch }: Omit<SwitchProps, 'hint'>) {
+  return (
+    <button
+      type="button"
+      role="switch"
+      class={`switch ${isOn ? 'on' : ''}`}
+      aria-checked={isOn}
+      aria-label={label}
+      onClick={() => onSwitch(!isOn)}
+    />
+  )
+}
+
+/** Fields that are folded away. They unfold if one of them is invalid, so that the browser can point to it. */
+export function Foldout({ title, isOpen, children }: { title: string; isOpen?: boolean; children: ComponentChildren }) {
+  const details = useRef<HTMLDetailsElement>(null)
+  const unfold = () => details.current?.setAttribute('open', '')
+  useLayoutEffect(() => void (isOpen && unfold()), [])
+  return (
+    <details ref={details} class="foldout" onInvalidCapture={unfold}>
+      <summary>{title}</summary>
+      <div class="form-rest">{children}</div>
+    </details>
   )
 }
 

@@ -8,6 +8,7 @@ import type { Site } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
 import { decode, detectEncoding, ENCODINGS, type Encoding } from './encoding.ts'
+import { FileDrop } from './file-drop.tsx'
 import './import.css'
 import type { ImportError } from './table.ts'
 
@@ -50,7 +51,6 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   const [done, setDone] = useState<number | null>(null)
   const [links, setLinks] = useState<readonly string[]>([])
   const [refused, setRefused] = useState<readonly RowError[]>([])
-  const [isOver, setOver] = useState(false)
 
   useEffect(() => {
     let isWanted = true
@@ -60,8 +60,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
     }
   }, [bytes, encoding])
 
-  const choose = async (file: File | undefined) => {
-    if (!file) return
+  const choose = async (file: File) => {
     const next = new Uint8Array(await file.arrayBuffer())
     setEncoding(detectEncoding(next))
     setBytes(next)
@@ -100,26 +99,11 @@ export function ImportSheet<Row extends NumberedRow>(props: {
     >
       <p>{say(kind.about)}</p>
       {done === null && (
-        <label
-          class={`drop ${isOver ? 'is-over' : ''}`}
-          onDragOver={event => {
-            event.preventDefault()
-            setOver(true)
-          }}
-          onDragLeave={() => setOver(false)}
-          onDrop={event => {
-            event.preventDefault()
-            setOver(false)
-            void choose(event.dataTransfer?.files[0])
-          }}
-        >
-          <span>{say('csv.choose')}</span>
-          <input
-            type="file"
-            accept=".csv,.tsv,.txt,text/csv,text/plain"
-            onChange={event => void choose(event.currentTarget.files?.[0])}
-          />
-        </label>
+        <FileDrop
+          label={say('csv.choose')}
+          accept=".csv,.tsv,.txt,text/csv,text/plain"
+          onFile={file => void choose(file)}
+        />
       )}
       {found && done === null && (
         <>

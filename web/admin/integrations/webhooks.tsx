@@ -33,6 +33,7 @@ const KINDS: Webhook['kinds'] = [
   'gone',
   'erased',
   'hidden',
+  'question',
 ]
 const HOUR = 3600
 export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`

@@ -1,4 +1,5 @@
 import { EditableList } from '../components/editable-list.tsx'
+import { RowSwitch } from '../components/form.tsx'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import type { Trigger } from './trigger.ts'
@@ -28,14 +29,7 @@ export function Triggers() {
       removing="trig.remove_why"
       draw={trigger => (
         <div class="trigger">
-          <button
-            type="button"
-            role="switch"
-            class={`switch ${trigger.enabled ? 'on' : ''}`}
-            aria-checked={trigger.enabled}
-            aria-label={trigger.name}
-            onClick={() => turn(trigger)}
-          />
+          <RowSwitch label={trigger.name} isOn={trigger.enabled} onSwitch={() => turn(trigger)} />
           <div>
             <b dir="auto">{trigger.name}</b>{' '}
             <span class="quiet num">

@@ -9,6 +9,7 @@ import { AsyncContent, EmptyState, SectionTitle } from '../components/section.ts
 import { type Desk, useNames } from '../people/people-data.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { BotReport } from './bot-report.tsx'
 import { BarChart, LineChart } from './charts.tsx'
 import {
   formatDuration,
@@ -87,6 +88,7 @@ export function Reports() {
         )}
       </AsyncContent>
       {!team && <AgentTable path={queryOf({ from, to, zone: localTimeZone(), group_by: 'agent' })} />}
+      {!team && <BotReport from={from} to={to} />}
     </>
   )
 }

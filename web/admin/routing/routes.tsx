@@ -8,8 +8,8 @@ import { Sentence, SentenceValue } from '../components/sentence.tsx'
 import { arrowDown, arrowUp, grip } from '../icons.ts'
 import type { TeamSettings } from '../people/people-data.ts'
 import { useWords } from '../words.ts'
-import { useFactName } from './fact-names.ts'
-import { type Condition, operatorOf, type Route } from './rules.ts'
+import { Conditions } from './conditions.tsx'
+import type { Route } from './rules.ts'
 
 interface Props {
   routes: readonly Route[]
@@ -117,8 +117,6 @@ function Joined({ items }: { items: readonly string[] }) {
   ))
 }
 
-const SENTENCES = { is: 'route.is', starts_with: 'route.starts_with', contains: 'route.contains' } as const
-
 function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSettings[] }) {
   const say = useWords()
   const { when = [], skills = [] } = route
@@ -138,24 +136,4 @@ function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSet
       {skills.length > 0 && <Sentence of="route.with" places={{ skills: <Joined items={skills} /> }} />}
     </>
   )
-}
-
-function Conditions({ when }: { when: readonly Condition[] }) {
-  const say = useWords()
-  const factName = useFactName()
-  return when.map((condition, at) => {
-    const value = condition.is?.join(` ${say('say.or')} `) ?? condition.starts_with ?? condition.contains
-    return (
-      <Fragment key={JSON.stringify(condition)}>
-        {at > 0 && ` ${say('say.and')} `}
-        <Sentence
-          of={SENTENCES[operatorOf(condition)]}
-          places={{
-            fact: <SentenceValue>{factName(condition.fact)}</SentenceValue>,
-            value: <SentenceValue>{value}</SentenceValue>,
-          }}
-        />
-      </Fragment>
-    )
-  })
 }

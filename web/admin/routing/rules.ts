@@ -1,5 +1,6 @@
 // How conversations are routed, as the API has it.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
+import { parseList } from '../people/people-data.ts'
 
 export type Condition = SiteSchema<'ConditionView'>
 
@@ -21,6 +22,24 @@ export type Day = (typeof DAYS)[number]
 export type ConditionOperator = 'is' | 'starts_with' | 'contains'
 export const operatorOf = (condition: Condition): ConditionOperator =>
   condition.contains != null ? 'contains' : condition.starts_with != null ? 'starts_with' : 'is'
+
+/** A condition while it is being edited. */
+export interface ConditionRow {
+  fact: string
+  test: ConditionOperator
+  text: string
+}
+
+export const rowOf = (condition: Condition): ConditionRow => ({
+  fact: condition.fact,
+  test: operatorOf(condition),
+  text: condition.is?.join(', ') ?? condition.starts_with ?? condition.contains ?? '',
+})
+
+export const conditionOf = ({ fact, test, text }: ConditionRow): Condition => ({
+  fact: fact.trim(),
+  [test]: test === 'is' ? parseList(text) : text,
+})
 
 /** The name of a weekday: 4 January 2021 was a Monday. */
 export const dayName = (day: Day, locale: string, weekday: 'short' | 'long' = 'short') =>

@@ -5,6 +5,7 @@ import { saveAccount } from '../../api/account.ts'
 import { App } from '../app.tsx'
 import { startOnboarding } from '../onboarding.tsx'
 import { FakeApi } from '../testing/fake-api.ts'
+import type { State } from './actions.ts'
 import { states } from './states.ts'
 
 const query = new URLSearchParams(location.search)
@@ -20,8 +21,9 @@ async function isRendered() {
   await pause(50)
 }
 
-async function show(section: string, act?: (api: FakeApi) => void | Promise<void>) {
+async function show({ section, prepare, act }: State) {
   const api = new FakeApi()
+  prepare?.(api)
   window.fetch = api.fetch as typeof fetch
   // For tests that do what a colleague or the network does.
   Object.assign(window, { api })
@@ -39,7 +41,7 @@ async function show(section: string, act?: (api: FakeApi) => void | Promise<void
 }
 
 const chosen = states[name]
-if (chosen) void show(chosen.section, chosen.act)
+if (chosen) void show(chosen)
 else {
   const links = Object.keys(states).map(each => (
     <li key={each}>

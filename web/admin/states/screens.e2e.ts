@@ -1,11 +1,15 @@
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { barriers, Screens, tooWideEitherWay } from '../../e2e/screens.ts'
+import { adminBotsEn } from '../../ui/words/admin-bots-en.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import type { Word } from '../../ui/words.ts'
 import { settingsIn } from '../settings-index.ts'
 import { states } from './states.ts'
+
+// Three of the tests open every screen, which takes minutes on a busy machine.
+vi.setConfig({ testTimeout: 480_000 })
 
 let screens: Screens
 beforeAll(async () => {
@@ -35,10 +39,10 @@ it('every setting is found by its name, and is there', async () => {
   const missing: string[] = []
   for (const setting of Object.entries(settingsIn).flatMap(([section, all]) => all.map(each => ({ section, each })))) {
     const [label, shown] = typeof setting.each === 'string' ? [setting.each, setting.each] : setting.each
-    const words = { ...adminEn, ...adminSystemsEn } as Readonly<Record<string, Word>>
+    const words = { ...adminEn, ...adminSystemsEn, ...adminBotsEn } as Readonly<Record<string, Word>>
     await page.keyboard.press('Control+k')
     await page.getByRole('combobox', { name: adminEn['adm.find'] }).fill(String(words[label]))
-    await page.locator(`#option-${setting.section}_${label.replace('.', '_')}`).click()
+    await page.locator(`#option-${setting.section}_${label}`.replace(/[./]/g, '_')).click()
     const isShown = (text: string) =>
       [...document.querySelectorAll('main *')].some(({ childNodes }) =>
         [...childNodes].some(node => node.nodeType === Node.TEXT_NODE && node.textContent?.trim() === text),

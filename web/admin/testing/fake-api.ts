@@ -1,5 +1,8 @@
 // A site's API in memory, as far as the administration uses it: for the page of states and for tests.
 
+import type { Bot, Entry, EntryPage, ReviewGroup } from '../bots/types.ts'
+import { evaluation, newBot, testResult } from './fake-bots.ts'
+import { entryPage, importResult, similarTo } from './fake-knowledge.ts'
 import { report } from './fake-report.ts'
 import { initialData } from './initial-data.ts'
 
@@ -18,6 +21,7 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
   blocklist: ['blocked', 'name'],
   webhooks: ['webhooks', 'name'],
   keys: ['keys', 'name'],
+  connectors: ['connectors', 'name'],
 }
 
 export class FakeApi {
@@ -41,7 +45,11 @@ export class FakeApi {
 
   #read(path: string, query: URLSearchParams): FakeResponse {
     if (path === 'reports/summary') return { status: 200, body: report(query) }
-    const body = this.resources[path]
+    if (path === 'knowledge') return { status: 200, body: entryPage(this.#entries, query) }
+    const entry = path.startsWith('knowledge/')
+      ? this.#findEntry(decodeURIComponent(path.slice('knowledge/'.length)))
+      : null
+    const body = entry ?? this.resources[path] ?? (path.endsWith('/evaluation') && evaluation)
     return body ? { status: 200, body } : { status: 404, body: { detail: 'no such path' } }
   }
 
@@ -55,6 +63,10 @@ export class FakeApi {
     this.written.push({ method, path, body })
     const [first = '', name = '', what = ''] = path.split('/').map(decodeURIComponent)
     if (first === 'agents') return this.#writePerson(method, name, what, body)
+    if (first === 'bots') return this.#writeBot(method, name, what, body)
+    if (first === 'knowledge') return this.#writeEntry(method, name, body)
+    if (first === 'reviews') return this.#dismiss(body.ids as string[])
+    if (first === 'connectors' && what === 'test') return this.#read(path, new URLSearchParams())
     if (first === 'teams') return this.#change('desk', 'teams', 'team', method, name, body)
     if (first === 'seats') return this.#change('desk', 'seats', 'agent', method, name, body)
     if (first === 'attributes')
@@ -81,6 +93,39 @@ export class FakeApi {
     const changed = method === 'DELETE' ? rows.toSpliced(at, 1) : isThere ? rows.with(at, row) : [...rows, row]
     this.resources[path] = { ...known, [list]: changed }
     return method === 'DELETE' ? { status: isThere ? 204 : 404 } : { status: 200, body: row }
+  }
+
+  #writeBot(method: string, name: string, what: string, body: Row): FakeResponse {
+    if (what === 'test') return { status: 200, body: testResult(String(body.text)) }
+    const bot = (this.resources.bots?.bots as Bot[] | undefined)?.find(each => each.name === name) ?? newBot(name)
+    if (what !== 'model') return this.#change('bots', 'bots', 'name', method, name, { ...bot, ...body })
+    const model = { ...bot.model, source: method === 'PUT' ? 'file' : 'trained' }
+    return this.#change('bots', 'bots', 'name', 'PUT', name, { model })
+  }
+
+  get #entries() {
+    return this.resources.knowledge?.entries as EntryPage['entries']
+  }
+
+  #findEntry(name: string) {
+    return this.#entries.find(entry => entry.name.toLowerCase() === name.toLowerCase())
+  }
+
+  #writeEntry(method: string, name: string, body: Row): FakeResponse {
+    if (!name) return { status: 200, body: importResult }
+    const response = this.#change('knowledge', 'entries', 'name', method, this.#findEntry(name)?.name ?? name, {
+      answered: 0,
+      handed_off: 0,
+      ...body,
+    })
+    const saved = response.body as Entry | undefined
+    return saved ? { status: 200, body: { ...saved, similar: similarTo(saved, this.#entries) } } : response
+  }
+
+  #dismiss(ids: readonly string[]): FakeResponse {
+    const groups = this.resources.reviews?.groups as ReviewGroup[]
+    this.resources.reviews = { groups: groups.filter(({ questions }) => questions.some(({ id }) => !ids.includes(id))) }
+    return { status: 204 }
   }
 
   #generateKey(method: string, name: string): FakeResponse {

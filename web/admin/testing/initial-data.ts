@@ -1,5 +1,7 @@
 // A made-up site, as the API answers.
 import { sample } from '../../ui/api-reference/sample.ts'
+import { botReport, bots, connectors } from './fake-bots.ts'
+import { entries, reviewGroups } from './fake-knowledge.ts'
 
 const person = (agent: string, name: string, role: string, more = {}) => ({
   agent,
@@ -277,6 +279,13 @@ export const initialData = () => ({
       { label: 'repair', color: '#3d6fb5', about: 'For the workshop' },
     ],
   },
+  bots: { bots },
+  connectors: { connectors },
+  'connectors/main/test': { ok: true, ms: 412, error: null },
+  'connectors/trial/test': { ok: false, ms: 95, error: 'the endpoint returned 401: check the API key' },
+  reviews: { groups: reviewGroups },
+  'reports/bots': { ...botReport },
+  knowledge: { entries },
   attributes: {
     attributes: [
       { whose: 'visitor', name: 'plan', type: 'choice', title: 'Plan', options: ['Trail club', 'Free'] },

@@ -53,7 +53,7 @@ export class FakeCluster {
         lag: 0,
       })),
     }))
-    this.view = { node: 'n1', name: null, health: this.health, nodes, shards }
+    this.view = { node: 'n1', name: null, health: this.health, nodes, shards, encoders: [] }
     for (const { shard, leader, epoch } of shards) {
       const from_ms = this.now - 40 * 60_000
       this.changes.push({ shard, node: leader ?? '', epoch, from_ms, until_ms: null, gap_ms: null })

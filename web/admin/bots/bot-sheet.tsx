@@ -1,0 +1,220 @@
+import { useState } from 'preact/hooks'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import type { Desk } from '../people/people-data.ts'
+import { ConditionsEditor } from '../routing/conditions.tsx'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import {
+  type BotDraft,
+  botPath,
+  DEFAULT_SETTINGS,
+  type DraftProps,
+  draftOf,
+  isTaken,
+  settingsFrom,
+  settingsOf,
+  suggestName,
+  titleOf,
+} from './bot.ts'
+import { LlmFields } from './llm-fields.tsx'
+import type { Bot } from './types.ts'
+
+const HOURS = ['always', 'open', 'closed'] as const
+
+interface Props {
+  bot: Bot | null
+  /** The API names of the site's bots. */
+  taken: readonly string[]
+  onClose: () => void
+}
+
+/** The bot editor. A new bot works with the defaults, so most fields are folded away. */
+export function BotSheet({ bot, taken, onClose }: Props) {
+  const say = useWords()
+  const site = useSite()
+  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const [before] = useState(() =>
+    draftOf(
+      bot
+        ? { ...settingsOf(bot), display_name: titleOf(bot) }
+        : { ...DEFAULT_SETTINGS, display_name: say('bots.default_name') },
+    ),
+  )
+  const [draft, setDraft] = useState(before)
+  const [typedName, setTypedName] = useState<string | null>(null)
+  const change = (part: Partial<BotDraft>) => setDraft({ ...draft, ...part })
+  const name = bot?.name ?? typedName ?? suggestName(draft.display_name, taken)
+  return (
+    <Sheet
+      title={bot ? titleOf(bot) : say('bots.one')}
+      isWide
+      onClose={onClose}
+      isChanged={draft !== before || typedName !== null}
+      save={() => site.write('PUT', botPath(name), settingsFrom(draft))}
+    >
+      <TextField
+        label={say('say.name')}
+        hint={say('bots.name_why')}
+        required
+        maxLength={64}
+        value={draft.display_name}
+        onText={display_name => change({ display_name })}
+      />
+      <div class="two">
+        <SelectField
+          label={say('bots.hours')}
+          value={draft.hours}
+          options={HOURS.map(hours => [hours, say(`bots.hours_${hours}`)] as const)}
+          onPick={hours => change({ hours })}
+        />
+        <SelectField
+          label={say('bots.team')}
+          value={draft.team ?? ''}
+          options={[['', say('bots.team_usual')], ...teams.map(each => [each.team, each.name] as const)]}
+          onPick={team => change({ team: team || null })}
+        />
+      </div>
+      <ConditionsEditor rows={draft.when} hint={say('bots.when_why')} onChange={when => change({ when })} />
+      <Switch label={say('bots.on')} hint={say('bots.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Foldout title={say('bots.answering')}>
+        <AnswerFields draft={draft} change={change} />
+      </Foldout>
+      <Foldout title={say('test.step_llm')} isOpen={before.llm !== null}>
+        <LlmFields draft={draft} change={change} />
+      </Foldout>
+      <Foldout title={say('bots.details')}>
+        <EntityFields draft={draft} change={change} />
+      </Foldout>
+      <Foldout title={say('bots.advanced')}>
+        <AdvancedFields draft={draft} change={change} />
+        <TextField
+          label={say('bots.api_name')}
+          hint={say('say.plain_name')}
+          fault={!bot && typedName !== null && isTaken(name, taken) ? say('say.taken') : undefined}
+          required
+          maxLength={64}
+          pattern="[A-Za-z0-9._\-]+"
+          disabled={bot !== null}
+          value={name}
+          onText={setTypedName}
+        />
+      </Foldout>
+    </Sheet>
+  )
+}
+
+function StepSwitch({ step, draft, change }: DraftProps & { step: keyof BotDraft['steps'] }) {
+  const say = useWords()
+  return (
+    <Switch
+      label={say(`bots.${step}`)}
+      hint={say(`bots.${step}_why`)}
+      isOn={draft.steps[step]}
+      onSwitch={isOn => change({ steps: { ...draft.steps, [step]: isOn } })}
+    />
+  )
+}
+
+function AnswerFields({ draft, change }: DraftProps) {
+  const say = useWords()
+  return (
+    <>
+      <StepSwitch step="knowledge" draft={draft} change={change} />
+      <TextField
+        label={say('bots.threshold_percent')}
+        hint={say('bots.threshold_why')}
+        type="number"
+        required
+        min={0}
+        max={100}
+        step="any"
+        value={draft.threshold}
+        onText={threshold => change({ threshold })}
+      />
+      <StepSwitch step="suggestions" draft={draft} change={change} />
+      <StepSwitch step="sentiment" draft={draft} change={change} />
+    </>
+  )
+}
+
+function EntityFields({ draft, change }: DraftProps) {
+  const say = useWords()
+  const { patterns } = draft
+  const edit = (at: number, part: Partial<BotDraft['patterns'][number]>) =>
+    change({ patterns: patterns.map((pattern, each) => (each === at ? { ...pattern, ...part } : pattern)) })
+  return (
+    <>
+      <StepSwitch step="entities" draft={draft} change={change} />
+      <fieldset class="steps">
+        <legend class="label">{say('bots.patterns')}</legend>
+        {patterns.map((pattern, at) => (
+          <div key={at}>
+            {(['attribute', 'regex'] as const).map(field => (
+              <input
+                key={field}
+                class={`in pattern-${field}`}
+                required
+                spellcheck={false}
+                aria-label={say(`bots.pattern_${field}`)}
+                placeholder={say(`bots.pattern_${field}`)}
+                value={pattern[field]}
+                onInput={event => edit(at, { [field]: event.currentTarget.value })}
+              />
+            ))}
+            <button
+              type="button"
+              class="ib"
+              aria-label={say('do.remove_one', { name: pattern.attribute || say('bots.pattern_regex') })}
+              onClick={() => change({ patterns: patterns.toSpliced(at, 1) })}
+            >
+              <Icon path={close} size={16} />
+            </button>
+          </div>
+        ))}
+        <button
+          type="button"
+          class="btn bare small start"
+          onClick={() => change({ patterns: [...patterns, { attribute: '', regex: '' }] })}
+        >
+          <Icon path={plus} size={14} />
+          {say('bots.pattern_add')}
+        </button>
+        <p class="hint">{say('bots.patterns_why', { regex: 'PM-\\d{6}' })}</p>
+      </fieldset>
+    </>
+  )
+}
+
+function AdvancedFields({ draft, change }: DraftProps) {
+  const say = useWords()
+  const number = (field: 'answer_s' | 'idle_min' | 'cooldown_min' | 'priority') =>
+    ({
+      type: 'number',
+      label: say(`bots.${field}`),
+      hint: say(`bots.${field}_why`),
+      value: draft[field],
+      onText: (text: string) => change({ [field]: text }),
+    }) as const
+  return (
+    <>
+      <div class="two">
+        <TextField {...number('answer_s')} required min={5} max={300} />
+        <TextField {...number('idle_min')} required min={1} max={1440} step="any" />
+      </div>
+      <div class="two">
+        <TextField {...number('cooldown_min')} min={0} max={10_080} step="any" />
+        <TextField {...number('priority')} required min={0} max={255} />
+      </div>
+      <Switch
+        label={say('bots.custom')}
+        hint={say('bots.custom_why')}
+        isOn={draft.webhook}
+        onSwitch={webhook => change({ webhook })}
+      />
+    </>
+  )
+}

@@ -1,0 +1,125 @@
+import { useEffect, useState } from 'preact/hooks'
+import { file, more } from '../../ui/action-icons.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { EditableList } from '../components/editable-list.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { RowSwitch } from '../components/form.tsx'
+import { Sentence } from '../components/sentence.tsx'
+import { Conditions } from '../routing/conditions.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { AccuracySheet } from './accuracy-sheet.tsx'
+import { botPath, titleOf } from './bot.ts'
+import { BotSheet } from './bot-sheet.tsx'
+import './bots.css'
+import { FirstSteps, MissingEntries } from './first-steps.tsx'
+import { ModelSheet } from './model-sheet.tsx'
+import { TestBox } from './test-box.tsx'
+import type { Bot, Bots as BotList } from './types.ts'
+
+const POLL_MS = 2000
+
+/** The site's bots, from the highest priority to the lowest, and a box to try them. */
+export function Bots() {
+  const say = useWords()
+  const site = useSite()
+  const bots = byPriority(useResource<BotList>('bots').value?.bots ?? [])
+  const [opened, open] = useState<{ sheet: 'accuracy' | 'model'; name: string } | null>(null)
+  const openedBot = bots.find(({ name }) => name === opened?.name)
+  // Nodes train in the background, and notice new entries only after a few seconds.
+  const isChanging = bots.some(({ model, webhook }) => model.state !== 'ready' && !webhook)
+  useEffect(() => {
+    if (!isChanging) return
+    const timer = setInterval(() => document.hidden || void site.load('bots'), POLL_MS)
+    return () => clearInterval(timer)
+  }, [site, isChanging])
+  return (
+    <>
+      <EditableList<BotList, Bot>
+        title="nav.bots"
+        about="bots.about"
+        one="bots.one"
+        path="bots"
+        rows={list => byPriority(list.bots)}
+        nameOf={bot => (bots.filter(each => titleOf(each) === titleOf(bot)).length > 1 ? bot.name : titleOf(bot))}
+        textOf={({ name }) => name}
+        pathOf={({ name }) => botPath(name)}
+        removing="bots.remove_why"
+        empty={add => <FirstSteps onCreate={add} />}
+        draw={bot => <BotRow bot={bot} />}
+        actions={bot =>
+          !bot.webhook && (
+            <>
+              <button type="button" class="btn small" onClick={() => open({ sheet: 'accuracy', name: bot.name })}>
+                {say('accuracy.check')}
+              </button>
+              <MenuButton icon={more} label={say('do.more_of', { name: titleOf(bot) })} buttonClass="ib small">
+                {() => (
+                  <MenuItem icon={file} onPick={() => open({ sheet: 'model', name: bot.name })}>
+                    {say('model.file')}
+                  </MenuItem>
+                )}
+              </MenuButton>
+            </>
+          )
+        }
+        edit={(bot, onClose) => <BotSheet bot={bot} taken={bots.map(({ name }) => name)} onClose={onClose} />}
+      />
+      {bots.some(({ webhook }) => !webhook) && <MissingEntries />}
+      {bots.length > 0 && <TestBox bots={bots} />}
+      {openedBot && opened?.sheet === 'accuracy' && <AccuracySheet bot={openedBot} onClose={() => open(null)} />}
+      {openedBot && opened?.sheet === 'model' && <ModelSheet bot={openedBot} onClose={() => open(null)} />}
+    </>
+  )
+}
+
+const byPriority = (bots: readonly Bot[]) => bots.toSorted((a, b) => b.priority - a.priority)
+
+function BotRow({ bot }: { bot: Bot }) {
+  const say = useWords()
+  const site = useSite()
+  const { act, problem } = useAction()
+  const turn = (on: boolean) => act(() => site.write('PUT', botPath(bot.name), { on }))
+  const hours = say(`bots.when_${bot.hours}`)
+  return (
+    <div class="trigger">
+      <RowSwitch label={titleOf(bot)} isOn={bot.on} onSwitch={on => void turn(on)} />
+      <div class="bot-row">
+        <p>
+          <b dir="auto">{titleOf(bot)}</b> <ModelState bot={bot} />
+        </p>
+        <p>
+          {bot.when.length > 0 ? (
+            <Sentence of="bots.answers_if" places={{ hours, conditions: <Conditions when={bot.when} /> }} />
+          ) : (
+            say('bots.answers_all', { hours })
+          )}
+        </p>
+        {bot.model.error && (
+          <p class="hint bad" lang="en">
+            {bot.model.error}
+          </p>
+        )}
+        <ErrorMessage problem={problem} />
+      </div>
+    </div>
+  )
+}
+
+const STATE_COLORS = { ready: 'ok', training: 'info', empty: 'warn', failed: 'danger' } as const
+
+function ModelState({ bot: { model, webhook } }: { bot: Bot }) {
+  const say = useWords()
+  if (webhook) return <span class="tag">{say('bots.custom')}</span>
+  const details = [
+    model.entries > 0 && say('kb.count', { n: model.entries }),
+    model.source === 'file' && say('model.file'),
+    model.encoder && say('model.encoder'),
+  ]
+  return (
+    <>
+      <span class={`tag ${STATE_COLORS[model.state]}`}>{say(`model.${model.state}`)}</span>{' '}
+      <span class="quiet num">{details.filter(Boolean).join(' · ')}</span>
+    </>
+  )
+}

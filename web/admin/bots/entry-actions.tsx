@@ -1,0 +1,84 @@
+import type { SiteResponse } from '../../api/schemas.ts'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { SelectField } from '../components/form.tsx'
+import type { Desk } from '../people/people-data.ts'
+import { useResource } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { ACTION_KINDS, type ActionRow } from './entry.ts'
+
+const NAMES = { label: 'macro.label', note: 'macro.note', handoff: 'kb.handoff', close: 'macro.close' } as const
+const FIELDS = { label: 'do.label', note: 'kb.note', close: 'macro.reason' } as const
+
+/** Edits the actions that a bot runs after it has sent an entry's answer. */
+export function EntryActions({
+  rows,
+  onChange,
+}: {
+  rows: readonly ActionRow[]
+  onChange: (rows: readonly ActionRow[]) => void
+}) {
+  const say = useWords()
+  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
+  return (
+    <fieldset class="steps">
+      <legend class="label">{say('kb.actions')}</legend>
+      <datalist id="labels">
+        {labels.map(({ label }) => (
+          <option key={label} value={label} />
+        ))}
+      </datalist>
+      {rows.map(({ kind, text }, at) => (
+        <div key={at}>
+          <SelectField
+            isBare
+            label={say('kb.action')}
+            value={kind}
+            options={ACTION_KINDS.map(each => [each, say(NAMES[each])] as const)}
+            onPick={next => onChange(rows.with(at, { kind: next, text: '' }))}
+          />
+          {kind === 'handoff' ? (
+            <SelectField
+              isBare
+              label={say('bots.team')}
+              value={text}
+              options={[['', say('kb.team_usual')], ...teams.map(({ team, name }) => [team, name] as const)]}
+              onPick={team => onChange(rows.with(at, { kind, text: team }))}
+            />
+          ) : (
+            <input
+              class="in"
+              type="text"
+              dir="auto"
+              {...(kind === 'label' && { list: 'labels' })}
+              required={kind !== 'close'}
+              aria-label={say(FIELDS[kind])}
+              placeholder={say(FIELDS[kind])}
+              value={text}
+              onInput={event => onChange(rows.with(at, { kind, text: event.currentTarget.value }))}
+            />
+          )}
+          <button
+            type="button"
+            class="ib"
+            aria-label={say('do.remove_one', { name: say(NAMES[kind]) })}
+            onClick={() => onChange(rows.toSpliced(at, 1))}
+          >
+            <Icon path={close} size={16} />
+          </button>
+        </div>
+      ))}
+      <button
+        type="button"
+        class="btn bare small start"
+        onClick={() => onChange([...rows, { kind: 'label', text: '' }])}
+      >
+        <Icon path={plus} size={14} />
+        {say('kb.action_add')}
+      </button>
+      <p class="hint">{say('kb.actions_why')}</p>
+    </fieldset>
+  )
+}

@@ -1,0 +1,45 @@
+import { bubble } from '../../ui/action-icons.ts'
+import { search } from '../../ui/console-icons.ts'
+import { Picker } from '../../ui/picker.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { useWords } from '../words.ts'
+import { useEntrySearch } from './use-entry-search.ts'
+
+const OPTIONS_MAX = 8
+
+interface Props {
+  /** Offered first, until the admin searches. */
+  closest: string | null
+  onPick: (name: string) => void
+  onClose: () => void
+}
+
+export function EntryPicker({ closest, onPick, onClose }: Props) {
+  const say = useWords()
+  const { text, setText, known } = useEntrySearch(OPTIONS_MAX)
+  const first = closest === null || text.trim() ? [] : [closest]
+  const found = (known.value?.page.entries ?? []).map(({ name }) => name).filter(name => !first.includes(name))
+  // The key becomes an element ID, in which all Chinese titles would look alike.
+  const options = (names: string[], group: string) =>
+    names.map((name, at) => ({ key: `${group}-${at}`, text: name, icon: bubble, pick: () => onPick(name) }))
+  return (
+    <Picker
+      label={say('review.find')}
+      icon={search}
+      groups={[
+        { title: say('review.closest'), options: options(first, 'closest') },
+        { title: say('tab.knowledge'), options: options(found, 'found') },
+      ]}
+      query={text}
+      onQuery={setText}
+      onPick={option => {
+        onClose()
+        option.pick()
+      }}
+      onClose={onClose}
+    >
+      {known.value && first.length + found.length === 0 && <p class="below-options quiet">{say('empty.found')}</p>}
+      <ErrorMessage problem={known.problem} />
+    </Picker>
+  )
+}

@@ -1,0 +1,116 @@
+import { useState } from 'preact/hooks'
+import { Markdown } from '../../ui/markdown.tsx'
+import { CheckboxGroup, Foldout, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { titleOf } from './bot.ts'
+import {
+  type ActionRow,
+  actionOf,
+  actionRowOf,
+  isTooLarge,
+  nameFault,
+  PHRASINGS_MAX,
+  uniquePhrasings,
+} from './entry.ts'
+import { EntryActions } from './entry-actions.tsx'
+import { saveEntry } from './save-entry.ts'
+import type { Bots, Entry, SavedEntry } from './types.ts'
+
+interface Props {
+  /** The values that the form starts with. */
+  entry: Entry
+  isNew: boolean
+  /** Shown above the fields. */
+  note?: string
+  onSaved: (entry: SavedEntry) => void
+  onClose: () => void
+}
+
+/** The entry editor. */
+export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
+  const say = useWords()
+  const site = useSite()
+  const bots = useResource<Bots>('bots').value?.bots ?? []
+  const [before] = useState(() => ({
+    ...entry,
+    questions: entry.questions.join('\n'),
+    actions: entry.actions.map(actionRowOf) as readonly ActionRow[],
+  }))
+  const [draft, setDraft] = useState(before)
+  const [takenName, setTakenName] = useState<string | null>(null)
+  const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
+  const name = draft.name.trim()
+  const questions = uniquePhrasings(draft.questions.split('\n'))
+  const body = { questions, answer: draft.answer, actions: draft.actions.map(actionOf), bots: draft.bots, on: draft.on }
+  const save = async () => {
+    const saved = await saveEntry(site, { name, ...body }, isNew ? null : entry.name)
+    if (saved) onSaved(saved)
+    else setTakenName(name)
+    return saved !== null
+  }
+  const titleFault = name === takenName ? 'say.taken' : nameFault(name)
+  // Removed bots stay in the list, so that the entry can be detached from them.
+  const botNames = [...new Set([...bots.map(bot => bot.name), ...entry.bots])]
+  const botTitle = (botName: string) => bots.filter(bot => bot.name === botName).map(titleOf)[0] ?? botName
+  return (
+    <Sheet title={isNew ? say('kb.one') : entry.name} isWide onClose={onClose} save={save} isChanged={draft !== before}>
+      {note && <p class="notice">{note}</p>}
+      <TextField
+        label={say('kb.title')}
+        hint={say('kb.title_why')}
+        fault={titleFault ? say(titleFault) : undefined}
+        required
+        pattern=".*\S.*"
+        value={draft.name}
+        onText={next => change({ name: next })}
+      />
+      <TextField
+        label={say('kb.phrasings')}
+        hint={questions.length > 0 ? say('kb.phrasings_why', { n: questions.length }) : say('kb.phrasings_none')}
+        fault={questions.length > PHRASINGS_MAX ? say('kb.phrasings_many', { n: PHRASINGS_MAX }) : undefined}
+        placeholder={say('kb.phrasings_example')}
+        isLong
+        rows={6}
+        value={draft.questions}
+        onText={next => change({ questions: next })}
+      />
+      <div class="two answer-editor">
+        <TextField
+          label={say('kb.answer')}
+          hint={say('kb.answer_why')}
+          fault={isTooLarge({ name, ...body }) ? say('kb.too_large') : undefined}
+          isLong
+          rows={6}
+          required
+          value={draft.answer}
+          onText={answer => change({ answer })}
+        />
+        <div class="field">
+          <span>{say('kb.preview')}</span>
+          {draft.answer.trim() ? (
+            <div class="bot-answer">
+              <Markdown text={draft.answer} />
+            </div>
+          ) : (
+            <p class="hint">{say('kb.preview_why')}</p>
+          )}
+        </div>
+      </div>
+      <Switch label={say('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+      <Foldout title={say('kb.more')} isOpen={entry.actions.length + entry.bots.length > 0}>
+        <EntryActions rows={draft.actions} onChange={actions => change({ actions })} />
+        {botNames.length > 0 && (
+          <CheckboxGroup
+            label={say('kb.bots')}
+            hint={say('kb.bots_why')}
+            options={botNames.map(each => [each, botTitle(each)] as const)}
+            chosen={draft.bots}
+            onChange={chosen => change({ bots: chosen })}
+          />
+        )}
+      </Foldout>
+    </Sheet>
+  )
+}

@@ -1,0 +1,157 @@
+import { useEffect, useState } from 'preact/hooks'
+import { Alert } from '../../ui/alert.tsx'
+import { saveFile } from '../../ui/save-file.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SelectField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { FileDrop } from '../import/file-drop.tsx'
+import { type Problem, toProblem } from '../site/problem.ts'
+import { slowRequest } from '../site/slow-request.ts'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { titleOf } from './bot.ts'
+import { plainText } from './entry.ts'
+import type { Bots, ImportResult } from './types.ts'
+
+const FILE_MIB_MAX = 16
+const SHOWN_MAX = 5
+const FILE_TYPES = '.csv,.tsv,.txt,.xlsx,.json,.jsonl,.md,.markdown,.html,.htm'
+
+/** Imports a file. The server reads it twice: first as a dry run for the preview, then for real. */
+export function KnowledgeImport({ onClose }: { onClose: () => void }) {
+  const say = useWords()
+  const site = useSite()
+  const bots = useResource<Bots>('bots').value?.bots ?? []
+  const [file, setFile] = useState<File | null>(null)
+  const [bot, setBot] = useState('')
+  const [result, setResult] = useState<ImportResult | null>(null)
+  const [problem, setProblem] = useState<Problem | null>(null)
+  const [stage, setStage] = useState<'preview' | 'importing' | 'done'>('preview')
+  const isTooLarge = file !== null && file.size > FILE_MIB_MAX * 2 ** 20
+  const send = (chosen: File, isDryRun: boolean) => {
+    const query = new URLSearchParams({ file: chosen.name, dry_run: String(isDryRun), ...(bot && { bot }) })
+    return slowRequest<ImportResult>(site, 'PUT', `knowledge?${query}`, chosen)
+  }
+  useEffect(() => {
+    let isCurrent = true
+    setResult(null)
+    setProblem(null)
+    if (file && !isTooLarge)
+      send(file, true).then(
+        found => isCurrent && setResult(found),
+        async error => isCurrent && setProblem(await toProblem(error)),
+      )
+    return () => {
+      isCurrent = false
+    }
+  }, [file, bot])
+  const run = async (chosen: File) => {
+    setStage('importing')
+    try {
+      setResult(await send(chosen, false))
+      setStage('done')
+    } catch (error) {
+      setStage('preview')
+      throw error
+    } finally {
+      // A failed import may have saved some entries.
+      await site.refresh(['knowledge'])
+    }
+  }
+  const status = () => {
+    if (stage === 'importing') return say('kb.importing')
+    if (!result) return file && !isTooLarge && !problem && say('kb.reading')
+    const { entries: n, added, changed } = result
+    return say(stage === 'done' ? 'kb.imported' : 'kb.found', { n, added, changed })
+  }
+  return (
+    <Sheet
+      title={say('kb.import')}
+      isWide
+      onClose={onClose}
+      isChanged={stage === 'importing'}
+      staysOpen
+      {...(file && result?.entries && stage !== 'done'
+        ? { save: () => run(file), go: say('kb.import_go', { n: result.entries }) }
+        : {})}
+    >
+      {stage === 'preview' && (
+        <>
+          <p>{say('kb.import_why')}</p>
+          <FileDrop label={say('kb.choose')} accept={FILE_TYPES} onFile={setFile} />
+          {!result && (
+            <button
+              type="button"
+              class="btn bare small start"
+              onClick={() => saveFile('knowledge-base.csv', `\uFEFF${say('kb.sample')}`, 'text/csv')}
+            >
+              {say('kb.sample_get')}
+            </button>
+          )}
+          {bots.length > 1 && (
+            <SelectField
+              label={say('kb.bots')}
+              value={bot}
+              options={[['', say('kb.all_bots')], ...bots.map(each => [each.name, titleOf(each)] as const)]}
+              onPick={setBot}
+            />
+          )}
+        </>
+      )}
+      <p role="status" class="label">
+        {status()}
+      </p>
+      <Alert text={isTooLarge ? say('kb.file_large', { n: FILE_MIB_MAX }) : null} />
+      <ErrorMessage problem={problem} text="kb.unreadable" />
+      {result && result.warnings.length > 0 && <Warnings warnings={result.warnings} />}
+      {result && stage === 'preview' && <Preview result={result} />}
+    </Sheet>
+  )
+}
+
+function Warnings({ warnings }: { warnings: readonly string[] }) {
+  const say = useWords()
+  const list = (some: readonly string[]) => (
+    <ul class="import-warnings" lang="en">
+      {some.map((warning, at) => (
+        <li key={at}>{warning}</li>
+      ))}
+    </ul>
+  )
+  return (
+    <div class="notice import-warnings">
+      {list(warnings.slice(0, SHOWN_MAX))}
+      {warnings.length > SHOWN_MAX && (
+        <details>
+          <summary>{say('kb.more_warnings', { n: warnings.length - SHOWN_MAX })}</summary>
+          {list(warnings.slice(SHOWN_MAX))}
+        </details>
+      )}
+    </div>
+  )
+}
+
+function Preview({ result: { preview, entries } }: { result: ImportResult }) {
+  const say = useWords()
+  if (preview.length === 0) return null
+  return (
+    <div class="sheet-part">
+      <dl class="first-rows">
+        {preview.slice(0, SHOWN_MAX).map(({ name, questions, answer }) => (
+          <div key={name}>
+            <dt dir="auto">
+              {name}
+              <small class="hint">
+                {questions.length > 0 ? say('kb.phrasings_count', { n: questions.length }) : say('kb.passage')}
+              </small>
+            </dt>
+            <dd class="cut" dir="auto">
+              {plainText(answer)}
+            </dd>
+          </div>
+        ))}
+      </dl>
+      {entries > SHOWN_MAX && <p class="hint">{say('kb.preview_more', { n: entries - SHOWN_MAX })}</p>}
+    </div>
+  )
+}

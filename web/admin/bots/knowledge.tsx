@@ -1,0 +1,215 @@
+import { useEffect, useState } from 'preact/hooks'
+import { pen } from '../../ui/action-icons.ts'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { saveFile } from '../../ui/save-file.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { TextField } from '../components/form.tsx'
+import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import './bots.css'
+import { entryPath, exportEntries, NEW_ENTRY, plainText } from './entry.ts'
+import { KNOWLEDGE_HASH, linkedEntry } from './entry-link.tsx'
+import { EntrySheet } from './entry-sheet.tsx'
+import { KnowledgeImport } from './knowledge-import.tsx'
+import { SimilarEntries } from './similar-entries.tsx'
+import type { Bots, Entry, EntryPage, SavedEntry } from './types.ts'
+import { useEntrySearch } from './use-entry-search.ts'
+
+const PAGE_SIZE = 50
+
+/** The questions and answers of the site's bots. */
+export function Knowledge() {
+  const say = useWords()
+  const site = useSite()
+  const search = useEntrySearch(PAGE_SIZE)
+  const hasNoBot = useResource<Bots>('bots').value?.bots.length === 0
+  const [opened, open] = useState<Entry | null>(null)
+  const [saved, setSaved] = useState<SavedEntry | null>(null)
+  const [isImporting, setImporting] = useState(false)
+  const { act, problem } = useAction()
+  const download = useAction()
+  useEffect(() => {
+    const follow = () => {
+      const name = linkedEntry(location.hash)
+      if (name === null) return
+      // Without the name in the address, the same link works a second time.
+      history.replaceState(null, '', KNOWLEDGE_HASH)
+      if (site.unsaved.size === 0) void act(async () => open(await site.api.get<Entry>(entryPath(name))))
+    }
+    follow()
+    addEventListener('hashchange', follow)
+    return () => removeEventListener('hashchange', follow)
+  }, [])
+  const remove = async ({ name }: Entry) => {
+    const question = {
+      title: say('ask.remove', { name }),
+      text: say('kb.remove_why'),
+      go: say('do.remove'),
+      stay: say('cancel'),
+    }
+    if ((await site.confirm(question)) && (await act(() => site.write('DELETE', entryPath(name))))) setSaved(null)
+  }
+  const save = async () => saveFile('knowledge-base.json', await exportEntries(site.api), 'application/json')
+  const shown = search.known.value
+  const isEmpty = shown?.page.total === 0 && !shown.query
+  return (
+    <>
+      <SectionTitle of={say('tab.knowledge')}>
+        {!isEmpty && (
+          <>
+            <button type="button" class="btn small" onClick={() => setImporting(true)}>
+              {say('csv.import')}
+            </button>
+            <button
+              type="button"
+              class="btn small"
+              aria-disabled={download.state === 'busy'}
+              onClick={() => void download.act(save)}
+            >
+              {say('kb.export')}
+            </button>
+            <button type="button" class="btn main small" onClick={() => open(NEW_ENTRY)}>
+              <Icon path={plus} size={14} />
+              {say('kb.one')}
+            </button>
+          </>
+        )}
+      </SectionTitle>
+      <p class="about">{say('kb.about')}</p>
+      <ErrorMessage problem={problem ?? download.problem} />
+      <SimilarEntries saved={saved} />
+      {hasNoBot && shown && !isEmpty && (
+        <p class="next-step">
+          {say('kb.no_bot')}
+          <a class="btn small" href="#bots">
+            {say('first.bot')}
+          </a>
+        </p>
+      )}
+      <AsyncContent path={search.path} known={search.known}>
+        {({ page, offset }) =>
+          isEmpty ? (
+            <EmptyState title={say('kb.none')} text={say('kb.none_why')}>
+              <p class="button-row">
+                <button type="button" class="btn main" onClick={() => setImporting(true)}>
+                  {say('csv.import')}
+                </button>
+                <button type="button" class="btn" onClick={() => open(NEW_ENTRY)}>
+                  {say('kb.one')}
+                </button>
+              </p>
+            </EmptyState>
+          ) : (
+            <>
+              <TextField
+                label={say('do.search')}
+                type="search"
+                maxLength={100}
+                value={search.text}
+                onText={search.setText}
+              />
+              {page.entries.length === 0 ? (
+                <EmptyState title={say('empty.found')} />
+              ) : (
+                <>
+                  <Pager page={page} offset={offset} previous={search.previous} next={search.next} />
+                  <ul class="rows">
+                    {page.entries.map(entry => (
+                      <EntryRow
+                        key={entry.name}
+                        entry={entry}
+                        onEdit={() => open(entry)}
+                        onRemove={() => void remove(entry)}
+                      />
+                    ))}
+                  </ul>
+                </>
+              )}
+            </>
+          )
+        }
+      </AsyncContent>
+      {opened && (
+        <EntrySheet
+          key={opened.name}
+          entry={opened}
+          isNew={opened === NEW_ENTRY}
+          onSaved={setSaved}
+          onClose={() => open(null)}
+        />
+      )}
+      {isImporting && <KnowledgeImport onClose={() => setImporting(false)} />}
+    </>
+  )
+}
+
+interface PagerProps {
+  page: EntryPage
+  offset: number
+  previous: (() => void) | null
+  next: (() => void) | null
+}
+
+function Pager({ page, offset, previous, next }: PagerProps) {
+  const say = useWords()
+  const hasPages = offset > 0 || page.next !== null
+  return (
+    <p class="pager">
+      <span class="quiet num gap" role="status">
+        {hasPages
+          ? say('kb.range', { from: offset + 1, to: offset + page.entries.length, total: page.total })
+          : say('kb.count', { n: page.entries.length })}
+      </span>
+      {hasPages && (
+        <>
+          <button type="button" class="btn small" aria-disabled={!previous} onClick={() => previous?.()}>
+            {say('kb.previous')}
+          </button>
+          <button type="button" class="btn small" aria-disabled={!next} onClick={() => next?.()}>
+            {say('kb.next')}
+          </button>
+        </>
+      )}
+    </p>
+  )
+}
+
+function EntryRow({
+  entry,
+  onEdit,
+  onRemove,
+}: {
+  entry: EntryPage['entries'][number]
+  onEdit: () => void
+  onRemove: () => void
+}) {
+  const say = useWords()
+  const { name, questions, answer, answered, handed_off } = entry
+  return (
+    <li>
+      <div class="entry-row">
+        <b dir="auto">{name}</b> {!entry.on && <span class="tag warn">{say('kb.off')}</span>}{' '}
+        <span class="tag num">
+          {questions.length > 0 ? say('kb.phrasings_count', { n: questions.length }) : say('kb.passage')}
+        </span>
+        <span class="cut" dir="auto">
+          {plainText(answer)}
+        </span>
+      </div>
+      {answered + handed_off > 0 && (
+        <span class="quiet num entry-counts">{say('kb.counts', { n: answered, handed_off })}</span>
+      )}
+      <span class="acts">
+        <button type="button" class="ib small" aria-label={say('do.edit_one', { name })} onClick={onEdit}>
+          <Icon path={pen} size={16} />
+        </button>
+        <button type="button" class="ib small" aria-label={say('do.remove_one', { name })} onClick={onRemove}>
+          <Icon path={close} size={16} />
+        </button>
+      </span>
+    </li>
+  )
+}

@@ -1,0 +1,107 @@
+import { useState } from 'preact/hooks'
+import { SelectField, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { isTaken } from './bot.ts'
+import { type ConnectorDraft, connectorBody, connectorDraftOf, connectorPath, FORMATS } from './connector.ts'
+import type { Connector } from './types.ts'
+
+const EXAMPLE_URLS = {
+  openai: 'https://api.openai.com/v1',
+  dify: 'https://api.dify.ai/v1',
+  coze: 'https://api.coze.cn',
+}
+
+export function LlmSheet({
+  llm,
+  taken,
+  onClose,
+}: {
+  llm: Connector | null
+  taken: readonly string[]
+  onClose: () => void
+}) {
+  const say = useWords()
+  const site = useSite()
+  const [before] = useState(() => connectorDraftOf(llm))
+  const [draft, setDraft] = useState(before)
+  const change = (part: Partial<ConnectorDraft>) => setDraft({ ...draft, ...part })
+  const keepsKey = llm?.has_key && !draft.removesKey
+  return (
+    <Sheet
+      title={llm?.name ?? say('llm.one')}
+      isWide
+      onClose={onClose}
+      isChanged={draft !== before}
+      save={() => site.write('PUT', connectorPath(draft.name), connectorBody(draft))}
+    >
+      <div class="two">
+        <TextField
+          label={say('say.name')}
+          hint={say('say.plain_name')}
+          fault={!llm && isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          required
+          maxLength={64}
+          pattern="[A-Za-z0-9._\-]+"
+          disabled={llm !== null}
+          value={draft.name}
+          onText={name => change({ name })}
+        />
+        <SelectField
+          label={say('llm.format')}
+          hint={say('llm.format_why')}
+          value={draft.format}
+          options={FORMATS.map(format => [format, say(`llm.${format}`)] as const)}
+          onPick={format => change({ format })}
+        />
+      </div>
+      <TextField
+        label={say('llm.url')}
+        hint={say('llm.url_why')}
+        type="url"
+        required
+        placeholder={EXAMPLE_URLS[draft.format]}
+        value={draft.url}
+        onText={url => change({ url })}
+      />
+      {draft.format !== 'dify' && (
+        <TextField
+          label={say(draft.format === 'coze' ? 'llm.bot_id' : 'llm.model')}
+          required
+          value={draft.model}
+          onText={model => change({ model })}
+        />
+      )}
+      <TextField
+        label={say('llm.key')}
+        hint={say(keepsKey ? 'llm.key_kept' : 'llm.key_why')}
+        type="password"
+        // Keeps browsers from filling in the admin's own password.
+        autocomplete="new-password"
+        value={draft.key}
+        onText={key => change({ key })}
+      />
+      {keepsKey && (
+        <button type="button" class="btn bare small start" onClick={() => change({ removesKey: true })}>
+          {say('llm.key_remove')}
+        </button>
+      )}
+      <TextField
+        label={say('llm.budget')}
+        hint={say('llm.budget_why')}
+        type="number"
+        min={0}
+        value={draft.dailyTokens}
+        onText={dailyTokens => change({ dailyTokens })}
+      />
+      <Switch
+        label={say('llm.assist')}
+        hint={say('llm.assist_why')}
+        isOn={draft.assist}
+        onSwitch={assist => change({ assist })}
+      />
+      <Switch label={say('bots.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+    </Sheet>
+  )
+}

@@ -1,0 +1,86 @@
+import { useEffect, useState } from 'preact/hooks'
+import { Alert } from '../../ui/alert.tsx'
+import { EditableList } from '../components/editable-list.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { EmptyState } from '../components/section.tsx'
+import { slowRequest } from '../site/slow-request.ts'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { titleOf } from './bot.ts'
+import './bots.css'
+import { connectorPath, llmsOf } from './connector.ts'
+import { LlmSheet } from './llm-sheet.tsx'
+import type { Bots, ConnectionTest, Connector, Connectors } from './types.ts'
+
+/** The LLM endpoints that bots and agent assist can use. */
+export function Llms() {
+  const say = useWords()
+  return (
+    <EditableList<Connectors, Connector>
+      title="tab.llms"
+      about="llm.about"
+      one="llm.one"
+      path="connectors"
+      rows={llmsOf}
+      nameOf={({ name }) => name}
+      pathOf={({ name }) => connectorPath(name)}
+      removing="llm.remove_why"
+      empty={add => (
+        <EmptyState title={say('llm.none')} text={say('llm.none_why')}>
+          <button type="button" class="btn main" onClick={add}>
+            {say('llm.one')}
+          </button>
+        </EmptyState>
+      )}
+      draw={llm => <LlmRow llm={llm} />}
+      edit={(llm, onClose, others) => <LlmSheet llm={llm} taken={others.map(({ name }) => name)} onClose={onClose} />}
+    />
+  )
+}
+
+function LlmRow({ llm }: { llm: Connector }) {
+  const say = useWords()
+  const site = useSite()
+  const bots = useResource<Bots>('bots').value?.bots
+  const [result, setResult] = useState<ConnectionTest | null>(null)
+  const { act, problem, state } = useAction()
+  // A result applies only to the settings that were tested.
+  useEffect(() => setResult(null), [llm])
+  const test = async () => {
+    setResult(null)
+    setResult(await slowRequest(site, 'POST', `${connectorPath(llm.name)}/test`))
+  }
+  const { tokens_today: n, daily_tokens: budget } = llm
+  const users = [
+    ...(bots ?? []).filter(bot => bot.llm === llm.name).map(titleOf),
+    ...(llm.assist ? [say('llm.assist')] : []),
+  ]
+  return (
+    <div class="llm-row">
+      <p>
+        <b>{llm.name}</b> {!llm.on && <span class="tag warn">{say('kb.off')}</span>}{' '}
+        {budget > 0 && n >= budget && <span class="tag danger">{say('llm.spent')}</span>}{' '}
+        <span class="quiet num">{budget > 0 ? say('llm.tokens_of', { n, budget }) : say('llm.tokens', { n })}</span>
+      </p>
+      <span class="cut">{[say(`llm.${llm.format}`), llm.model, llm.url].filter(Boolean).join(' · ')}</span>
+      {bots && (
+        <p class="quiet">
+          {users.length > 0
+            ? say('llm.used_by', { names: new Intl.ListFormat(say.locale).format(users) })
+            : say('llm.unused')}
+        </p>
+      )}
+      <p class="button-row">
+        <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(test)}>
+          {say('llm.test')}
+        </button>
+        <span role="status">
+          {state === 'busy' && say('llm.testing')}
+          {result?.ok && <span class="tag ok">{say('llm.works', { n: result.ms })}</span>}
+        </span>
+      </p>
+      <Alert text={result && !result.ok ? say('llm.failed') : null} detail={result?.error ?? undefined} />
+      <ErrorMessage problem={problem} text="llm.failed" />
+    </div>
+  )
+}

@@ -1,0 +1,55 @@
+import { useState } from 'preact/hooks'
+import { Alert } from '../../ui/alert.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { FileDrop } from '../import/file-drop.tsx'
+import { slowRequest } from '../site/slow-request.ts'
+import { useAction, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { botPath } from './bot.ts'
+import type { Bot } from './types.ts'
+
+const MODEL_MIB_MAX = 48
+
+/** Uploads or removes a model file, which a bot uses instead of training itself. */
+export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) {
+  const say = useWords()
+  const site = useSite()
+  const [isTooLarge, setTooLarge] = useState(false)
+  const upload = useAction()
+  const removal = useAction()
+  const path = `${botPath(bot.name)}/model`
+  const choose = (file: File) => {
+    const fits = file.size <= MODEL_MIB_MAX * 2 ** 20
+    setTooLarge(!fits)
+    upload.clear()
+    if (fits) void upload.act(() => slowRequest(site, 'PUT', path, file).then(() => site.refresh(['bots'])))
+  }
+  const remove = async () => {
+    const question = {
+      title: say('model.remove'),
+      text: say('model.remove_why'),
+      go: say('do.remove'),
+      stay: say('cancel'),
+    }
+    if (await site.confirm(question)) await removal.act(() => site.write('DELETE', path))
+  }
+  const hasFile = bot.model.source === 'file'
+  return (
+    <Sheet title={say('model.file')} onClose={onClose}>
+      <p>{say('model.about')}</p>
+      <FileDrop label={say('model.choose')} onFile={choose} />
+      <p role="status">
+        {say(upload.state === 'busy' ? 'model.uploading' : hasFile ? 'model.uses_file' : 'model.trains')}
+      </p>
+      <Alert text={isTooLarge ? say('kb.file_large', { n: MODEL_MIB_MAX }) : null} />
+      <ErrorMessage problem={upload.problem} text="model.rejected" />
+      <ErrorMessage problem={removal.problem} />
+      {hasFile && (
+        <button type="button" class="btn danger start-btn" onClick={() => void remove()}>
+          {say('model.remove')}
+        </button>
+      )}
+    </Sheet>
+  )
+}

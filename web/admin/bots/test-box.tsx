@@ -1,0 +1,118 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { Markdown } from '../../ui/markdown.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { SelectField, TextField } from '../components/form.tsx'
+import { SectionTitle } from '../components/section.tsx'
+import { slowRequest } from '../site/slow-request.ts'
+import { useAction, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { botPath, formatConfidence, titleOf } from './bot.ts'
+import { EntryLink } from './entry-link.tsx'
+import type { Bot, TestResult } from './types.ts'
+
+const MATCHES_SHOWN_MAX = 3
+
+/** Shows how a bot would respond to a question, and why. */
+export function TestBox({ bots }: { bots: readonly Bot[] }) {
+  const say = useWords()
+  const site = useSite()
+  const [name, setName] = useState('')
+  const [text, setText] = useState('')
+  const [tested, setTested] = useState<{ bot: Bot; result: TestResult } | null>(null)
+  const { act, problem, state } = useAction()
+  const bot = bots.find(each => each.name === name) ?? bots[0]
+  if (!bot) return null
+  const run = async () => {
+    setTested(null)
+    setTested({ bot, result: await slowRequest(site, 'POST', `${botPath(bot.name)}/test`, { text }) })
+  }
+  return (
+    <section class="bot-test">
+      <SectionTitle of={say('test.title')} level={2} />
+      <p class="about">{say('test.about')}</p>
+      <form
+        onSubmit={event => {
+          event.preventDefault()
+          void act(run)
+        }}
+      >
+        {bots.length > 1 && (
+          <SelectField
+            label={say('test.bot')}
+            value={bot.name}
+            options={bots.map(each => [each.name, titleOf(each)] as const)}
+            onPick={setName}
+          />
+        )}
+        <TextField
+          label={say('test.question')}
+          placeholder={say('test.example')}
+          required
+          maxLength={2000}
+          value={text}
+          onText={setText}
+        />
+        <button type="submit" class="btn" aria-disabled={state === 'busy'}>
+          {say('try.go')}
+        </button>
+      </form>
+      <ErrorMessage problem={problem} text="test.failed" />
+      <div role="status">{tested?.bot.name === bot.name && <Outcome {...tested} />}</div>
+    </section>
+  )
+}
+
+function Outcome({ bot, result }: { bot: Bot; result: TestResult }) {
+  const say = useWords()
+  const { step, answer, choices, handoff, confidence, matches, entities } = result
+  const box = useRef<HTMLDivElement>(null)
+  useEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [])
+  return (
+    <div class="test-result" ref={box}>
+      <div class="test-reply">
+        {answer && (
+          <div class="bot-answer">
+            <Markdown text={answer} />
+          </div>
+        )}
+        {choices.length > 0 && (
+          <ul>
+            {choices.map(choice => (
+              <li key={choice} dir="auto">
+                {choice}
+              </li>
+            ))}
+          </ul>
+        )}
+        {handoff && <p class="notice">{say('test.hands_off', { reason: say(`test.reason_${handoff}`) })}</p>}
+      </div>
+      <dl>
+        <dt>{say('test.step')}</dt>
+        <dd>{say(`test.step_${step}`)}</dd>
+        {confidence !== null && (
+          <>
+            <dt>{say('test.confidence')}</dt>
+            <dd class="num">
+              {say('test.of_threshold', {
+                score: formatConfidence(confidence, say),
+                threshold: formatConfidence(bot.threshold, say),
+              })}
+            </dd>
+          </>
+        )}
+        {matches.length > 0 && <dt>{say('test.matches')}</dt>}
+        {matches.slice(0, MATCHES_SHOWN_MAX).map(({ entry }) => (
+          <dd key={entry}>
+            <EntryLink name={entry} />
+          </dd>
+        ))}
+        {entities.length > 0 && <dt>{say('test.entities')}</dt>}
+        {entities.map(({ attribute, value }) => (
+          <dd key={`${attribute} ${value}`}>
+            <span class="quiet">{attribute}</span> <bdi>{value}</bdi>
+          </dd>
+        ))}
+      </dl>
+    </div>
+  )
+}

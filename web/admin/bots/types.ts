@@ -1,0 +1,31 @@
+// The API's types for bots, the knowledge base and LLMs.
+import type { Override, SiteResponse } from '../../api/schemas.ts'
+import type { Condition } from '../routing/rules.ts'
+
+/** A condition has only the field of its operator. */
+export type BotSettings = Override<SiteResponse<'BotSettings'>, { when: readonly Condition[] }>
+
+/** The schema has plain strings for `source` and `state`. */
+type ModelStatus = Override<
+  SiteResponse<'ModelStatus'>,
+  { source: 'trained' | 'file'; state: 'ready' | 'training' | 'empty' | 'failed' }
+>
+
+export type Bot = Override<SiteResponse<'BotView'>, { when: readonly Condition[]; model: ModelStatus }>
+export type Bots = Override<SiteResponse<'BotList'>, { bots: readonly Bot[] }>
+export type TestResult = SiteResponse<'BotTest'>
+export type Evaluation = SiteResponse<'BotEvaluation'>
+export type BotReport = SiteResponse<'BotReport'>
+
+export type SavedEntry = SiteResponse<'SavedEntry'>
+export type Entry = Omit<SavedEntry, 'similar'>
+export type EntryAction = Entry['actions'][number]
+export type EntryPage = SiteResponse<'EntryPage'>
+export type ImportResult = SiteResponse<'ImportResult'>
+
+export type ReviewGroup = SiteResponse<'ReviewGroup'>
+export type Reviews = SiteResponse<'ReviewQueue'>
+
+export type Connector = SiteResponse<'ConnectorView'>
+export type Connectors = SiteResponse<'ConnectorList'>
+export type ConnectionTest = SiteResponse<'ConnectorTest'>

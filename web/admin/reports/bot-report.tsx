@@ -1,0 +1,80 @@
+import { titleOf } from '../bots/bot.ts'
+import type { Bots, BotReport as Report } from '../bots/types.ts'
+import { SectionTitle } from '../components/section.tsx'
+import { useResource } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { formatPercent, ratio } from './report.ts'
+
+const COLUMNS = ['conversations', 'answers', 'resolved', 'handed_off'] as const
+const NAMES = {
+  conversations: 'rep.opened',
+  answers: 'rep.answers',
+  resolved: 'rep.resolved',
+  handed_off: 'rep.handed_off',
+} as const
+
+/** The figures of the site's bots. Renders nothing if no bot was active in the period. */
+export function BotReport({ from, to }: { from: number; to: number }) {
+  const say = useWords()
+  const report = useResource<Report>(`reports/bots?from=${from}&to=${to}`).value
+  const bots = useResource<Bots>('bots').value?.bots ?? []
+  const rows = (report?.bots ?? [])
+    .filter(row => COLUMNS.some(column => row[column] > 0))
+    .toSorted((a, b) => b.conversations - a.conversations)
+  if (rows.length === 0) return null
+  const figure = new Intl.NumberFormat(say.locale)
+  const total = (column: (typeof COLUMNS)[number]) => rows.reduce((sum, row) => sum + row[column], 0)
+  // Both shares are of the conversations that bots finished, so that open ones do not lower them.
+  const finished = total('resolved') + total('handed_off')
+  const nameOf = ({ id, name }: (typeof rows)[number]) =>
+    bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? say('rep.removed_bot')
+  const cellClass = (column: string) =>
+    column === 'answers' || column === 'conversations' ? 'r num not-on-phone' : 'r num'
+  return (
+    <section class="chart-part">
+      <SectionTitle of={say('nav.bots')} level={2} />
+      {report?.partial && <p class="hint">{say('rep.partial')}</p>}
+      <dl class="kpi">
+        {(['resolved', 'handed_off'] as const).map(column => (
+          <div key={column}>
+            <dt>{say(NAMES[column])}</dt>
+            <dd>
+              {formatPercent(ratio(total(column), finished), say)}
+              <small>{say('rep.of_bot', { n: total(column) })}</small>
+            </dd>
+          </div>
+        ))}
+      </dl>
+      <div class="table">
+        <table>
+          <thead>
+            <tr>
+              <th>{say('test.bot')}</th>
+              {COLUMNS.map(column => (
+                <th key={column} class={cellClass(column)}>
+                  {say(NAMES[column])}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {rows.map(row => (
+              <tr key={row.id}>
+                <td>
+                  <span class="cut" dir="auto">
+                    {nameOf(row)}
+                  </span>
+                </td>
+                {COLUMNS.map(column => (
+                  <td key={column} class={cellClass(column)}>
+                    {figure.format(row[column])}
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  )
+}

@@ -1,0 +1,31 @@
+import { ApiError } from '../../protocol/api.ts'
+import type { Site } from './site.ts'
+
+const TIMEOUT_MS = 10 * 60_000
+
+/**
+ * Sends a request that can take longer than the usual 10 seconds: an upload, an evaluation or a call to an LLM.
+ * It is sent once, to the node that served the page. Rejects with `ApiError`.
+ */
+export async function slowRequest<Result>(
+  site: Site,
+  method: string,
+  path: string,
+  body?: Blob | object,
+): Promise<Result> {
+  const isFile = body instanceof Blob
+  const response = await fetch(`${site.api.nodes[0]}v1/${path}`, {
+    method,
+    cache: 'no-store',
+    signal: AbortSignal.timeout(TIMEOUT_MS),
+    headers: {
+      Authorization: `Bearer ${site.api.token}`,
+      ...(body && { 'Content-Type': isFile ? 'application/octet-stream' : 'application/json' }),
+    },
+    ...(body && { body: isFile ? body : JSON.stringify(body) }),
+  }).catch(() => null)
+  if (response?.status === 401) site.onLogout(true)
+  if (!response?.ok) throw new ApiError(response?.status ?? 0, response ?? undefined)
+  // A proxy may answer with a page of its own.
+  return response.json().catch(() => Promise.reject(new ApiError(0)))
+}

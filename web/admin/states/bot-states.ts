@@ -1,0 +1,97 @@
+// The screens of the page "Bots".
+import type { FakeApi } from '../testing/fake-api.ts'
+import { evaluation } from '../testing/fake-bots.ts'
+import { chooseFile, pause, press, type State, write } from './actions.ts'
+
+async function unfold() {
+  for (const details of document.querySelectorAll('dialog details')) details.setAttribute('open', '')
+  await pause(30)
+}
+
+const ask = (question: string) => async () => {
+  await write('test.question', question)
+  await press('try.go')
+}
+
+async function openModel() {
+  await press('do.more_of', { name: 'Repair helper' })
+  await press('model.file')
+}
+
+/** Empties lists: each argument is a path and the name of its list. */
+const without =
+  (...lists: (readonly [string, string])[]) =>
+  (api: FakeApi) => {
+    for (const [path, list] of lists) api.resources[path] = { [list]: [] }
+  }
+const BOTS = ['bots', 'bots'] as const
+const ENTRIES = ['knowledge', 'entries'] as const
+
+export const botStates: Record<string, State> = {
+  'bots-empty': { section: 'bots', prepare: without(BOTS, ENTRIES) },
+  'bots-second-step': { section: 'bots', prepare: without(BOTS) },
+  'bots-no-entries': { section: 'bots', prepare: without(ENTRIES) },
+  bots: { section: 'bots' },
+  'bot-new': { section: 'bots', act: () => press('bots.one') },
+  bot: { section: 'bots', act: () => press('do.edit_one', { name: 'Shop assistant' }).then(unfold) },
+  'bot-test': { section: 'bots', act: ask('Can I return order PM-104233?') },
+  'bot-test-unsure': { section: 'bots', act: ask('It broke') },
+  'bot-test-handoff': { section: 'bots', act: ask('I want a real person') },
+  'bot-accuracy': { section: 'bots', act: () => press('accuracy.check') },
+  'bot-accuracy-none': {
+    section: 'bots',
+    prepare: api => void Object.assign(api.resources, { 'bots/repairs/evaluation': { ...evaluation, questions: 0 } }),
+    act: () => press('accuracy.check'),
+  },
+  'bot-model': { section: 'bots', act: openModel },
+  'bot-model-rejected': {
+    section: 'bots',
+    async act(api: FakeApi) {
+      api.refusals['bots/repairs/model'] = { status: 400, detail: 'the file is not a model file' }
+      await openModel()
+      await chooseFile('not a model')
+    },
+  },
+  knowledge: { section: 'bots/knowledge' },
+  'knowledge-empty': { section: 'bots/knowledge', prepare: without(ENTRIES) },
+  'knowledge-no-bot': { section: 'bots/knowledge', prepare: without(BOTS) },
+  'knowledge-no-results': { section: 'bots/knowledge', act: () => write('do.search', 'kayak').then(() => pause(400)) },
+  'entry-new': { section: 'bots/knowledge', act: () => press('kb.one') },
+  entry: { section: 'bots/knowledge/Returns' },
+  'entry-actions': { section: 'bots/knowledge', act: () => press('do.edit_one', { name: 'Repairs' }) },
+  'entry-similar': {
+    section: 'bots/knowledge',
+    async act() {
+      await press('do.edit_one', { name: 'Returns' })
+      await write('kb.phrasings', 'Can I send this back?\nCan I get my money back?')
+      await press('do.save')
+    },
+  },
+  'knowledge-import': {
+    section: 'bots/knowledge',
+    act: () => press('csv.import').then(() => chooseFile('Question,Answer')),
+  },
+  'knowledge-import-rejected': {
+    section: 'bots/knowledge',
+    async act(api) {
+      api.refusals.knowledge = { status: 400, detail: 'the file has no column for answers' }
+      await press('csv.import')
+      await chooseFile('Question')
+    },
+  },
+  review: { section: 'bots/review' },
+  'review-empty': { section: 'bots/review', prepare: without(['reviews', 'groups']) },
+  'review-create': { section: 'bots/review', act: () => press('review.create') },
+  'review-add': { section: 'bots/review', act: () => press('review.add') },
+  llms: { section: 'bots/llms' },
+  'llms-empty': { section: 'bots/llms', prepare: without(['connectors', 'connectors']) },
+  'llms-tested': {
+    section: 'bots/llms',
+    async act() {
+      for (const button of document.querySelectorAll<HTMLElement>('.llm-row .btn')) button.click()
+      await pause(100)
+    },
+  },
+  llm: { section: 'bots/llms', act: () => press('do.edit_one', { name: 'main' }) },
+  'reports-no-bots': { section: 'reports', prepare: without(['reports/bots', 'bots']), act: () => pause(300) },
+}

@@ -1,0 +1,122 @@
+// The bots of the made-up site, and the routes that compute something from them.
+import { DEFAULT_SETTINGS } from '../bots/bot.ts'
+import type { Bot, BotReport, Connector, Evaluation, TestResult } from '../bots/types.ts'
+
+const model: Bot['model'] = { source: 'trained', state: 'ready', entries: 64, encoder: true, error: null }
+
+export const newBot = (name: string, more: Partial<Bot> = {}): Bot => ({
+  ...DEFAULT_SETTINGS,
+  name,
+  id: `b-${name}`,
+  model,
+  ...more,
+})
+
+export const bots: readonly Bot[] = [
+  newBot('shop', {
+    display_name: 'Shop assistant',
+    team: 't2',
+    llm: 'main',
+    patterns: [{ attribute: 'order', regex: 'PM-\\d{6}' }],
+  }),
+  newBot('repairs', {
+    display_name: 'Repair helper',
+    priority: 10,
+    hours: 'closed',
+    when: [{ fact: 'page', contains: '/repair' }],
+    model: { ...model, source: 'file', entries: 12, encoder: false },
+  }),
+  newBot('wholesale', { display_name: '团购助手', on: false, model: { ...model, state: 'training', entries: 0 } }),
+  newBot('gifts', {
+    display_name: 'Gift finder',
+    on: false,
+    model: {
+      ...model,
+      source: 'file',
+      state: 'failed',
+      entries: 0,
+      encoder: false,
+      error: 'the model file is damaged',
+    },
+  }),
+  newBot('orders', { display_name: 'Order tracker', on: false, webhook: true }),
+]
+
+export const evaluation: Evaluation = {
+  questions: 412,
+  top1_percent: 84.2,
+  top3_percent: 95.6,
+  thresholds: [
+    { threshold: 0.1, coverage_percent: 81, precision_percent: 91.3 },
+    { threshold: 0.2, coverage_percent: 70.4, precision_percent: 94.8 },
+    { threshold: 0.3, coverage_percent: 58.7, precision_percent: 97.1 },
+    { threshold: 0.5, coverage_percent: 31.1, precision_percent: 99.2 },
+    { threshold: 0.9, coverage_percent: 0, precision_percent: null },
+  ],
+  confused: [
+    { expected: 'Returns', got: 'Refund status', count: 6, example: 'Can I get my money back?' },
+    { expected: 'Delivery time', got: 'Order tracking', count: 1, example: 'When will it arrive?' },
+  ],
+}
+
+/** Answers questions about returns, hands off requests for a person, and suggests entries for the rest. */
+export function testResult(text: string): TestResult {
+  const nothing = { answer: null, choices: [], handoff: null, confidence: null, matches: [], entities: [] }
+  if (text.includes('person')) return { ...nothing, step: 'handoff_intent', handoff: 'requested' }
+  const names = ['Returns', 'Refund status', 'Repairs']
+  const matches = (best: number) => names.map((entry, at) => ({ entry, score: best / (1 + 4 * at) }))
+  if (!text.includes('return')) {
+    const choices = [...names, 'Talk to a person']
+    return {
+      ...nothing,
+      step: 'suggestions',
+      answer: 'Did you mean one of these?',
+      choices,
+      confidence: 0.11,
+      matches: matches(0.12),
+    }
+  }
+  return {
+    ...nothing,
+    step: 'knowledge',
+    answer:
+      'You can return any item within **30 days**.\n\n1. Print the [return label](https://pinemoss.example/returns).\n2. Drop off the parcel.',
+    confidence: 0.82,
+    matches: matches(0.91),
+    entities: [{ attribute: 'order', value: 'PM-104233' }],
+  }
+}
+
+export const botReport: BotReport = {
+  partial: false,
+  bots: [
+    { id: 'b-repairs', name: 'repairs', conversations: 61, answers: 74, resolved: 15, handed_off: 42 },
+    { id: 'b-shop', name: 'shop', conversations: 702, answers: 1130, resolved: 468, handed_off: 211 },
+    { id: 'b-old', name: null, conversations: 9, answers: 11, resolved: 4, handed_off: 5 },
+  ],
+}
+
+const llm = { kind: 'llm', on: true, assist: false, has_key: true } as const
+
+export const connectors: readonly Connector[] = [
+  {
+    ...llm,
+    name: 'main',
+    format: 'openai',
+    url: 'https://llm.example/v1',
+    model: 'chat-small',
+    daily_tokens: 2_000_000,
+    tokens_today: 184_200,
+    assist: true,
+  },
+  {
+    ...llm,
+    name: 'trial',
+    format: 'dify',
+    url: 'https://dify.example/v1',
+    model: '',
+    daily_tokens: 50_000,
+    tokens_today: 50_112,
+    on: false,
+  },
+]

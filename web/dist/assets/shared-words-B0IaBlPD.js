@@ -1,1 +1,0 @@
-import{I as e}from"./admin-BIClCvgZ.js";var t=()=>e();export{t};
