@@ -68,6 +68,8 @@ channels:
         $ref: '#/components/messages/client_visit'
       client_trigger:
         $ref: '#/components/messages/client_trigger'
+      client_handoff:
+        $ref: '#/components/messages/client_handoff'
       server_welcome:
         $ref: '#/components/messages/server_welcome'
       server_ack:
@@ -299,6 +301,18 @@ operations:
       $ref: '#/channels/socket'
     messages:
       - $ref: '#/channels/socket/messages/client_trigger'
+    reply:
+      channel:
+        $ref: '#/channels/socket'
+      messages:
+        - $ref: '#/channels/socket/messages/server_ok'
+        - $ref: '#/channels/socket/messages/server_error'
+  ask_handoff:
+    action: receive
+    channel:
+      $ref: '#/channels/socket'
+    messages:
+      - $ref: '#/channels/socket/messages/client_handoff'
     reply:
       channel:
         $ref: '#/channels/socket'
@@ -605,6 +619,18 @@ components:
             $ref: '#/components/schemas/ask_trigger'
       x-golden:
         - ../proto/golden/client/client-trigger.json
+    client_handoff:
+      name: handoff
+      payload:
+        type: object
+        required: [id, handoff]
+        properties:
+          id:
+            $ref: '#/components/schemas/id'
+          handoff:
+            $ref: '#/components/schemas/ask_handoff'
+      x-golden:
+        - ../proto/golden/client/client-handoff.json
     server_welcome:
       name: welcome
       payload:
@@ -738,6 +764,8 @@ components:
         - ../proto/golden/client/server-event-reaction.json
         - ../proto/golden/client/server-event-label.json
         - ../proto/golden/client/server-event-snoozed.json
+        - ../proto/golden/client/server-event-message-bot.json
+        - ../proto/golden/client/server-event-note-bot.json
         - ../proto/golden/client/server-event-reopened.json
         - ../proto/golden/client/server-event-rated.json
         - ../proto/golden/client/server-event-prompt.json
@@ -764,6 +792,7 @@ components:
       x-golden:
         - ../proto/golden/client/server-typing.json
         - ../proto/golden/client/server-typing-draft.json
+        - ../proto/golden/client/server-typing-bot.json
     server_presence:
       name: presence
       payload:
@@ -1188,6 +1217,13 @@ components:
         trigger:
           type: string
           maxLength: 64
+    ask_handoff:
+      description: A visitor asks for a person. It has no effect if no bot has the conversation.
+      type: object
+      required: [session]
+      properties:
+        session:
+          $ref: '#/components/schemas/session'
     # Responses and pushes, node to client.
     say_welcome:
       type: object
@@ -1276,6 +1312,7 @@ components:
         rated (conversation, score, [comment]), attribute (whose, name, [value]), merged (earlier, upto),
         prompt (trigger, text, [name]), invited (text, until) and declined (of).
         An erased event has upto. The placeholders hidden and gone have no additional fields.
+        A bot's events are from the system and have bot. The text of its messages is Markdown.
       type: object
       required: [session, seq, kind, ts]
       properties:
@@ -1360,8 +1397,42 @@ components:
           $ref: '#/components/schemas/party'
         reason:
           type: string
+        bot:
+          $ref: '#/components/schemas/bot'
         ts:
           $ref: '#/components/schemas/ts'
+    bot:
+      type: object
+      required: [id, name]
+      properties:
+        id:
+          type: string
+          pattern: '^b[0-9]+$'
+        name:
+          type: string
+        record:
+          description: Explains an answer or a handoff. Only in private notes.
+          type: object
+          required: [question_seq, step, steps, entries, confidence, handoff]
+          properties:
+            question_seq:
+              $ref: '#/components/schemas/seq'
+            step:
+              enum: [knowledge, llm, suggestions, webhook, null]
+            steps:
+              type: array
+              items:
+                enum: [handoff_intent, entities, sentiment, knowledge, llm, suggestions, fallback, webhook]
+            entries:
+              type: array
+              items:
+                type: string
+            confidence:
+              type: [number, "null"]
+              minimum: 0
+              maximum: 1
+            handoff:
+              enum: [requested, upset, low_confidence, entry, timeout, llm, disabled, taken_over, null]
     say_typing:
       type: object
       required: [session, from, "on"]
@@ -1374,6 +1445,13 @@ components:
           type: boolean
         draft:
           type: string
+          description: The visitor's unsent text, or the next part of a bot's answer.
+        offset:
+          type: integer
+          minimum: 0
+          description: The position of draft in a bot's answer, in UTF-8 bytes.
+        bot:
+          $ref: '#/components/schemas/bot'
     say_presence:
       type: object
       required: [session, who, online]
@@ -1463,7 +1541,7 @@ components:
                 type: string
               state:
                 type: string
-                enum: [open, waiting, snoozed, closed]
+                enum: [open, waiting, snoozed, closed, bot]
               conversation:
                 type: integer
               agent:
