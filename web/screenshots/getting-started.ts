@@ -24,7 +24,7 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
   await studio.click(widget, 'talk.person')
 
   const console_ = await studio.open(studio.url('console/'), admin.context())
-  await select(console_, question)
+  await select(console_, question, '')
   await send(composer(console_), answer, widget)
   await studio.savePair('first-reply', shop, console_)
   await studio.click(console_.getByRole('main'), 'do.resolve')
@@ -46,7 +46,7 @@ export async function killNode(studio: Studio): Promise<void> {
   await send(field, question, widget.getByRole('log'))
   await studio.click(widget, 'talk.person')
   const console_ = await studio.open(studio.url(`console/?nodes=${others}`), admin.context())
-  await select(console_, question)
+  await select(console_, question, '')
   await send(composer(console_), before, widget)
 
   const cluster = await studio.open(`http://127.0.0.1:${studio.node(1).admin}/cluster/`)

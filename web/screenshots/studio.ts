@@ -189,9 +189,9 @@ export async function send(field: Locator, text: string, receiver: Scope): Promi
   await receiver.getByText(text).first().waitFor()
 }
 
-/** Opens a conversation from the console's list. */
-export async function select(console_: Page, text: string): Promise<void> {
-  const row = console_.getByRole('option').filter({ hasText: text })
+/** Opens the conversation that contains `text`. `preview` is what its row shows; empty matches the only row. */
+export async function select(console_: Page, text: string, preview = text): Promise<void> {
+  const row = console_.getByRole('option').filter({ hasText: preview })
   // The list does not reorder while the pointer is over it.
   await row.hover()
   await row.click()

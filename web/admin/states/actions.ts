@@ -16,12 +16,16 @@ export const pause = (ms: number) => new Promise<void>(resolve => setTimeout(res
 export const told = (key: AdminKey, places?: Readonly<Record<string, string | number>>) =>
   (useTranslator() as AdminTranslator)(key, places)
 
-/** Presses the button or link that is called so. */
+/** Presses the button or link with this label, and waits up to 3 seconds for it to appear. */
 export async function press(key: AdminKey, places?: Readonly<Record<string, string | number>>): Promise<void> {
   const name = told(key, places)
-  const scope = document.querySelector('.menu') ?? [...document.querySelectorAll('dialog')].at(-1) ?? document
-  const all = [...scope.querySelectorAll<HTMLElement>('button, a')]
-  const found = all.find(each => (each.getAttribute('aria-label') ?? each.textContent ?? '').trim() === name)
+  const find = () => {
+    const scope = document.querySelector('.menu') ?? [...document.querySelectorAll('dialog')].at(-1) ?? document
+    const all = [...scope.querySelectorAll<HTMLElement>('button, a')]
+    return all.find(each => (each.getAttribute('aria-label') ?? each.textContent ?? '').trim() === name)
+  }
+  for (let tries = 0; tries < 60 && !find(); tries++) await pause(50)
+  const found = find()
   if (!found) throw new Error(`there is no ${name}`)
   found.click()
   await pause(60)
