@@ -56,7 +56,7 @@ pub enum LlmOutcome {
     Reply(llm::Reply),
     /// It was not asked because of a limit, or its answer was discarded. The pipeline continues.
     Skipped,
-    /// It is down. The visitor is handed off at once.
+    /// The LLM is down. The visitor is handed off immediately.
     Outage,
 }
 

@@ -9,7 +9,7 @@ use proto::model::connector::ConnectorKind;
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
-/// How long a conversation counts as open after a message. It is shorter than the least idle time after which a bot closes one.
+/// How long a conversation counts as open after a message. It is shorter than the minimum idle time after which a bot closes one.
 const OPEN_FOR: Duration = Duration::from_secs(30);
 
 /// Remembers for a session's actor that its conversation is open, so that most messages read no state.

@@ -117,7 +117,7 @@ fn heading(line: &str) -> Option<(usize, &str)> {
 
 fn row(number: usize, line: &str, out: &mut Collector) -> Result<Row> {
     out.count(1, line.matches('|').count(), 0)?;
-    // Control characters were removed from the text, so one can stand in for an escaped pipe.
+    // NUL is a safe placeholder for escaped pipes, because control characters were already removed.
     let line = line.trim().replace("\\|", "\0");
     let cells = line.strip_prefix('|').unwrap_or(&line).split('|').map(|cell| simplify(&cell.replace('\0', "|"), out));
     Ok(Row::new(number, cells.collect::<Result<Vec<_>>>()?))
