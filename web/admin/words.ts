@@ -3,11 +3,12 @@ import { useTranslator } from '../ui/translator.ts'
 import type { adminBotsEn } from '../ui/words/admin-bots-en.ts'
 import type { adminEn } from '../ui/words/admin-en.ts'
 import type { adminSystemsEn } from '../ui/words/admin-systems-en.ts'
+import type { importEn } from '../ui/words/import-en.ts'
 import type { sharedEn } from '../ui/words/shared-en.ts'
 import { createTranslator, type Language, localeOf, resolveLanguage, type Translator, type Word } from '../ui/words.ts'
 
 export type AdminKey =
-  ConsoleKey | keyof typeof adminEn | keyof typeof adminSystemsEn | keyof typeof adminBotsEn | keyof typeof sharedEn
+  ConsoleKey | keyof typeof adminEn | keyof typeof adminSystemsEn | keyof typeof adminBotsEn | keyof typeof importEn | keyof typeof sharedEn
 export type AdminTranslator = Translator<AdminKey>
 
 type AdminWords = Readonly<Record<AdminKey, Word>>
@@ -20,6 +21,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
     ...(await import('../ui/words/admin-en.ts')).adminEn,
     ...(await import('../ui/words/admin-systems-en.ts')).adminSystemsEn,
     ...(await import('../ui/words/admin-bots-en.ts')).adminBotsEn,
+    ...(await import('../ui/words/import-en.ts')).importEn,
     ...(await import('../ui/words/shared-en.ts')).sharedEn,
   }),
   'zh-CN': async () => ({
@@ -28,6 +30,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
     ...(await import('../ui/words/admin-zh-CN.ts')).adminZhCN,
     ...(await import('../ui/words/admin-systems-zh-CN.ts')).adminSystemsZhCN,
     ...(await import('../ui/words/admin-bots-zh-CN.ts')).adminBotsZhCN,
+    ...(await import('../ui/words/import-zh-CN.ts')).importZhCN,
     ...(await import('../ui/words/shared-zh-CN.ts')).sharedZhCN,
   }),
 }

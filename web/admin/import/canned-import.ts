@@ -1,6 +1,8 @@
 // Canned replies out of a table.
 import type { TeamSettings } from '../people/people-data.ts'
-import { type Column, type ImportError, readTable, toHalfWidth } from './table.ts'
+import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
+import type { ImportError } from './import-sheet.tsx'
+import { isValidShortcut, normalizeShortcut } from '../replies/shortcut.ts'
 
 export interface CannedRow {
   row: number
@@ -16,6 +18,7 @@ export const CANNED_COLUMNS: readonly Column<'shortcut' | 'text' | 'team'>[] = [
     names: [
       ...['shortcut', 'short', 'shortcode', 'keyword', 'key', 'command', 'code', 'name', 'title'],
       ...['快捷词', '快捷键', '快捷方式', '快捷短语', '快捷码', '关键词', '代码', '名称', '标题'],
+      ...['快捷詞', '快捷鍵', '關鍵詞', '代碼', '名稱', '標題'],
     ],
   },
   {
@@ -24,12 +27,12 @@ export const CANNED_COLUMNS: readonly Column<'shortcut' | 'text' | 'team'>[] = [
     names: [
       ...['text', 'reply', 'content', 'message', 'body', 'answer', 'response'],
       ...['内容', '回复内容', '回复', '文本', '正文', '话术', '消息'],
+      ...['內容', '回覆內容', '回覆', '訊息'],
     ],
   },
-  { key: 'team', names: ['team', 'group', 'department', '团队', '分组', '组别', '部门'] },
+  { key: 'team', names: ['team', 'group', 'department', '团队', '分组', '组别', '部门', '團隊', '部門'] },
 ]
 
-const SHORTCUT = /^(?!\.+$)[A-Za-z0-9._-]{1,64}$/
 const TEXT_BYTES_MAX = 8192
 
 export async function readCanned(text: string, teams: readonly TeamSettings[]) {
@@ -38,13 +41,13 @@ export async function readCanned(text: string, teams: readonly TeamSettings[]) {
   const seen = new Map<string, number>()
   const rows: CannedRow[] = []
   for (const { row, cells } of table.rows) {
-    const shortcut = toHalfWidth(cells.shortcut).replace(/^\//, '')
+    const shortcut = normalizeShortcut(cells.shortcut)
     const team = cells.team ? teamOf(cells.team, teams) : null
     const place = `${shortcut} ${team}`
     const earlier = seen.get(place)
     const refuse = (fault: Omit<ImportError, 'row'>) => faults.push({ row, ...fault })
     if (!shortcut) refuse({ text: 'csv.no_shortcut' })
-    else if (!SHORTCUT.test(shortcut)) refuse({ text: 'csv.bad_shortcut', places: { name: shortcut } })
+    else if (!isValidShortcut(shortcut)) refuse({ text: 'csv.bad_shortcut', places: { name: shortcut } })
     else if (!cells.text) refuse({ text: 'csv.no_text', places: { name: shortcut } })
     else if (new TextEncoder().encode(cells.text).length > TEXT_BYTES_MAX)
       refuse({ text: 'csv.long_text', places: { name: shortcut } })

@@ -7,10 +7,13 @@ import { toProblem } from '../site/problem.ts'
 import type { Site } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
-import { decode, detectEncoding, ENCODINGS, type Encoding } from './encoding.ts'
-import { FileDrop } from './file-drop.tsx'
-import './import.css'
-import type { ImportError } from './table.ts'
+import { decode, detectEncoding, ENCODINGS, type Encoding } from '../../ui/import/encoding.ts'
+import { readTableFile, TABLE_FILE_TYPES } from '../../ui/import/file.ts'
+import { FileDrop } from '../../ui/import/file-drop.tsx'
+import '../../ui/import/import.css'
+import type { TableError } from '../../ui/import/table.ts'
+
+export type ImportError = TableError<AdminKey>
 
 interface NumberedRow {
   row: number
@@ -61,9 +64,14 @@ export function ImportSheet<Row extends NumberedRow>(props: {
   }, [bytes, encoding])
 
   const choose = async (file: File) => {
-    const next = new Uint8Array(await file.arrayBuffer())
-    setEncoding(detectEncoding(next))
-    setBytes(next)
+    const next = await readTableFile(file)
+    if (next instanceof Uint8Array) {
+      setEncoding(detectEncoding(next))
+      setBytes(next)
+    } else {
+      setBytes(null)
+      setFound({ rows: [], faults: [next] })
+    }
   }
   const run = async () => {
     const rows = found?.rows ?? []
@@ -101,11 +109,11 @@ export function ImportSheet<Row extends NumberedRow>(props: {
       {done === null && (
         <FileDrop
           label={say('csv.choose')}
-          accept=".csv,.tsv,.txt,text/csv,text/plain"
+          accept={TABLE_FILE_TYPES}
           onFile={file => void choose(file)}
         />
       )}
-      {found && done === null && (
+      {bytes && found && done === null && (
         <>
           <SelectField
             label={say('csv.letters')}

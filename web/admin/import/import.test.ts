@@ -1,30 +1,32 @@
 import { describe, expect, it } from 'vitest'
 import { readCanned } from './canned-import.ts'
-import { decode, detectEncoding, type Encoding } from './encoding.ts'
+import { decode, detectEncoding, type Encoding } from '../../ui/import/encoding.ts'
+import { readTableFile } from '../../ui/import/file.ts'
 import { readPeople } from './people-import.ts'
 
 const teams = [{ team: 't1', name: 'Returns', accept_s: 0, helps: false, shares: true }]
 
-const gb = (() => {
+/** Maps each character of a legacy encoding to its bytes. */
+function codesOf(encoding: Encoding) {
+  const decoder = new TextDecoder(encoding)
   const codes = new Map<string, number[]>()
-  for (let lead = 0x81; lead < 0xff; lead++)
-    for (let trail = 0x40; trail < 0xff; trail++) {
-      const letter = new TextDecoder('gb18030').decode(Uint8Array.of(lead, trail))
-      if (letter.length === 1 && letter !== '\ufffd') codes.set(letter, [lead, trail])
+  for (let lead = 0x80; lead <= 0xff; lead++)
+    for (const bytes of [[lead], ...Array.from({ length: 0xbf }, (_, at) => [lead, 0x40 + at])]) {
+      const letter = decoder.decode(Uint8Array.from(bytes))
+      if (letter.length === 1 && !codes.has(letter)) codes.set(letter, bytes)
     }
   return codes
-})()
+}
 
 function encode(text: string, encoding: Encoding, hasMark = false): Uint8Array {
   const marked = hasMark ? `\ufeff${text}` : text
   if (encoding === 'utf-8') return new TextEncoder().encode(marked)
-  if (encoding === 'windows-1252') return Uint8Array.from(Buffer.from(text, 'latin1'))
-  if (encoding === 'gb18030')
-    return Uint8Array.from(
-      [...text].flatMap(letter => (letter < '\x80' ? letter.charCodeAt(0) : (gb.get(letter) ?? []))),
-    )
-  const bytes = Buffer.from(marked, 'utf16le')
-  return Uint8Array.from(encoding === 'utf-16be' ? bytes.swap16() : bytes)
+  if (encoding.startsWith('utf-16')) {
+    const bytes = Buffer.from(marked, 'utf16le')
+    return Uint8Array.from(encoding === 'utf-16be' ? bytes.swap16() : bytes)
+  }
+  const codes = codesOf(encoding)
+  return Uint8Array.from([...text].flatMap(letter => (letter < '\x80' ? letter.charCodeAt(0) : (codes.get(letter) ?? []))))
 }
 
 const read = (bytes: Uint8Array) => readCanned(decode(bytes, detectEncoding(bytes)), teams)
@@ -41,6 +43,12 @@ describe('canned replies come out the same', () => {
     ['UTF-16, the other way round', chinese, 'utf-16be', true],
     ['GB18030', chinese, 'gb18030', false],
     ['Windows-1252', western, 'windows-1252', false],
+    ['Windows-1252 with capitals', 'shortcut,text\na,Ärger bei 30 °C\nb,Änderung\n', 'windows-1252', false],
+    ['Windows-1251', 'shortcut,text\nпривет,Здравствуйте! Чем помочь?\nbye,До свидания\n', 'windows-1251', false],
+    ['GBK with Chinese shortcuts', '快捷词,内容\n退货,七天内可以退货\n发货,今天发货\n', 'gb18030', false],
+    ['Big5', '快捷詞,內容\n退貨,簽收後七天內可以退貨\n運費,滿千元免運費\n', 'big5', false],
+    ['Shift-JIS', 'shortcut,text\n返品,返品は三十日以内です\nhi,こんにちは\n', 'shift_jis', false],
+    ['EUC-KR', 'shortcut,text\n반품,반품은 삼십 일 이내에 가능합니다\nhi,안녕하세요\n', 'euc-kr', false],
   ])('from %s', async (_, text, encoding, hasMark) => {
     const clean = await readCanned(text, teams)
     expect(clean.rows).toHaveLength(2)
@@ -81,6 +89,23 @@ it('what cannot be imported is told with its row', async () => {
     [5, 'csv.twice'],
     [6, 'csv.no_team'],
   ])
+})
+
+it('curly apostrophes are not mistaken for Shift-JIS', () => {
+  expect(detectEncoding(Buffer.from('shortcut,text\nhi,It\x92s here and we\x92re glad\n', 'latin1'))).toBe('windows-1252')
+})
+
+it('a row with more cells than the header is flagged, not cut off', async () => {
+  const { rows, faults } = await readCanned('Shortcut,Text\nhi,Hello, how can I help?\nbye,Goodbye,,\n', teams)
+  expect(rows.map(({ text }) => text)).toEqual(['Goodbye'])
+  expect(faults).toEqual([{ row: 2, text: 'csv.extra_cells', places: { name: ',' } }])
+})
+
+it('workbooks and oversized files are refused with the reason', async () => {
+  const refusal = (bytes: Uint8Array<ArrayBuffer>) => readTableFile(new Blob([bytes]))
+  expect(await refusal(Uint8Array.of(0x50, 0x4b, 3, 4, 20, 0))).toMatchObject({ text: 'csv.workbook' })
+  expect(await refusal(Uint8Array.of(0xd0, 0xcf, 0x11, 0xe0))).toMatchObject({ text: 'csv.workbook' })
+  expect(await refusal(new Uint8Array(32 * 2 ** 20 + 1))).toMatchObject({ text: 'csv.too_large' })
 })
 
 it('the sum below a list is nobody, and a reply about totals is one', async () => {

@@ -2,7 +2,8 @@
 import type { Role } from '../../api/types.ts'
 import { parseList, type TeamSettings } from '../people/people-data.ts'
 import { teamOf } from './canned-import.ts'
-import { type Column, type ImportError, readTable, toHalfWidth } from './table.ts'
+import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
+import type { ImportError } from './import-sheet.tsx'
 
 export interface PersonRow {
   row: number

@@ -9,6 +9,7 @@ import { cannedImporter } from '../import/importers.ts'
 import type { Desk, TeamSettings } from '../people/people-data.ts'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { isValidShortcut, normalizeShortcut } from './shortcut.ts'
 
 type CannedReplies = SiteResponse<'CannedReplies'>
 
@@ -61,8 +62,9 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   const site = useSite()
   const before = { shortcut: reply?.shortcut ?? '', text: reply?.text ?? '', team: reply?.team ?? '' }
   const [draft, setDraft] = useState(before)
-  const shortcut = draft.shortcut.replace(/^\//, '').trim()
+  const shortcut = normalizeShortcut(draft.shortcut)
   const isTaken = others.some(each => each.shortcut === shortcut && (each.team ?? '') === draft.team)
+  const isInvalid = shortcut !== '' && !isValidShortcut(shortcut)
   const save = async () => {
     const { text, team } = draft
     await site.write('PUT', `canned/${encodeURIComponent(shortcut)}`, { text, team: team || null })
@@ -79,7 +81,7 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       <TextField
         label={say('canned.shortcut')}
         hint={say('canned.shortcut_why')}
-        fault={isTaken ? say('say.taken') : undefined}
+        fault={isTaken ? say('say.taken') : isInvalid ? say('csv.bad_shortcut', { name: shortcut }) : undefined}
         required
         maxLength={64}
         value={draft.shortcut}

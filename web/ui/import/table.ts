@@ -1,0 +1,113 @@
+// Reads a CSV file as spreadsheets save it: with any common delimiter, title rows, empty rows and a totals row.
+import type { importEn } from '../words/import-en.ts'
+
+export interface Column<Key extends string = string> {
+  key: Key
+  /** Accepted header names, best first, in the form that `normalizeHeader` returns. */
+  names: readonly string[]
+  isNeeded?: boolean
+}
+
+export interface Row<Key extends string = string> {
+  /** The row number in the spreadsheet, starting at 1. */
+  row: number
+  cells: Readonly<Record<Key, string>>
+}
+
+/** `Text` is the key of the message. Importers add their own keys to those of `words/import-en.ts`. */
+export interface TableError<Text extends string = keyof typeof importEn> {
+  /** Null if the error concerns the whole file. */
+  row: number | null
+  text: Text
+  places?: Readonly<Record<string, string | number>>
+}
+
+export interface Table<Key extends string = string> {
+  rows: readonly Row<Key>[]
+  faults: readonly TableError[]
+}
+
+/** The first cell of a totals row. */
+const TOTALS = new Set([
+  'total',
+  'totals',
+  'grandtotal',
+  'sum',
+  'count',
+  'gesamt',
+  'summe',
+  '合计',
+  '总计',
+  '共计',
+  '小计',
+])
+const DELIMITERS = [',', ';', '\t', '|']
+/** The header must be among this many first rows. */
+const HEADER_ROW_MAX = 100
+/** Exports put an apostrophe before text that a spreadsheet would run as a formula. */
+const FORMULA_GUARD = /^'(?=[=+\-@＝＋－＠])/
+
+/** Converts full-width letters and digits, such as Ａ and ４, which Chinese input methods produce. */
+export const toHalfWidth = (text: string) => text.normalize('NFKC')
+
+/** Returns only the letters and digits of a header, in lowercase and half width. */
+const normalizeHeader = (text: string) =>
+  toHalfWidth(text)
+    .toLowerCase()
+    .replace(/[^\p{L}\p{N}]/gu, '')
+
+export async function readTable<Key extends string>(
+  text: string,
+  columns: readonly Column<Key>[],
+): Promise<Table<Key>> {
+  const { parse } = (await import('papaparse')).default
+  // Row numbers and multi-line cells must not depend on the system that saved the file.
+  const normalized = text.replace(/\r\n?/g, '\n')
+  const split = (delimiter: string, preview = 0) => parse<string[]>(normalized, { delimiter, newline: '\n', preview })
+  const header = DELIMITERS.map(delimiter => ({
+    delimiter,
+    ...findHeader(split(delimiter, HEADER_ROW_MAX).data, columns),
+  })).reduce((a, b) => (b.places.size > a.places.size ? b : a))
+  if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }] }
+
+  const { data, errors } = split(header.delimiter)
+  const width = data[header.at]?.length ?? 0
+  const badQuotes = new Set(errors.filter(({ type }) => type === 'Quotes').map(({ row = 0 }) => row))
+  const rows: Row<Key>[] = []
+  const faults: TableError[] = []
+  for (const [at, cells] of data.entries()) {
+    const row = at + 1
+    if (badQuotes.has(at)) faults.push({ row, text: 'csv.quote' })
+    else if (at <= header.at || !cells.some(cell => cell.trim())) continue
+    else if (cells.slice(width).some(cell => cell.trim()))
+      faults.push({ row, text: 'csv.extra_cells', places: { name: header.delimiter.replace('\t', 'Tab') } })
+    else {
+      const cellOf = (key: Key) => cells[header.places.get(key) ?? -1]?.trim().replace(FORMULA_GUARD, '') ?? ''
+      rows.push({ row, cells: Object.fromEntries(columns.map(({ key }) => [key, cellOf(key)])) as Record<Key, string> })
+    }
+  }
+  const last = rows[rows.length - 1]
+  const [label, ...sums] = (data[(last?.row ?? 0) - 1] ?? []).map(cell => cell.trim()).filter(Boolean)
+  if (last && label && TOTALS.has(normalizeHeader(label)) && sums.every(sum => /^[\d.,]+$/.test(toHalfWidth(sum)))) {
+    rows.pop()
+    faults.push({ row: last.row, text: 'csv.total', places: { name: label } })
+  }
+  if (rows.length === 0 && faults.length === 0) faults.push({ row: null, text: 'csv.empty' })
+  return { rows, faults }
+}
+
+/** Finds the first row that names all required columns (or any column, if none is required), and their positions. */
+function findHeader<Key extends string>(rows: readonly (readonly string[])[], columns: readonly Column<Key>[]) {
+  for (const [at, cells] of rows.entries()) {
+    const names = cells.map(normalizeHeader)
+    const places = new Map<Key, number>()
+    for (const { key, names: known } of columns) {
+      const taken = [...places.values()]
+      const found = known.map(name => names.findIndex((each, place) => each === name && !taken.includes(place)))
+      const place = found.find(each => each >= 0)
+      if (place !== undefined) places.set(key, place)
+    }
+    if (places.size > 0 && columns.every(({ key, isNeeded }) => !isNeeded || places.has(key))) return { at, places }
+  }
+  return { at: -1, places: new Map<Key, number>() }
+}
