@@ -8,6 +8,8 @@ export interface Person {
   agent: string
   /** As visitors know them, or else that of the login. */
   name: string
+  /** The username. */
+  login?: string
   role: Role
   suspended: boolean
   /** Its address; null: there is none. */

@@ -32,7 +32,7 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
       const after = Math.max(0, end - 1 - PAGE)
       const page = await read(`after=${after}&limit=${PAGE}`)
       const found = page.entries.filter(({ seq }) => seq < end)
-      setEntries(all => [...(before === null ? [] : (all ?? [])), ...found.toReversed()])
+      setEntries(all => [...(before === null ? [] : (all ?? [])), ...[...found].reverse()])
       setNext(after > page.cut.seq ? after + 1 : null)
     })
   useEffect(() => void load(null), [])

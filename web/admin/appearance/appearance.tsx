@@ -1,3 +1,4 @@
+import { removeAt, replaceAt } from '../list.ts'
 import { useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
@@ -99,13 +100,13 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
                 dir="auto"
                 aria-label={say('look.topic', { n: at + 1 })}
                 value={topic}
-                onInput={event => setTopics(topics.with(at, event.currentTarget.value))}
+                onInput={event => setTopics(replaceAt(topics, at, event.currentTarget.value))}
               />
               <button
                 type="button"
                 class="ib"
                 aria-label={say('do.remove_one', { name: topic || say('look.topic', { n: at + 1 }) })}
-                onClick={() => setTopics(topics.toSpliced(at, 1))}
+                onClick={() => setTopics(removeAt(topics, at))}
               >
                 <Icon path={close} size={16} />
               </button>

@@ -1,3 +1,4 @@
+import { removeAt } from '../list.ts'
 import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -169,7 +170,7 @@ function EntityFields({ draft, change }: DraftProps) {
               type="button"
               class="ib"
               aria-label={say('do.remove_one', { name: pattern.attribute || say('bots.pattern_regex') })}
-              onClick={() => change({ patterns: patterns.toSpliced(at, 1) })}
+              onClick={() => change({ patterns: removeAt(patterns, at) })}
             >
               <Icon path={close} size={16} />
             </button>

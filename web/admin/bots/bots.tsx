@@ -73,7 +73,7 @@ export function Bots() {
   )
 }
 
-const byPriority = (bots: readonly Bot[]) => bots.toSorted((a, b) => b.priority - a.priority)
+const byPriority = (bots: readonly Bot[]) => [...bots].sort((a, b) => b.priority - a.priority)
 
 function BotRow({ bot }: { bot: Bot }) {
   const say = useWords()

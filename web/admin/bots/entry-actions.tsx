@@ -1,3 +1,4 @@
+import { removeAt, replaceAt } from '../list.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -37,7 +38,7 @@ export function EntryActions({
             label={say('kb.action')}
             value={kind}
             options={ACTION_KINDS.map(each => [each, say(NAMES[each])] as const)}
-            onPick={next => onChange(rows.with(at, { kind: next, text: '' }))}
+            onPick={next => onChange(replaceAt(rows, at, { kind: next, text: '' }))}
           />
           {kind === 'handoff' ? (
             <SelectField
@@ -45,7 +46,7 @@ export function EntryActions({
               label={say('bots.team')}
               value={text}
               options={[['', say('kb.team_usual')], ...teams.map(({ team, name }) => [team, name] as const)]}
-              onPick={team => onChange(rows.with(at, { kind, text: team }))}
+              onPick={team => onChange(replaceAt(rows, at, { kind, text: team }))}
             />
           ) : (
             <input
@@ -57,14 +58,14 @@ export function EntryActions({
               aria-label={say(FIELDS[kind])}
               placeholder={say(FIELDS[kind])}
               value={text}
-              onInput={event => onChange(rows.with(at, { kind, text: event.currentTarget.value }))}
+              onInput={event => onChange(replaceAt(rows, at, { kind, text: event.currentTarget.value }))}
             />
           )}
           <button
             type="button"
             class="ib"
             aria-label={say('do.remove_one', { name: say(NAMES[kind]) })}
-            onClick={() => onChange(rows.toSpliced(at, 1))}
+            onClick={() => onChange(removeAt(rows, at))}
           >
             <Icon path={close} size={16} />
           </button>

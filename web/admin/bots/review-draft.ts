@@ -1,4 +1,5 @@
 // Turns a group of unanswered questions into the values that the entry editor starts with.
+import { insertAt } from '../list.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import { entryOf, NAME_BYTES_MAX, NEW_ENTRY, PHRASINGS_MAX, uniquePhrasings } from './entry.ts'
 import type { Entry, ReviewGroup } from './types.ts'
@@ -7,7 +8,7 @@ export const phrasingsOf = (group: ReviewGroup) => uniquePhrasings(group.questio
 
 /** The most recent question that has a reply, because older replies may be out of date. */
 export const latestReply = (group: ReviewGroup) =>
-  group.questions.filter(({ reply }) => reply.trim()).toSorted((a, b) => b.at - a.at)[0]
+  group.questions.filter(({ reply }) => reply.trim()).sort((a, b) => b.at - a.at)[0]
 
 export function newEntryFrom(group: ReviewGroup): Entry {
   const questions = phrasingsOf(group).slice(0, PHRASINGS_MAX)
@@ -18,7 +19,7 @@ export function newEntryFrom(group: ReviewGroup): Entry {
 export function withPhrasings(entry: Entry, group: ReviewGroup): Entry {
   const known = uniquePhrasings(entry.questions)
   const added = uniquePhrasings([...known, ...phrasingsOf(group)]).slice(known.length)
-  return { ...entryOf(entry), questions: known.toSpliced(1, 0, ...added) }
+  return { ...entryOf(entry), questions: insertAt(known, 1, ...added) }
 }
 
 function titleFrom(question: string): string {

@@ -1,3 +1,4 @@
+import { removeAt } from '../list.ts'
 import { useState } from 'preact/hooks'
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { MacroView } from '../../api/types.ts'
@@ -148,7 +149,7 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
               type="button"
               class="ib"
               aria-label={say('do.remove_one', { name: say(`macro.${step.kind}`) })}
-              onClick={() => setSteps(steps.toSpliced(at, 1))}
+              onClick={() => setSteps(removeAt(steps, at))}
             >
               <Icon path={close} size={16} />
             </button>

@@ -20,7 +20,7 @@ export function BotReport({ from, to }: { from: number; to: number }) {
   const bots = useResource<Bots>('bots').value?.bots ?? []
   const rows = (report?.bots ?? [])
     .filter(row => COLUMNS.some(column => row[column] > 0))
-    .toSorted((a, b) => b.conversations - a.conversations)
+    .sort((a, b) => b.conversations - a.conversations)
   if (rows.length === 0) return null
   const figure = new Intl.NumberFormat(say.locale)
   const total = (column: (typeof COLUMNS)[number]) => rows.reduce((sum, row) => sum + row[column], 0)

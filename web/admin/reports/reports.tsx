@@ -211,7 +211,7 @@ function AgentTable({ path }: { path: string }) {
   const known = useResource<Report>(path)
   const figure = new Intl.NumberFormat(say.locale, { maximumFractionDigits: 1 })
   const atOnce = ({ presence }: ReportMetrics) => presence && ratio(presence.load, presence.online + presence.busy)
-  const rows = (known.value?.rows ?? []).filter(({ agent }) => agent).toSorted((a, b) => b.closed - a.closed)
+  const rows = (known.value?.rows ?? []).filter(({ agent }) => agent).sort((a, b) => b.closed - a.closed)
   if (rows.length === 0) return null
   return (
     <div class="table">

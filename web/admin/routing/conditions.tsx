@@ -1,4 +1,5 @@
 // Conditions on a visitor, as routing rules and bots use them: the editor and the sentence.
+import { removeAt } from '../list.ts'
 import { Fragment } from 'preact'
 import type { AttributeView } from '../../api/types.ts'
 import { plus } from '../../ui/console-icons.ts'
@@ -74,7 +75,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             type="button"
             class="ib"
             aria-label={say('do.remove_one', { name: row.fact || say('route.fact') })}
-            onClick={() => onChange(rows.toSpliced(at, 1))}
+            onClick={() => onChange(removeAt(rows, at))}
           >
             <Icon path={close} size={16} />
           </button>

@@ -1,3 +1,4 @@
+import { removeAt, replaceAt } from '../list.ts'
 import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -80,14 +81,14 @@ export function HoursSheet({ hours, save, onClose }: Props) {
               required
               aria-label={say('hours.date')}
               value={date}
-              onInput={event => change({ days: days.with(at, { date: event.currentTarget.value, open }) })}
+              onInput={event => change({ days: replaceAt(days, at, { date: event.currentTarget.value, open }) })}
             />
             <TimeRanges
               name={date}
               isNamed
               open={open}
-              onChange={next => change({ days: days.with(at, { date, open: next }) })}
-              onRemove={() => change({ days: days.toSpliced(at, 1) })}
+              onChange={next => change({ days: replaceAt(days, at, { date, open: next }) })}
+              onRemove={() => change({ days: removeAt(days, at) })}
             />
           </div>
         ))}
@@ -133,7 +134,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
               required
               aria-label={say('hours.from', { day: name })}
               value={stretch.from}
-              onInput={event => onChange(open.with(at, { ...stretch, from: event.currentTarget.value }))}
+              onInput={event => onChange(replaceAt(open, at, { ...stretch, from: event.currentTarget.value }))}
             />
             –
             <input
@@ -142,13 +143,13 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
               required
               aria-label={say('hours.to', { day: name })}
               value={formatEndTime(stretch.to)}
-              onInput={event => onChange(open.with(at, { ...stretch, to: parseEndTime(event.currentTarget.value) }))}
+              onInput={event => onChange(replaceAt(open, at, { ...stretch, to: parseEndTime(event.currentTarget.value) }))}
             />
             <button
               type="button"
               class="ib small"
               aria-label={say('do.remove_one', { name: `${name} ${stretch.from}` })}
-              onClick={() => onChange(open.toSpliced(at, 1))}
+              onClick={() => onChange(removeAt(open, at))}
             >
               <Icon path={close} size={14} />
             </button>

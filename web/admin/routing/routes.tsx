@@ -1,3 +1,4 @@
+import { insertAt, removeAt } from '../list.ts'
 import { Fragment } from 'preact'
 import { useRef, useState } from 'preact/hooks'
 import { more, pen } from '../../ui/action-icons.ts'
@@ -26,7 +27,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
   const move = (from: number, to: number) => {
     const route = routes[from]
     if (!route || to === from || to < 0 || to >= routes.length) return
-    onChange(routes.toSpliced(from, 1).toSpliced(to, 0, route))
+    onChange(insertAt(removeAt(routes, from), to, route))
     // The handle stays under the fingers that hold the keys.
     list.current?.querySelectorAll<HTMLElement>('.handle')[to]?.focus()
   }
@@ -84,7 +85,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
                       {say('do.down')}
                     </MenuItem>
                   )}
-                  <MenuItem icon={close} onPick={() => onChange(routes.toSpliced(at, 1))}>
+                  <MenuItem icon={close} onPick={() => onChange(removeAt(routes, at))}>
                     {say('do.remove')}
                   </MenuItem>
                 </>

@@ -1,3 +1,4 @@
+import { replaceAt } from '../list.ts'
 import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -119,7 +120,7 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
           isNew={opened.at === rules.routes.length}
           teams={teams}
           onClose={() => open(null)}
-          save={route => write({ routes: rules.routes.toSpliced(opened.at, 1, route) })}
+          save={route => write({ routes: replaceAt(rules.routes, opened.at, route) })}
         />
       )}
     </>

@@ -1,5 +1,6 @@
 // A site's API in memory, as far as the administration uses it: for the page of states and for tests.
 
+import { removeAt, replaceAt } from '../list.ts'
 import type { Bot, Entry, EntryPage, ReviewGroup } from '../bots/types.ts'
 import { evaluation, newBot, testResult } from './fake-bots.ts'
 import { entryPage, importResult, similarTo } from './fake-knowledge.ts'
@@ -90,7 +91,7 @@ export class FakeApi {
     const at = rows.findIndex(row => row[key] === name)
     const row = { ...rows[at], ...body, [key]: name }
     const isThere = at >= 0
-    const changed = method === 'DELETE' ? rows.toSpliced(at, 1) : isThere ? rows.with(at, row) : [...rows, row]
+    const changed = method === 'DELETE' ? removeAt(rows, at) : isThere ? replaceAt(rows, at, row) : [...rows, row]
     this.resources[path] = { ...known, [list]: changed }
     return method === 'DELETE' ? { status: isThere ? 204 : 404 } : { status: 200, body: row }
   }

@@ -54,7 +54,7 @@ export function entryPage(all: readonly CountedEntry[], query: URLSearchParams):
   const text = query.get('q')?.toLowerCase() ?? ''
   const found = all
     .filter(({ name, questions, answer }) => [name, ...questions, answer].join('\n').toLowerCase().includes(text))
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
   const rest = found.filter(({ name }) => name > (query.get('after') ?? ''))
   const page = rest.slice(0, Number(query.get('limit')))
   return { entries: page, total: found.length, next: rest.length > page.length ? (page.at(-1)?.name ?? null) : null }
