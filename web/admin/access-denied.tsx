@@ -3,11 +3,11 @@ import { desk } from '../ui/icons.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
-/** What agents, supervisors and viewers see here. */
+/** Shown to agents, whose role may use none of the admin pages. */
 export function AccessDenied() {
   const say = useWords()
   const site = useSite()
-  const role = site.me?.role ?? 'viewer'
+  const role = site.role
   return (
     <main class="not-yours">
       <Icon path={desk} />

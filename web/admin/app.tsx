@@ -14,6 +14,7 @@ import { AccessDenied } from './access-denied.tsx'
 import { LoadError } from './components/feedback.tsx'
 import { Layout } from './layout.tsx'
 import { startOnboarding } from './onboarding.tsx'
+import { pagesFor } from './sections.ts'
 import { SetupPage, setupLinkFromUrl } from './setup-page.tsx'
 import { type Problem, toProblem } from './site/problem.ts'
 import { Site } from './site/site.ts'
@@ -47,9 +48,9 @@ export function App({ nodes, locale }: AppProps) {
       },
     )
   }
-  /** The next thing to do is to put the chat on a page. */
+  /** Setup continues with the name and look that visitors see. */
   const begin = (account: Account) => {
-    history.replaceState(null, '', '#install')
+    history.replaceState(null, '', '#appearance')
     startOnboarding()
     setStartLink(null)
     open(account)
@@ -74,6 +75,6 @@ export function App({ nodes, locale }: AppProps) {
   const account = loadAccount()
   if (problem && account) return <LoadError problem={problem} onRetry={() => open(account)} />
   if (!site) return account ? null : <AgentLogin nodes={nodes} wasSignedOut={wasSignedOut} onLogin={open} />
-  const isAdmin = site.me?.role === 'admin' || site.me?.role === 'owner'
-  return <SiteContext.Provider value={site}>{isAdmin ? <Layout /> : <AccessDenied />}</SiteContext.Provider>
+  const hasPages = pagesFor(site.role).length > 0
+  return <SiteContext.Provider value={site}>{hasPages ? <Layout /> : <AccessDenied />}</SiteContext.Provider>
 }

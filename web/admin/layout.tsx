@@ -8,7 +8,7 @@ import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { ConfirmDialog } from './components/confirm-dialog.tsx'
 import { external } from './icons.ts'
 import { Onboarding } from './onboarding.tsx'
-import { type Page, pages, sections } from './sections.ts'
+import { type Page, pagesFor, sections } from './sections.ts'
 import { SettingSearch } from './setting-search.tsx'
 import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
@@ -17,11 +17,12 @@ import { useWords } from './words.ts'
 /** Where one can go, and the section that is open. */
 export function Layout() {
   const say = useWords()
+  const pages = pagesFor(useSite().role)
   const shown = useHashRoute()
   const [hasMenu, setMenu] = useState(false)
   const main = useRef<HTMLElement>(null)
-  const section = sections.find(({ id }) => id === shown) ?? sections[0]
-  const page = pages.find(each => each.sections.some(({ id }) => id === shown)) ?? pages[0]
+  const section = sections.find(({ id }) => id === shown)
+  const page = pages.find(each => each.sections.some(({ id }) => id === shown))
   useEffect(() => {
     setMenu(false)
     main.current?.scrollTo(0, 0)
@@ -31,6 +32,7 @@ export function Layout() {
     addEventListener('keydown', leave)
     return () => removeEventListener('keydown', leave)
   }, [])
+  if (!page) return null
   return (
     <div class={`admin ${hasMenu ? 'has-menu' : ''}`}>
       <header class="top">
@@ -45,7 +47,7 @@ export function Layout() {
         </button>
         <span class="cut">{say(page.name)}</span>
       </header>
-      <Navigation page={page} />
+      <Navigation pages={pages} page={page} />
       <main class="pane" ref={main} aria-label={say(page.name)}>
         <Onboarding section={shown} />
         {page.sections.length > 1 && (
@@ -69,7 +71,7 @@ export function Layout() {
   )
 }
 
-function Navigation({ page }: { page: Page }) {
+function Navigation({ pages, page }: { pages: readonly Page[]; page: Page }) {
   const say = useWords()
   const site = useSite()
   return (
@@ -110,13 +112,13 @@ function Navigation({ page }: { page: Page }) {
           aria-current={each === page ? 'page' : undefined}
         >
           <Icon path={each.icon} size={16} />
-          <span class="cut">{say(each.name)}</span>
+          <span>{say(each.name)}</span>
         </a>
       ))}
       <span class="gap" />
       <a class="nav" href="../console/">
         <Icon path={external} size={16} />
-        <span class="cut">{say('adm.console')}</span>
+        <span>{say('adm.console')}</span>
       </a>
     </nav>
   )

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
 /** Kept until the set-up is done or the window is closed. */
@@ -12,36 +13,44 @@ const STEPS = [
   ['page', 'install'],
   ['people', 'people'],
 ] as const
-/** The first step that is still to do. */
-const FIRST = 2
 
 /** After the first start: what there is to do, and the way to the next step. */
 export function Onboarding({ section }: { section: string }) {
   const say = useWords()
+  const site = useSite()
   const [isOn, setOn] = useState(() => sessionStorage.getItem(KEPT) !== null)
   const at = STEPS.findIndex(([, place]) => place === section)
-  if (!isOn || at < 0) return null
-  const next = STEPS[Math.max(at + 1, FIRST)]
+  const step = STEPS[at]
+  if (!isOn || !step?.[1]) return null
+  const next = STEPS[at + 1]
   const end = () => {
     sessionStorage.removeItem(KEPT)
     setOn(false)
   }
+  const saveAndOpen = async (event: Event, place: string) => {
+    if (!site.saveOpenForm) return
+    event.preventDefault()
+    if (!(await site.saveOpenForm())) return
+    site.unsaved.clear()
+    location.hash = place
+  }
   return (
     <section class="set-up" aria-label={say('setup.title')}>
       <ol>
-        {STEPS.map(([name, place], step) => (
+        {STEPS.map(([name, place], index) => (
           <li
             key={name}
-            class={step === at ? 'on' : step < Math.max(at, FIRST) ? 'done' : ''}
-            aria-current={step === at ? 'step' : undefined}
+            class={index === at ? 'on' : index < at ? 'done' : ''}
+            aria-current={index === at ? 'step' : undefined}
           >
             {place ? <a href={`#${place}`}>{say(`setup.${name}`)}</a> : say(`setup.${name}`)}
           </li>
         ))}
       </ol>
+      <p>{say(`setup.${step[0]}_why`)}</p>
       <p class="save-row">
         {next?.[1] ? (
-          <a class="btn main" href={`#${next[1]}`}>
+          <a class="btn main" href={`#${next[1]}`} onClick={event => void saveAndOpen(event, next[1])}>
             {say('setup.next', { step: say(`setup.${next[0]}`) })}
           </a>
         ) : (

@@ -3,6 +3,8 @@
 import { mail } from '../ui/action-icons.ts'
 import { bolt, shield, tag, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
+import type { Role } from '../api/types.ts'
+import { findLast } from '../ui/list.ts'
 import { chart, link, palette, robot, route } from './icons.ts'
 import type { AdminKey } from './words.ts'
 
@@ -10,6 +12,8 @@ export interface Section {
   /** In the address, after `#`. It can be followed by a slash and the name of an item. */
   id: string
   name: AdminKey
+  /** The roles that the API allows to do everything in the section. */
+  roles: readonly Role[]
   View: ReturnType<typeof lazy<object>>
 }
 
@@ -19,9 +23,13 @@ export interface Page {
   sections: readonly [Section, ...Section[]]
 }
 
-const section = (id: string, name: AdminKey, load: Parameters<typeof lazy<object>>[0]): Section => ({
+const ADMINS: readonly Role[] = ['admin', 'owner']
+const SUPERVISORS: readonly Role[] = ['supervisor', ...ADMINS]
+
+const section = (id: string, name: AdminKey, load: Parameters<typeof lazy<object>>[0], roles = ADMINS): Section => ({
   id,
   name,
+  roles,
   View: lazy<object>(load),
 })
 
@@ -61,16 +69,16 @@ export const pages: readonly [Page, ...Page[]] = [
     name: 'nav.replies',
     icon: bolt,
     sections: [
-      section('triggers', 'tab.triggers', () => import('./replies/triggers.tsx').then(file => file.Triggers)),
-      section('canned', 'tab.canned', () => import('./replies/canned.tsx').then(file => file.Canned)),
-      section('macros', 'tab.macros', () => import('./replies/macros.tsx').then(file => file.Macros)),
+      section('triggers', 'tab.triggers', () => import('./replies/triggers.tsx').then(file => file.Triggers), SUPERVISORS),
+      section('canned', 'tab.canned', () => import('./replies/canned.tsx').then(file => file.Canned), SUPERVISORS),
+      section('macros', 'tab.macros', () => import('./replies/macros.tsx').then(file => file.Macros), SUPERVISORS),
     ],
   },
   {
     name: 'nav.labels',
     icon: tag,
     sections: [
-      section('labels', 'tab.labels', () => import('./labels/labels.tsx').then(file => file.Labels)),
+      section('labels', 'tab.labels', () => import('./labels/labels.tsx').then(file => file.Labels), SUPERVISORS),
       section('attributes', 'tab.attributes', () => import('./labels/attributes.tsx').then(file => file.Attributes)),
     ],
   },
@@ -96,14 +104,28 @@ export const pages: readonly [Page, ...Page[]] = [
       section('audit', 'tab.audit', () => import('./data/audit.tsx').then(file => file.Audit)),
       section('retention', 'tab.retention', () => import('./data/retention.tsx').then(file => file.Retention)),
       section('visitors', 'tab.visitors', () => import('./data/visitors.tsx').then(file => file.Visitors)),
-      section('blocklist', 'tab.blocklist', () => import('./data/blocklist.tsx').then(file => file.Blocklist)),
+      section('blocklist', 'tab.blocklist', () => import('./data/blocklist.tsx').then(file => file.Blocklist), SUPERVISORS),
     ],
   },
   {
     name: 'nav.reports',
     icon: chart,
-    sections: [section('reports', 'nav.reports', () => import('./reports/reports.tsx').then(file => file.Reports))],
+    sections: [section('reports', 'nav.reports', () => import('./reports/reports.tsx').then(file => file.Reports), ['viewer', ...SUPERVISORS])],
   },
 ]
 
 export const sections = pages.flatMap(page => page.sections as readonly Section[])
+
+/** The pages and sections that a role may use. */
+export const pagesFor = (role: Role): Page[] =>
+  pages.flatMap(page => {
+    const [first, ...others] = page.sections.filter(({ roles }) => roles.includes(role))
+    return first ? [{ ...page, sections: [first, ...others] }] : []
+  })
+
+/** The section that an address selects. If there is none, or the role may not use it, the role's start page. */
+export function sectionAt(hash: string, role: Role): string {
+  // The last match is the longest, because "bots/knowledge" is listed after "bots".
+  const found = findLast(sections, ({ id }) => `${hash}/`.startsWith(`#${id}/`))
+  return found?.roles.includes(role) ? found.id : ADMINS.includes(role) ? 'appearance' : 'reports'
+}

@@ -5,8 +5,9 @@ import { Icon } from '../ui/icon.tsx'
 import { KeyboardHints } from '../ui/keyboard-hints.tsx'
 import { keysOf } from '../ui/keys.ts'
 import { type Group, type Option, Picker } from '../ui/picker.tsx'
-import { pages } from './sections.ts'
+import { pagesFor } from './sections.ts'
 import { settingsIn } from './settings-index.ts'
+import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
 /** A section's code and figures may have to come first. */
@@ -40,6 +41,7 @@ export function SettingSearch() {
 
 function SearchDialog({ onClose }: { onClose: () => void }) {
   const say = useWords()
+  const pages = pagesFor(useSite().role)
   const [query, setQuery] = useState('')
   const places: Option[] = pages.flatMap(page =>
     page.sections.map(({ id, name }) => ({

@@ -1,15 +1,13 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { sections } from './sections.ts'
+import { sectionAt } from './sections.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
-
-// The last match is the longest, because "bots/knowledge" is listed after "bots".
-const read = () => sections.findLast(({ id }) => `${location.hash}/`.startsWith(`#${id}/`))?.id ?? sections[0]?.id ?? ''
 
 /** The section that is open. With changes that are not saved, another address waits until somebody has said what becomes of them. */
 export function useHashRoute(): string {
   const site = useSite()
   const say = useWords()
+  const read = () => sectionAt(location.hash, site.role)
   const [shown, show] = useState(read)
   const now = useRef(shown)
   useEffect(() => {

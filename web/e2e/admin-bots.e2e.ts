@@ -150,7 +150,7 @@ test('a high threshold turns answers into suggestions, until a lower one is adop
 test('a condition limits the bot to one page', async () => {
   await click('Edit Shop assistant')
   await click('Add condition')
-  await dialog().getByLabel('Field', { exact: true }).fill('page')
+  await dialog().getByLabel('Field', { exact: true }).selectOption('Page URL')
   await dialog().getByLabel('Operator').selectOption('contains')
   await dialog().getByLabel('Value', { exact: true }).fill('/repairs')
   await submit()

@@ -47,6 +47,8 @@ test('a new user answers a visitor within two minutes', async () => {
   expect(await page.getByLabel('Username').getAttribute('aria-invalid')).toBe('true')
   await page.getByLabel('Username').fill('fern')
   await page.getByRole('button', { name: 'Create site' }).click()
+  await page.getByLabel('Name', { exact: true }).fill('Tents and more')
+  await page.getByRole('link', { name: 'Next: Installation' }).click()
   await page.getByRole('heading', { name: 'Install the chat widget' }).waitFor()
   await page.getByRole('link', { name: 'Next: Teammates' }).waitFor()
   const snippet = await until('the snippet is there', 10_000, async () =>
@@ -59,6 +61,7 @@ test('a new user answers a visitor within two minutes', async () => {
   await page.getByText('Widget installed').waitFor()
   await tents.getByRole('button', { name: 'Open chat' }).click()
   const chat = tents.frameLocator('iframe')
+  await chat.getByText('Tents and more').first().waitFor()
   await chat.getByRole('button', { name: 'Send us a message' }).click()
   await chat.getByRole('textbox', { name: 'Write a message' }).fill('Is the tent in stock?')
   await chat.getByRole('textbox', { name: 'Write a message' }).press('Enter')

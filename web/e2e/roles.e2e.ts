@@ -1,6 +1,10 @@
-// The people page offers only the changes that a node accepts.
+// The admin pages offer only what a node allows the user's role to do.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { pagesFor } from '../admin/sections.ts'
+import { adminEn } from '../ui/words/admin-en.ts'
 import { SingleNode } from './single-node.ts'
+
+const WORDS: Readonly<Record<string, unknown>> = adminEn
 
 const node = new SingleNode()
 beforeAll(() => node.start())
@@ -35,4 +39,24 @@ test('a password link is offered only for an active teammate with a lower role',
     expect(await page.getByRole('menuitem', { name: 'Create password reset link' }).count(), name).toBe(links)
     await page.keyboard.press('Escape')
   }
+})
+
+test.each([
+  ['supervisor', ['Triggers and replies', 'Labels and attributes', 'Data and audit log', 'Reports']],
+  ['viewer', ['Reports']],
+] as const)('a %s gets the pages of that role, and each one loads', async (role, pages) => {
+  await node.cluster.agent(role, role)
+  const page = await node.logIn('/desk/admin/#people', role)
+  await page.getByRole('heading', { name: 'Reports' }).waitFor()
+  const links = page.getByRole('navigation', { name: 'Admin settings' }).getByRole('link')
+  expect(await links.allInnerTexts()).toEqual([...pages, 'Open console'])
+  const refused: string[] = []
+  page.on('response', response => response.status() === 403 && refused.push(response.url()))
+  await page.reload()
+  for (const { id, name } of pagesFor(role).flatMap(({ sections }) => sections)) {
+    await page.goto(`${node.base}admin/#${id}`)
+    await page.getByRole('heading', { level: 1, name: String(WORDS[name]) }).waitFor()
+    await page.locator('.ghosts').first().waitFor({ state: 'detached' })
+  }
+  expect(refused).toEqual([])
 })

@@ -9,6 +9,8 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
   const admin = await fillInSetup(studio)
   await studio.save('setup', admin.locator('form'))
   await studio.click(admin, 'start.go')
+  await studio.field(admin, 'look.name').fill('Pinemoss')
+  await admin.getByRole('link', { name: studio.say('setup.next', { step: studio.say('setup.page') }) }).click()
   await studio.see(admin, 'put.waiting')
   const snippet = await admin.locator('pre').innerText()
   await studio.save('install', admin)
@@ -38,7 +40,7 @@ export async function answerFirstMessage(studio: Studio): Promise<Page> {
 export async function killNode(studio: Studio): Promise<void> {
   const admin = await fillInSetup(studio)
   await studio.click(admin, 'start.go')
-  await studio.see(admin, 'put.title')
+  await studio.see(admin, 'setup.site_why')
 
   const [question, before, after, thanks] = studio.shop.failover
   const others = [1, 2].map(index => `127.0.0.1:${studio.node(index).port}`).join(',')

@@ -56,7 +56,7 @@ async function addRule(studio: Studio, admin: Page): Promise<void> {
   const dialog = admin.getByRole('dialog')
   await studio.click(admin, 'nav.routing', 'link')
   await studio.click(admin, 'route.one')
-  await studio.field(dialog, 'route.fact').fill('email')
+  await studio.field(dialog, 'route.fact').selectOption('email')
   await studio.field(dialog, 'route.test').selectOption('contains')
   await studio.field(dialog, 'route.value').fill('@club.example')
   await studio.field(dialog, 'route.team').selectOption(studio.shop.teams.wholesale)

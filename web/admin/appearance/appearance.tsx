@@ -1,5 +1,5 @@
 import { removeAt, replaceAt } from '../list.ts'
-import { useRef, useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -42,9 +42,17 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   const publish = async () => {
     const isValid = hasValidPrivacyUrl(settings)
     setSubmitted(!isValid)
-    if (!isValid) return form.current?.querySelector<HTMLElement>('[type=url]')?.focus()
-    if (await act(() => site.write('PUT', PATH, withoutEmptyTexts(settings), { tag }))) setDraft(null)
+    if (!isValid) form.current?.querySelector<HTMLElement>('[type=url]')?.focus()
+    const isSaved = isValid && (await act(() => site.write('PUT', PATH, withoutEmptyTexts(settings), { tag })))
+    if (isSaved) setDraft(null)
+    return isSaved
   }
+  useLayoutEffect(() => {
+    site.saveOpenForm = draft && publish
+    return () => {
+      site.saveOpenForm = null
+    }
+  })
   const loadNewer = () => {
     clear()
     setDraft(null)

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { check, mail } from '../../ui/action-icons.ts'
+import { check, clock, mail } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { timeFormats } from '../../ui/times.ts'
 import { Code } from '../components/code.tsx'
@@ -10,19 +10,11 @@ import { AsyncContent, SectionTitle } from '../components/section.tsx'
 import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './appearance.css'
-import { Preview } from './preview.tsx'
 import type { AppearanceSettings } from './settings.ts'
+import { chatLink, SNIPPETS } from './snippets.ts'
 
 const LOOK_EVERY_MS = 2000
 const PATH = 'appearance'
-
-const SNIPPETS = {
-  html: (node: string, site: string) =>
-    `<script>\nwindow.$everdesk = window.$everdesk || [];\n$everdesk.push(["boot", { site: ${JSON.stringify(site)} }]);\n</script>\n<script async src="${node}widget.js"></script>`,
-  tag: (node: string, site: string) => `<script async src="${node}widget.js" data-site="${site}"></script>`,
-  npm: (node: string, site: string) =>
-    `npm install @everdesk/widget\n\nimport { boot } from '@everdesk/widget'\n\nboot('${node}', { site: ${JSON.stringify(site)} })`,
-}
 
 /** What to copy into one's page; it says by itself once a page has the widget. */
 export function Install() {
@@ -34,34 +26,31 @@ export function Install() {
   const snippet = SNIPPETS[kind](node, site.account.site)
   const body = encodeURIComponent(`${say('put.why')}\n\n${snippet}`)
   return (
-    <div class="edit">
-      <div class="edit-form">
-        <SectionTitle of={say('put.title')} />
-        <p class="about">{say('put.why')}</p>
-        <SegmentedControl
-          label={say('put.kind')}
-          value={kind}
-          options={[
-            ['html', 'HTML'],
-            ['tag', say('put.tag')],
-            ['npm', 'npm'],
-          ]}
-          onPick={setKind}
-        />
-        <Code text={snippet} label={say('put.title')} />
-        <p class="save-row">
-          <a class="btn small" href={`mailto:?subject=${encodeURIComponent(say('put.subject'))}&body=${body}`}>
-            <Icon path={mail} size={14} />
-            {say('put.send')}
-          </a>
-        </p>
-        <LastSeenPage />
-        <AsyncContent path={PATH} known={known}>
-          {settings => <Origins key={settings.origins?.join()} settings={settings} tag={known.tag} />}
-        </AsyncContent>
-      </div>
-      {known.value && <Preview settings={known.value} locale={say.language} />}
-    </div>
+    <>
+      <SectionTitle of={say('put.title')} />
+      <p class="about">{say('put.why')}</p>
+      <SegmentedControl
+        label={say('put.kind')}
+        value={kind}
+        options={[
+          ['html', 'HTML'],
+          ['tag', say('put.tag')],
+          ['npm', 'npm'],
+        ]}
+        onPick={setKind}
+      />
+      <Code text={snippet} label={say('put.title')} />
+      <p class="save-row">
+        <a class="btn small" href={`mailto:?subject=${encodeURIComponent(say('put.subject'))}&body=${body}`}>
+          <Icon path={mail} size={14} />
+          {say('put.send')}
+        </a>
+      </p>
+      <LastSeenPage />
+      <AsyncContent path={PATH} known={known}>
+        {settings => <Origins key={settings.origins?.join()} settings={settings} tag={known.tag} />}
+      </AsyncContent>
+    </>
   )
 }
 
@@ -78,7 +67,7 @@ function LastSeenPage() {
   const newest = value?.pages[0]
   return (
     <div class={`seen ${newest ? 'is-there' : ''}`} role="status">
-      <Icon path={check} />
+      <Icon path={newest ? check : clock} />
       <span>
         <b>{say(newest ? 'put.there' : 'put.waiting')}</b>
         <span class="cut" dir="auto">
@@ -87,6 +76,9 @@ function LastSeenPage() {
             : say('put.waiting_why')}
         </span>
       </span>
+      <a class="btn small" href={chatLink(site.api.nodes[0] ?? '', site.account.site)} target="_blank" rel="noopener noreferrer">
+        {say('put.try')}
+      </a>
     </div>
   )
 }

@@ -5,6 +5,7 @@ import { ErrorMessage } from '../components/feedback.tsx'
 import { SelectField, Switch, TextField } from '../components/form.tsx'
 import { SaveForm } from '../components/save-form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
 import { useDraft } from '../site/use-draft.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -45,7 +46,7 @@ function Settings({ settings, tag }: { settings: MailSettings; tag: string | nul
   const { value, change } = draft
   return (
     <SaveForm draft={draft}>
-      {!settings.can_send && <p class="strip warn">{say('mail.no_server')}</p>}
+      {!settings.can_send && <Warning>{say('mail.no_server')}</Warning>}
       <Switch
         label={say('mail.on')}
         isOn={value.on}

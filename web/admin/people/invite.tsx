@@ -19,6 +19,7 @@ export function Invite({ onClose, onLink }: Props) {
   const site = useSite()
   const desk = useResource<Desk>('desk').value
   const [name, setName] = useState('')
+  const [displayName, setDisplayName] = useState('')
   const [draft, setDraft] = useState(BEGIN)
   // After a refusal further on, the person is there already: only the rest is done again.
   const [made, setMade] = useState<{ agent: string; name: string } | null>(null)
@@ -29,6 +30,7 @@ export function Invite({ onClose, onLink }: Props) {
         .agent
       setMade({ agent, name })
     }
+    if (displayName.trim()) await site.write('PUT', `agents/${agent}/profile`, { name: displayName.trim() })
     if (draft.role !== 'viewer') {
       const { teams, capacity, skills } = draft
       const seat = { ...seatOf(null, agent), teams, capacity: Number(capacity), skills: parseList(skills) }
@@ -49,6 +51,7 @@ export function Invite({ onClose, onLink }: Props) {
         value={name}
         onText={setName}
       />
+      <TextField label={say('you.name')} hint={say('who.shown_why')} maxLength={60} value={displayName} onText={setDisplayName} />
       <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
     </Sheet>
   )

@@ -96,7 +96,7 @@ export function People() {
                       <td class="not-on-phone">{teamsOf(person.agent).join(', ') || <span class="quiet">–</span>}</td>
                       <td class="r num not-on-phone">{roomOf(person)}</td>
                       <td>
-                        {rankOf(person.role) <= rankOf(site.me?.role ?? 'viewer') && (
+                        {rankOf(person.role) <= rankOf(site.role) && (
                           <span class="acts">
                             <button
                               type="button"

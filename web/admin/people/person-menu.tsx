@@ -24,7 +24,7 @@ export function PersonMenu({ person, act, onLink }: Props) {
   const path = `agents/${person.agent}`
   const isMe = person.agent === site.me?.agent
   // The server creates links only for someone who has a lower role and is not suspended.
-  const canCreateLink = !person.suspended && rankOf(person.role) < rankOf(site.me?.role ?? 'viewer')
+  const canCreateLink = !person.suspended && rankOf(person.role) < rankOf(site.role)
   const makeLink = async () => {
     const { link: made } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
     onLink(made)

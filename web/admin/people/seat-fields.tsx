@@ -24,7 +24,7 @@ interface Props {
 export function SeatFields({ draft, desk, isPeer, change }: Props) {
   const say = useWords()
   const site = useSite()
-  const roles = isPeer ? [draft.role] : ROLES.filter(role => rankOf(role) <= rankOf(site.me?.role ?? 'viewer'))
+  const roles = isPeer ? [draft.role] : ROLES.filter(role => rankOf(role) <= rankOf(site.role))
   return (
     <>
       <SelectField

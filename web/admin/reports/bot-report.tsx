@@ -1,7 +1,7 @@
 import { titleOf } from '../bots/bot.ts'
 import type { Bots, BotReport as Report } from '../bots/types.ts'
 import { SectionTitle } from '../components/section.tsx'
-import { useResource } from '../site/use-site.ts'
+import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { formatPercent, ratio } from './report.ts'
 
@@ -17,7 +17,7 @@ const NAMES = {
 export function BotReport({ from, to }: { from: number; to: number }) {
   const say = useWords()
   const report = useResource<Report>(`reports/bots?from=${from}&to=${to}`).value
-  const bots = useResource<Bots>('bots').value?.bots ?? []
+  const bots = useResource<Bots>(useSite().role === 'viewer' ? null : 'bots').value?.bots ?? []
   const rows = (report?.bots ?? [])
     .filter(row => COLUMNS.some(column => row[column] > 0))
     .sort((a, b) => b.conversations - a.conversations)

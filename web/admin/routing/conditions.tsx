@@ -1,19 +1,19 @@
 // Conditions on a visitor, as routing rules and bots use them: the editor and the sentence.
 import { removeAt } from '../list.ts'
 import { Fragment } from 'preact'
-import type { AttributeView } from '../../api/types.ts'
+import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { SelectField } from '../components/form.tsx'
 import { Sentence, SentenceValue } from '../components/sentence.tsx'
-import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { useFactName } from './fact-names.ts'
+import { useFactName, useFacts } from './fact-names.ts'
 import './routing.css'
-import { type Condition, type ConditionRow, operatorOf } from './rules.ts'
+import { type Condition, type ConditionRow, NEW_CONDITION, operatorOf } from './rules.ts'
 
-const FACTS = ['page', 'language', 'country', 'channel', 'email', 'name']
+/** Selects a field that is not in the list, such as one that the site's pages set. */
+const OTHER = ''
 
 interface EditorProps {
   rows: readonly ConditionRow[]
@@ -23,34 +23,16 @@ interface EditorProps {
 
 export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
   const say = useWords()
-  const attributes = useResource<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
+  const facts = useFacts()
   const factName = useFactName()
   const change = (at: number, part: Partial<ConditionRow>) =>
     onChange(rows.map((row, each) => (each === at ? { ...row, ...part } : row)))
-  const facts = [
-    ...FACTS,
-    ...attributes.filter(({ whose }) => whose === 'visitor').map(({ name }) => `attribute.${name}`),
-  ]
   return (
     <fieldset class="conditions">
       <legend class="label">{say('route.if')}</legend>
-      <datalist id="facts">
-        {facts.map(fact => (
-          <option key={fact} value={fact} label={factName(fact)} />
-        ))}
-      </datalist>
       {rows.map((row, at) => (
         <div key={at}>
-          <input
-            class="in"
-            list="facts"
-            required
-            dir="auto"
-            aria-label={say('route.fact')}
-            placeholder={say('route.fact')}
-            value={row.fact}
-            onInput={event => change(at, { fact: event.currentTarget.value })}
-          />
+          <FactField fact={row.fact} facts={facts} onChange={fact => change(at, { fact })} />
           <SelectField
             isBare
             label={say('route.test')}
@@ -74,7 +56,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
           <button
             type="button"
             class="ib"
-            aria-label={say('do.remove_one', { name: row.fact || say('route.fact') })}
+            aria-label={say('do.remove_one', { name: factName(row.fact) || say('route.fact') })}
             onClick={() => onChange(removeAt(rows, at))}
           >
             <Icon path={close} size={16} />
@@ -84,13 +66,54 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
       <button
         type="button"
         class="btn bare small start"
-        onClick={() => onChange([...rows, { fact: '', test: 'is', text: '' }])}
+        onClick={() => onChange([...rows, NEW_CONDITION])}
       >
         <Icon path={plus} size={14} />
         {say('route.add')}
       </button>
       <p class="hint">{hint}</p>
     </fieldset>
+  )
+}
+
+interface FactFieldProps {
+  fact: string
+  facts: ReadonlyMap<string, string>
+  onChange: (fact: string) => void
+}
+
+function FactField({ fact, facts, onChange }: FactFieldProps) {
+  const say = useWords()
+  // The text field must not disappear when what is typed so far equals a listed field.
+  const [typed, setTyped] = useState<string | null>(null)
+  const isOther = fact === typed || !facts.has(fact)
+  return (
+    <div class="fact">
+      <SelectField
+        isBare
+        label={say('route.fact')}
+        value={isOther ? OTHER : fact}
+        options={[...facts, [OTHER, say('fact.other')]]}
+        onPick={next => {
+          setTyped(null)
+          onChange(next)
+        }}
+      />
+      {isOther && (
+        <input
+          class="in"
+          required
+          dir="auto"
+          aria-label={say('fact.other_name')}
+          placeholder={say('fact.other_name')}
+          value={fact}
+          onInput={event => {
+            setTyped(event.currentTarget.value)
+            onChange(event.currentTarget.value)
+          }}
+        />
+      )}
+    </div>
   )
 }
 

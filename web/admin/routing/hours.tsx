@@ -1,7 +1,10 @@
 import { useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
 import { pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { EmptyState, SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
+import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { HoursSheet } from './hours-sheet.tsx'
 import { dayName, fractionOfDay, type Hours, type TimeRange, weekOf } from './rules.ts'
@@ -54,8 +57,21 @@ export function BusinessHoursSection({ hours, save }: Props) {
           </button>
         </EmptyState>
       )}
+      {hours && <EmailWarning />}
       {isOpen && <HoursSheet hours={hours} save={save} onClose={() => setOpen(false)} />}
     </>
+  )
+}
+
+/** Visitors who leave a message outside business hours are usually gone when the reply comes. */
+function EmailWarning() {
+  const say = useWords()
+  const mail = useResource<SiteResponse<'MailView'>>('mail').value
+  if (!mail || (mail.can_send && mail.on && mail.missed_after_s > 0)) return null
+  return (
+    <Warning>
+      {say('hours.no_email')} <a href="#mail">{say('hours.set_up_email')}</a>
+    </Warning>
   )
 }
 

@@ -14,7 +14,7 @@ import { BusinessHoursSection } from './hours.tsx'
 import { RouteSheet } from './route-sheet.tsx'
 import { RouteList } from './routes.tsx'
 import './routing.css'
-import type { Route, Rules } from './rules.ts'
+import { conditionOf, NEW_CONDITION, type Route, type Rules } from './rules.ts'
 
 const PATH = 'rules'
 const MINUTE = 60
@@ -50,7 +50,7 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
         <button
           type="button"
           class="btn main small"
-          onClick={() => open({ route: { when: [{ fact: '', is: [] }] }, at: rules.routes.length })}
+          onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, at: rules.routes.length })}
         >
           <Icon path={plus} size={14} />
           {say('route.one')}

@@ -30,6 +30,8 @@ export interface ConditionRow {
   text: string
 }
 
+export const NEW_CONDITION: ConditionRow = { fact: 'page', test: 'contains', text: '' }
+
 export const rowOf = (condition: Condition): ConditionRow => ({
   fact: condition.fact,
   test: operatorOf(condition),

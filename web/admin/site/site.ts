@@ -3,7 +3,7 @@
 import { type Account, clearAccount } from '../../api/account.ts'
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import { type Method, SiteApi } from '../../api/site-api.ts'
-import type { AgentView } from '../../api/types.ts'
+import type { AgentView, Role } from '../../api/types.ts'
 import { type Problem, toProblem } from './problem.ts'
 
 /** What a path answered last. Both parts are null until then. */
@@ -34,6 +34,8 @@ export class Site {
   me: AgentView | null = null
   /** What is open and not saved yet. */
   readonly unsaved = new Set<symbol>()
+  /** Saves the open section's form, if it has one that setup should not skip. Resolves to whether that worked. */
+  saveOpenForm: (() => Promise<boolean>) | null = null
   #resources = new Map<string, Resource>()
   #listeners = new Map<string, Set<() => void>>()
   #confirmHandler: ((question: Confirmation) => Promise<boolean>) | undefined
@@ -47,6 +49,10 @@ export class Site {
       onLogout(isForced)
     }
     this.api = new SiteApi(nodes, account.token, () => this.onLogout(true))
+  }
+
+  get role(): Role {
+    return this.me?.role ?? 'viewer'
   }
 
   /** Rejects with `ApiError`. */

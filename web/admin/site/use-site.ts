@@ -11,16 +11,17 @@ export function useSite(): Site {
   return site
 }
 
-/** What a path of the API answers, asked when it is first needed and drawn anew when it changes. */
-export function useResource<Value>(path: string): Resource<Value> {
+/** What a path of the API answers, fetched when first needed and rendered again when it changes. Null fetches nothing. */
+export function useResource<Value>(path: string | null): Resource<Value> {
   const site = useSite()
   const [, draw] = useState(0)
   useEffect(() => {
+    if (path === null) return
     const stop = site.subscribe(path, () => draw(count => count + 1))
     void site.load(path)
     return stop
   }, [site, path])
-  return site.getCached<Value>(path)
+  return site.getCached<Value>(path ?? '')
 }
 
 /** Does something that nodes may refuse, and tells how it went. Work that answers false was not done: somebody thought better of it. */

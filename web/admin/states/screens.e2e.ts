@@ -33,6 +33,17 @@ it('screens fit the narrowest phone, without barriers', async () => {
   expect(await screens.onEach(names, NARROW, look)).toEqual({})
 })
 
+it.each(['en-GB', 'zh-CN'])('no label is cut off at 1200 px (%s)', async locale => {
+  const cutOff = (page: Page) =>
+    page.evaluate(() =>
+      [...document.querySelectorAll('.side span, label, th, .btn, .seg')]
+        .filter(element => element.scrollWidth > element.clientWidth + 1 && !element.closest('.sr'))
+        .map(element => element.textContent ?? ''),
+    )
+  const options = { viewport: { width: 1200, height: 720 }, shown: { locale } }
+  expect(await screens.onEach(['appearance', 'people', 'rule', 'reports'], options, cutOff)).toEqual({})
+})
+
 it('every setting is found by its name, and is there', async () => {
   const { page, faults } = await screens.window(WIDE)
   await screens.show(page, { state: 'people' })
