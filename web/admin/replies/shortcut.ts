@@ -1,4 +1,4 @@
-const SHORTCUT = /^(?!\.+$)[\p{Alphabetic}\p{N}._-]+$/u
+const SHORTCUT = /^(?!\.+$)[\p{L}\p{M}\p{N}._-]+$/u
 const SHORTCUT_BYTES_MAX = 64
 
 /** Removes the slash that agents type before a shortcut, and converts full-width letters. */
