@@ -1,9 +1,9 @@
 // Every page of the administration. Each section has an address of its own, and its code comes when it is opened.
 
+import type { Role } from '../api/types.ts'
 import { mail } from '../ui/action-icons.ts'
 import { bolt, shield, tag, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
-import type { Role } from '../api/types.ts'
 import { findLast } from '../ui/list.ts'
 import { chart, link, palette, robot, route } from './icons.ts'
 import type { AdminKey } from './words.ts'
@@ -69,7 +69,12 @@ export const pages: readonly [Page, ...Page[]] = [
     name: 'nav.replies',
     icon: bolt,
     sections: [
-      section('triggers', 'tab.triggers', () => import('./replies/triggers.tsx').then(file => file.Triggers), SUPERVISORS),
+      section(
+        'triggers',
+        'tab.triggers',
+        () => import('./replies/triggers.tsx').then(file => file.Triggers),
+        SUPERVISORS,
+      ),
       section('canned', 'tab.canned', () => import('./replies/canned.tsx').then(file => file.Canned), SUPERVISORS),
       section('macros', 'tab.macros', () => import('./replies/macros.tsx').then(file => file.Macros), SUPERVISORS),
     ],
@@ -104,13 +109,23 @@ export const pages: readonly [Page, ...Page[]] = [
       section('audit', 'tab.audit', () => import('./data/audit.tsx').then(file => file.Audit)),
       section('retention', 'tab.retention', () => import('./data/retention.tsx').then(file => file.Retention)),
       section('visitors', 'tab.visitors', () => import('./data/visitors.tsx').then(file => file.Visitors)),
-      section('blocklist', 'tab.blocklist', () => import('./data/blocklist.tsx').then(file => file.Blocklist), SUPERVISORS),
+      section(
+        'blocklist',
+        'tab.blocklist',
+        () => import('./data/blocklist.tsx').then(file => file.Blocklist),
+        SUPERVISORS,
+      ),
     ],
   },
   {
     name: 'nav.reports',
     icon: chart,
-    sections: [section('reports', 'nav.reports', () => import('./reports/reports.tsx').then(file => file.Reports), ['viewer', ...SUPERVISORS])],
+    sections: [
+      section('reports', 'nav.reports', () => import('./reports/reports.tsx').then(file => file.Reports), [
+        'viewer',
+        ...SUPERVISORS,
+      ]),
+    ],
   },
 ]
 

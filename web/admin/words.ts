@@ -8,7 +8,12 @@ import type { sharedEn } from '../ui/words/shared-en.ts'
 import { createTranslator, type Language, localeOf, resolveLanguage, type Translator, type Word } from '../ui/words.ts'
 
 export type AdminKey =
-  ConsoleKey | keyof typeof adminEn | keyof typeof adminSystemsEn | keyof typeof adminBotsEn | keyof typeof importEn | keyof typeof sharedEn
+  | ConsoleKey
+  | keyof typeof adminEn
+  | keyof typeof adminSystemsEn
+  | keyof typeof adminBotsEn
+  | keyof typeof importEn
+  | keyof typeof sharedEn
 export type AdminTranslator = Translator<AdminKey>
 
 type AdminWords = Readonly<Record<AdminKey, Word>>

@@ -24,7 +24,14 @@ export function peopleFrom(agents: readonly AgentView[], node: string | undefine
   return agents.map(({ agent, name: login, display_name, picture, role, suspended }) => {
     const name = display_name || login
     const isAlone = counts.get(name) === 1 || name === login
-    return { agent, login, role, suspended, name: isAlone ? name : `${name} (${login})`, picture: resolveUrl(node, picture) }
+    return {
+      agent,
+      login,
+      role,
+      suspended,
+      name: isAlone ? name : `${name} (${login})`,
+      picture: resolveUrl(node, picture),
+    }
   })
 }
 

@@ -76,7 +76,12 @@ function LastSeenPage() {
             : say('put.waiting_why')}
         </span>
       </span>
-      <a class="btn small" href={chatLink(site.api.nodes[0] ?? '', site.account.site)} target="_blank" rel="noopener noreferrer">
+      <a
+        class="btn small"
+        href={chatLink(site.api.nodes[0] ?? '', site.account.site)}
+        target="_blank"
+        rel="noopener noreferrer"
+      >
         {say('put.try')}
       </a>
     </div>

@@ -1,6 +1,7 @@
 // Turns a group of unanswered questions into the values that the entry editor starts with.
-import { insertAt } from '../list.ts'
+
 import { byteLength } from '../../ui/sizes.ts'
+import { insertAt } from '../list.ts'
 import { entryOf, NAME_BYTES_MAX, NEW_ENTRY, PHRASINGS_MAX, uniquePhrasings } from './entry.ts'
 import type { Entry, ReviewGroup } from './types.ts'
 

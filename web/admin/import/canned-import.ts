@@ -1,8 +1,9 @@
 // Canned replies out of a table.
-import type { TeamSettings } from '../people/people-data.ts'
+
 import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
-import type { ImportError } from './import-sheet.tsx'
+import type { TeamSettings } from '../people/people-data.ts'
 import { isValidShortcut, normalizeShortcut } from '../replies/shortcut.ts'
+import type { ImportError } from './import-sheet.tsx'
 
 export interface CannedRow {
   row: number

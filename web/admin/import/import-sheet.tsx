@@ -1,4 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
+import { decode, detectEncoding, ENCODINGS, type Encoding } from '../../ui/import/encoding.ts'
+import { readTableFile, TABLE_FILE_TYPES } from '../../ui/import/file.ts'
+import { FileDrop } from '../../ui/import/file-drop.tsx'
 import { Code } from '../components/code.tsx'
 import { SelectField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
@@ -7,9 +10,6 @@ import { toProblem } from '../site/problem.ts'
 import type { Site } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
-import { decode, detectEncoding, ENCODINGS, type Encoding } from '../../ui/import/encoding.ts'
-import { readTableFile, TABLE_FILE_TYPES } from '../../ui/import/file.ts'
-import { FileDrop } from '../../ui/import/file-drop.tsx'
 import '../../ui/import/import.css'
 import type { TableError } from '../../ui/import/table.ts'
 
@@ -107,11 +107,7 @@ export function ImportSheet<Row extends NumberedRow>(props: {
     >
       <p>{say(kind.about)}</p>
       {done === null && (
-        <FileDrop
-          label={say('csv.choose')}
-          accept={TABLE_FILE_TYPES}
-          onFile={file => void choose(file)}
-        />
+        <FileDrop label={say('csv.choose')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
       )}
       {bytes && found && done === null && (
         <>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { readCanned } from './canned-import.ts'
 import { decode, detectEncoding, type Encoding } from '../../ui/import/encoding.ts'
 import { readTableFile } from '../../ui/import/file.ts'
+import { readCanned } from './canned-import.ts'
 import { readPeople } from './people-import.ts'
 
 const teams = [{ team: 't1', name: 'Returns', accept_s: 0, helps: false, shares: true }]
@@ -26,7 +26,9 @@ function encode(text: string, encoding: Encoding, hasMark = false): Uint8Array {
     return Uint8Array.from(encoding === 'utf-16be' ? bytes.swap16() : bytes)
   }
   const codes = codesOf(encoding)
-  return Uint8Array.from([...text].flatMap(letter => (letter < '\x80' ? letter.charCodeAt(0) : (codes.get(letter) ?? []))))
+  return Uint8Array.from(
+    [...text].flatMap(letter => (letter < '\x80' ? letter.charCodeAt(0) : (codes.get(letter) ?? []))),
+  )
 }
 
 const read = (bytes: Uint8Array) => readCanned(decode(bytes, detectEncoding(bytes)), teams)
@@ -92,7 +94,9 @@ it('what cannot be imported is told with its row', async () => {
 })
 
 it('curly apostrophes are not mistaken for Shift-JIS', () => {
-  expect(detectEncoding(Buffer.from('shortcut,text\nhi,It\x92s here and we\x92re glad\n', 'latin1'))).toBe('windows-1252')
+  expect(detectEncoding(Buffer.from('shortcut,text\nhi,It\x92s here and we\x92re glad\n', 'latin1'))).toBe(
+    'windows-1252',
+  )
 })
 
 it('a row with more cells than the header is flagged, not cut off', async () => {

@@ -1,8 +1,8 @@
 // Colleagues out of a table.
 import type { Role } from '../../api/types.ts'
+import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
 import { parseList, type TeamSettings } from '../people/people-data.ts'
 import { teamOf } from './canned-import.ts'
-import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
 import type { ImportError } from './import-sheet.tsx'
 
 export interface PersonRow {

@@ -51,7 +51,13 @@ export function Invite({ onClose, onLink }: Props) {
         value={name}
         onText={setName}
       />
-      <TextField label={say('you.name')} hint={say('who.shown_why')} maxLength={60} value={displayName} onText={setDisplayName} />
+      <TextField
+        label={say('you.name')}
+        hint={say('who.shown_why')}
+        maxLength={60}
+        value={displayName}
+        onText={setDisplayName}
+      />
       <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
     </Sheet>
   )

@@ -1,5 +1,5 @@
 // Conditions on a visitor, as routing rules and bots use them: the editor and the sentence.
-import { removeAt } from '../list.ts'
+
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
@@ -7,6 +7,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { SelectField } from '../components/form.tsx'
 import { Sentence, SentenceValue } from '../components/sentence.tsx'
+import { removeAt } from '../list.ts'
 import { useWords } from '../words.ts'
 import { useFactName, useFacts } from './fact-names.ts'
 import './routing.css'
@@ -63,11 +64,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
           </button>
         </div>
       ))}
-      <button
-        type="button"
-        class="btn bare small start"
-        onClick={() => onChange([...rows, NEW_CONDITION])}
-      >
+      <button type="button" class="btn bare small start" onClick={() => onChange([...rows, NEW_CONDITION])}>
         <Icon path={plus} size={14} />
         {say('route.add')}
       </button>

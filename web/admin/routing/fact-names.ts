@@ -12,7 +12,8 @@ export function useFacts(): ReadonlyMap<string, string> {
   const fields = useResource<AppearanceSettings>('appearance').value?.fields ?? []
   const facts = new Map<string, string>(NAMED_FACTS.map(fact => [fact, say(`fact.${fact}`)]))
   for (const field of fields) if (!facts.has(field.name)) facts.set(field.name, field.name)
-  for (const { whose, name, title } of attributes) if (whose === 'visitor') facts.set(`attribute.${name}`, title || name)
+  for (const { whose, name, title } of attributes)
+    if (whose === 'visitor') facts.set(`attribute.${name}`, title || name)
   return facts
 }
 

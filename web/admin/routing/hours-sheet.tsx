@@ -1,10 +1,10 @@
-import { removeAt, replaceAt } from '../list.ts'
 import { useState } from 'preact/hooks'
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
+import { removeAt, replaceAt } from '../list.ts'
 import { useWords } from '../words.ts'
 import { DAYS, type Day, dayName, formatEndTime, type Hours, parseEndTime, type TimeRange } from './rules.ts'
 
@@ -143,7 +143,9 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
               required
               aria-label={say('hours.to', { day: name })}
               value={formatEndTime(stretch.to)}
-              onInput={event => onChange(replaceAt(open, at, { ...stretch, to: parseEndTime(event.currentTarget.value) }))}
+              onInput={event =>
+                onChange(replaceAt(open, at, { ...stretch, to: parseEndTime(event.currentTarget.value) }))
+              }
             />
             <button
               type="button"

@@ -1,7 +1,7 @@
 // A site's API in memory, as far as the administration uses it: for the page of states and for tests.
 
-import { removeAt, replaceAt } from '../list.ts'
 import type { Bot, Entry, EntryPage, ReviewGroup } from '../bots/types.ts'
+import { removeAt, replaceAt } from '../list.ts'
 import { evaluation, newBot, testResult } from './fake-bots.ts'
 import { entryPage, importResult, similarTo } from './fake-knowledge.ts'
 import { report } from './fake-report.ts'

@@ -16,7 +16,8 @@ export const adminEn = {
   'start.title': 'Welcome to Everdesk',
   'start.why': 'Everdesk is up and running. Create your site and its owner account to get started.',
   'start.site': 'Site name',
-  'start.site_why': 'One word, such as shop. It identifies your site in the install code. The demo shop works only with the name demo.',
+  'start.site_why':
+    'One word, such as shop. It identifies your site in the install code. The demo shop works only with the name demo.',
   'start.name_why': "You'll use this to sign in. Visitors don't see it.",
   'start.bad_name': 'Use up to 64 letters, numbers, and - _ . @, with no spaces.',
   'start.go': 'Create site',
@@ -54,7 +55,8 @@ export const adminEn = {
   'role.owner': 'Owner',
   'role.viewer_why': "Can view conversations and reports, but can't take conversations.",
   'role.agent_why': 'Can reply to visitors.',
-  'role.supervisor_why': "Has agent permissions, and can manage other agents' conversations, triggers, replies, and labels, and view reports.",
+  'role.supervisor_why':
+    "Has agent permissions, and can manage other agents' conversations, triggers, replies, and labels, and view reports.",
   'role.admin_why': 'Has supervisor permissions, and can manage site settings, including teammates, rules, and keys.',
   'role.owner_why': 'Has admin permissions, and can add admins and owners.',
 
@@ -281,7 +283,8 @@ export const adminEn = {
   'hours.to': '{day}: end time',
   'hours.add': 'Add hours for {day}',
   'hours.clear': 'Remove business hours',
-  'hours.no_email': 'Email replies are off. Visitors who leave a message outside business hours see your reply only if they come back.',
+  'hours.no_email':
+    'Email replies are off. Visitors who leave a message outside business hours see your reply only if they come back.',
   'hours.set_up_email': 'Set up email',
   'say.nothing': 'Nothing here yet',
 
