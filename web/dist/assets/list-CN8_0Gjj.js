@@ -1,0 +1,1 @@
+var e=(e,t,n)=>[...e.slice(0,t),n,...e.slice(t+1)],t=(e,t,...n)=>[...e.slice(0,t),...n,...e.slice(t)],n=(e,t)=>e.filter((e,n)=>n!==t);export{n,e as r,t};

@@ -1,0 +1,1 @@
+import{U as e}from"./admin-Bh-QDasD.js";var t=()=>e();export{t};

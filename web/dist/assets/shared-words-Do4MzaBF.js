@@ -1,1 +1,0 @@
-import{B as e}from"./admin-C8Ie3bhx.js";var t=()=>e();export{t};
