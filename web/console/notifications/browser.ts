@@ -1,7 +1,9 @@
 // Lets this browser get notices while no page of the console is open. The subscription belongs to the login.
+import { loadAccount } from '../../api/account.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { ConsoleTranslator } from '../../ui/console-words.ts'
+import { readPreference, writePreference } from '../preferences.ts'
 
 /** `none`: this browser cannot, or the page did not come by https. */
 export type NotificationStatus = 'on' | 'off' | 'blocked' | 'none'
@@ -13,13 +15,20 @@ export interface Browser {
   workers: Pick<ServiceWorkerContainer, 'register' | 'getRegistration' | 'ready'> | undefined
   permission(): NotificationPermission
   ask(): Promise<NotificationPermission>
+  /** Whether the signed-in agent turned notifications on here. This outlasts the subscription. */
+  isEnabled(): boolean
+  setEnabled(isOn: boolean): void
 }
+
+const enabledKey = () => `everdesk.console.push.${loadAccount()?.site}/${loadAccount()?.agent}`
 
 export const currentBrowser = (): Browser => ({
   address: location.href,
   workers: 'PushManager' in globalThis && 'Notification' in globalThis ? navigator.serviceWorker : undefined,
   permission: () => Notification.permission,
   ask: () => Notification.requestPermission(),
+  isEnabled: () => readPreference(enabledKey()) === 'on',
+  setEnabled: isOn => writePreference(enabledKey(), isOn ? 'on' : 'off'),
 })
 
 type PushView = SiteResponse<'PushView'>
@@ -61,7 +70,9 @@ export async function enableNotifications(
   browser = currentBrowser(),
 ): Promise<NotificationStatus> {
   if (!browser.workers) return 'none'
-  if ((await browser.ask()) !== 'granted') return browser.permission() === 'denied' ? 'blocked' : 'off'
+  // Without a click, Safari answers "denied" even if the permission was granted before.
+  const permission = browser.permission() === 'default' ? await browser.ask() : browser.permission()
+  if (permission !== 'granted') return permission === 'denied' ? 'blocked' : 'off'
   await browser.workers.register(workerUrl(browser.address, say))
   const { pushManager } = await browser.workers.ready
   const { key } = await api.get<PushView>('me/push')
@@ -75,17 +86,18 @@ export async function enableNotifications(
   subscription ??= await pushManager.subscribe({ userVisibleOnly: true, applicationServerKey: key })
   const { endpoint, keys } = subscription.toJSON()
   await api.write('PUT', 'me/push', { endpoint, keys })
+  browser.setEnabled(true)
   return 'on'
 }
 
-/** Goes on with what this browser was allowed before: the login, the site's key or the language may be new. */
+/** Subscribes again: the login, the site's key or the language may have changed, or the browser ended the subscription. */
 export async function renewSubscription(
   api: SiteApi,
   say: ConsoleTranslator,
   browser = currentBrowser(),
 ): Promise<void> {
   if (!browser.workers || browser.permission() !== 'granted') return
-  if (await subscriptionOf(browser)) await enableNotifications(api, say, browser)
+  if (browser.isEnabled() || (await subscriptionOf(browser))) await enableNotifications(api, say, browser)
 }
 
 /** Shows a notice in the worker's name, so that it and the one that a node sends of the same session are one. False: there is no worker. */
@@ -106,6 +118,7 @@ export async function dropSubscription(browser = currentBrowser()): Promise<void
 
 export async function disableNotifications(api: SiteApi, browser = currentBrowser()): Promise<NotificationStatus> {
   await api.writeWithRetry('DELETE', 'me/push')
+  browser.setEnabled(false)
   await dropSubscription(browser)
   return 'off'
 }

@@ -11,7 +11,6 @@ export interface PushPayload {
 
 interface Page {
   url: string
-  focused: boolean
   focus(): Promise<unknown>
   postMessage(message: ClickMessage): void
 }
@@ -34,7 +33,10 @@ export interface ClickEvent extends WorkerEvent {
 /** The part of `ServiceWorkerGlobalScope` that is used here. */
 export interface WorkerScope {
   location: { href: string }
-  registration: { scope: string; showNotification(title: string, options: NotificationOptions): Promise<void> }
+  registration: {
+    scope: string
+    showNotification(title: string, options: NotificationOptions & { renotify: boolean }): Promise<void>
+  }
   clients: {
     matchAll(options: { type: 'window'; includeUncontrolled: boolean }): Promise<readonly Page[]>
     openWindow(url: string): Promise<unknown>
@@ -53,12 +55,12 @@ export function registerHandlers(worker: WorkerScope): void {
     return all.filter(({ url }) => url.startsWith(worker.registration.scope))
   }
 
+  // Every push is shown, even over a focused console: Safari ends a subscription after three silent ones.
   const show = async ({ kind, session, name, text }: PushPayload) => {
-    // Who looks at the console sees it there.
-    if ((await pages()).some(({ focused }) => focused)) return
     const visitor = sanitizeName(name ?? '') || say('visitor', 'id', session.slice(0, 4).toUpperCase())
     const title = kind === 'message' ? visitor : say(kind, 'name', visitor)
-    await worker.registration.showNotification(title, { body: text, tag: session })
+    // Without `renotify`, a notification that replaces one with the same tag makes no sound.
+    await worker.registration.showNotification(title, { body: text, tag: session, renotify: true })
   }
 
   const open = async (session: string) => {

@@ -23,6 +23,7 @@ class FakeBrowser {
   key: string | null = null
   kept: unknown = null
   siteKey = 'AQID'
+  isEnabled = false
 
   #subscription() {
     if (this.key === null) return null
@@ -64,6 +65,10 @@ class FakeBrowser {
     ask: async () => {
       this.permission = this.answer
       return this.answer
+    },
+    isEnabled: () => this.isEnabled,
+    setEnabled: isOn => {
+      this.isEnabled = isOn
     },
   }
 
@@ -110,10 +115,19 @@ it('a new login goes on with the notices of the browser, also after the site got
   fake.siteKey = 'BAUG'
   await renewSubscription(fake.api, say, fake.browser)
   expect(fake.kept).toMatchObject({ endpoint: 'https://push.example/BAUG' })
-  await dropSubscription(fake.browser)
-  fake.kept = null
+  await disableNotifications(fake.api, fake.browser)
   await renewSubscription(fake.api, say, fake.browser)
   expect(fake.kept).toBeNull()
+})
+
+it('a subscription that the browser ended is renewed without a prompt', async () => {
+  await enableNotifications(fake.api, say, fake.browser)
+  await dropSubscription(fake.browser)
+  fake.kept = null
+  // Safari's answer to a prompt without a click.
+  fake.answer = 'denied'
+  await renewSubscription(fake.api, say, fake.browser)
+  expect(fake.kept).toMatchObject({ endpoint: 'https://push.example/AQID' })
 })
 
 /** The worker of a console at `/console/`, and the pages that are open. */
@@ -153,7 +167,7 @@ it('a notice says who writes, and what', async () => {
   await push({})
   await push({ kind: 'offer', name: 'Mei $& \u202eLin' })
   await push({ kind: 'mention', name: 'Mei' })
-  const options = { body: 'hello', tag: SESSION }
+  const options = { body: 'hello', tag: SESSION, renotify: true }
   expect(shown.mock.calls).toEqual([
     ['Visitor 0A1B', options],
     ['For you: Mei $& Lin', options],
@@ -161,13 +175,10 @@ it('a notice says who writes, and what', async () => {
   ])
 })
 
-it('who has the console in front sees no notice', async () => {
+it('every push is shown, even while the console has the focus', async () => {
   const { push, shown } = worker({ url: 'https://chat.example/console/#mine', focused: true })
   await push({})
-  expect(shown).not.toHaveBeenCalled()
-  const beside = worker({ url: 'https://chat.example/demo/', focused: true })
-  await beside.push({})
-  expect(beside.shown).toHaveBeenCalledOnce()
+  expect(shown).toHaveBeenCalledOnce()
 })
 
 it('a click opens the conversation in the page that is there, or in a new one', async () => {
