@@ -71,6 +71,10 @@ async function buildInto(outDir) {
   for (const script of ['loader', 'console/notifications']) {
     await build({ ...quiet, configFile: join(WEB, script, 'vite.config.ts'), build: { outDir } })
   }
+  // Installed apps keep the URLs of the manifest and its icons, so their names have no hash.
+  for (const path of ['console/manifest.json', 'console/icons']) {
+    cpSync(join(WEB, path), join(outDir, path), { recursive: true })
+  }
   const rows = filesIn(outDir).map(file => row(outDir, file))
   writeFileSync(join(outDir, TABLE), `// Written by scripts/build.mjs.\n&[\n${rows.join('')}]\n`)
 }
