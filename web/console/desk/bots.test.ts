@@ -63,4 +63,5 @@ test('a conversation with a bot waits for an agent only from the handoff', () =>
   site.handOff('s', { handoff: 'requested' })
   expect(row().waitsSince).toBe(held.events.at(-1)?.ts)
   expect(views()).toEqual(['waiting', 'all'])
+  expect(row()).toMatchObject({ text: 'How do I return it?', by: 'visitor' })
 })

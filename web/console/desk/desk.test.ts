@@ -63,6 +63,18 @@ test('an offer is accepted, and the conversation is there from its first message
   desk.stop()
 })
 
+test("a transferred conversation's row has the earlier messages", async () => {
+  begin()
+  site.visitor('s1', 'My tent leaks', 13 * MINUTE)
+  site.assign('s1', 'a2')
+  const desk = await open()
+  site.assign('s1')
+  await vi.advanceTimersByTimeAsync(500)
+  const { ts } = site.sessions.get('s1')?.events[0] ?? {}
+  expect(desk.state.mine[0]?.line).toMatchObject({ text: 'My tent leaks', unread: 1, waitsSince: ts })
+  desk.stop()
+})
+
 test('an offer that somebody else has taken is told as that', async () => {
   begin()
   const desk = await open()

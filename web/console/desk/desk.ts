@@ -17,7 +17,7 @@ import type {
 import type { InboxChanges, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
 import { Fallback } from '../../protocol/fallback.ts'
-import type { ServerFrame } from '../../protocol/frames.ts'
+import type { ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { onNetworkChange } from '../../protocol/network.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { randomId } from '../../protocol/outbox.ts'
@@ -73,6 +73,13 @@ export interface InboxSubscriber {
   setLive(isLive: boolean): void
 }
 
+/** An agent or a team. With neither, a conversation returns to the queue. */
+export interface Recipient {
+  agent?: string
+  team?: string
+  note?: string
+}
+
 export interface DeskOptions {
   nodes: readonly string[]
   store?: Store
@@ -95,6 +102,7 @@ export class Desk extends Observable<DeskState> {
   /** With which the socket speaks. */
   #token = ''
   #conversations = new Map<string, Conversation>()
+  #mine = new Map<string, DeskState['mine'][number]>()
   #watched = new Set<string>()
   #subscriber: InboxSubscriber | null = null
   /** Sessions whose offer is accepted at once, until when. */
@@ -241,9 +249,11 @@ export class Desk extends Observable<DeskState> {
     this.schedule(() => this.notify(() => this.#state))
   }
 
-  #updateMine() {
-    const mine = [...this.#conversations.values()].filter(talk => talk.isMine)
-    this.#set({ mine: mine.map(({ session, row: line }) => ({ session, line })) })
+  #updateMine(talk: Conversation) {
+    const { session } = talk
+    if (talk.isMine) this.#mine.set(session, { session, line: talk.row })
+    else if (!this.#mine.delete(session)) return this.#set({})
+    this.#set({ mine: [...this.#mine.values()] })
   }
 
   /** A session, also one that is somebody else's. It is loaded when it was not there yet. */
@@ -263,7 +273,7 @@ export class Desk extends Observable<DeskState> {
       account: this.#accountKey,
       ask: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
       base: () => this.#connection.base,
-      onChange: () => this.#updateMine(),
+      onChange: changed => this.#updateMine(changed),
     })
     this.#conversations.set(session, talk)
     void talk.refresh()
@@ -377,7 +387,7 @@ export class Desk extends Observable<DeskState> {
       () => false,
     )
     await this.conversation(session).refresh()
-    this.#updateMine()
+    this.#updateMine(this.conversation(session))
     this.#refreshSoon()
     return isTaken
   }
@@ -407,7 +417,7 @@ export class Desk extends Observable<DeskState> {
     await this.#change(session, 'close', { seen: talk.head ?? 0 })
   }
 
-  async transfer(session: string, to: { agent?: string; team?: string; note?: string }): Promise<void> {
+  async transfer(session: string, to: Recipient): Promise<void> {
     await this.conversation(session).whenSent()
     await this.#change(session, 'transfer', to)
   }
@@ -418,7 +428,7 @@ export class Desk extends Observable<DeskState> {
       await this.api.writeWithRetry<ConversationView>('POST', `conversations/${session}/${what}`, body)
     } finally {
       await this.conversation(session).refresh()
-      this.#updateMine()
+      this.#updateMine(this.conversation(session))
       this.#refreshSoon()
     }
   }
@@ -448,8 +458,8 @@ export class Desk extends Observable<DeskState> {
   #handleWelcome(followed: readonly string[]) {
     for (const session of followed) this.conversation(session).follow()
     this.#requestInbox()
-    this.#updateMine()
     for (const talk of this.#conversations.values()) {
+      this.#updateMine(talk)
       talk.wake()
       if (talk.isNeeded) void talk.refresh()
     }
@@ -465,7 +475,7 @@ export class Desk extends Observable<DeskState> {
   #handleFrame(frame: ServerFrame) {
     const { event, seat, cursor, typing, presence, pong, inbox } = frame
     const session = (event ?? cursor ?? typing ?? presence)?.session
-    if (event) this.conversation(event.session).push(event)
+    if (event) this.#handleEvent(event)
     else if (session) this.#conversations.get(session)?.handleFrame(frame)
     for (const { session, head } of pong?.heads ?? []) {
       const talk = this.#conversations.get(session)
@@ -473,6 +483,13 @@ export class Desk extends Observable<DeskState> {
     }
     if (seat) this.#applySeat(seat)
     if (inbox) this.#subscriber?.hear(inbox)
+  }
+
+  #handleEvent(event: SessionEvent) {
+    const talk = this.conversation(event.session)
+    // A log that began with a transfer would lack the messages before it, and so would the conversation's row.
+    if (talk.head === undefined && event.seq > 1) void talk.refresh()
+    else talk.push(event)
   }
 
   #applySeat({ state, offers, mentions = [] }: Seat) {

@@ -40,9 +40,9 @@ export function rowFromConversation(
   read = view.agent_cursor.read,
 ): InboxRow {
   let last: SessionEvent | undefined
+  let question: SessionEvent | undefined
   let waitsSince: number | null = null
   let unread = 0
-  let asked = ''
   const edits = new Map<number, string>()
   for (const event of events) {
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
@@ -54,7 +54,7 @@ export function rowFromConversation(
     last = event
     if (event.from?.kind === 'visitor') {
       waitsSince ??= event.ts
-      asked = event.text ?? ''
+      question = event
       if (event.seq > read) unread++
     } else if (event.from?.kind === 'agent') {
       // Who answers has read what was said.
@@ -63,6 +63,8 @@ export function rowFromConversation(
     }
   }
   const needsNoAgent = view.state === 'closed' || view.state === 'bot'
+  // After a handoff, agents need the visitor's question rather than the bot's goodbye.
+  const shown = !needsNoAgent && last?.from?.kind === 'system' ? (question ?? last) : last
   return {
     session: view.session,
     visitor: view.visitor,
@@ -74,15 +76,15 @@ export function rowFromConversation(
     team: null,
     labels: view.labels,
     channel: view.channel,
-    text: (last && edits.get(last.seq)) ?? (last?.text || last?.attachments?.[0]?.name || ''),
-    by: last?.from?.kind ?? null,
-    author: last?.from?.kind === 'agent' ? last.from.id : null,
-    asked,
+    text: (shown && edits.get(shown.seq)) ?? (shown?.text || shown?.attachments?.[0]?.name || ''),
+    by: shown?.from?.kind ?? null,
+    author: shown?.from?.kind === 'agent' ? shown.from.id : null,
+    asked: (question && edits.get(question.seq)) ?? question?.text ?? '',
     at: last?.ts ?? events.at(-1)?.ts ?? 0,
     waitsSince: needsNoAgent ? null : waitsSince,
     unread: needsNoAgent ? 0 : unread,
     score: view.rating?.score ?? null,
-    comment: events.findLast(({ kind }) => kind === 'rated')?.comment ?? null,
+    comment: events.filter(({ kind }) => kind === 'rated').at(-1)?.comment ?? null,
     snoozedUntil: view.snoozed_until_ms,
   }
 }

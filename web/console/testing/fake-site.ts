@@ -117,10 +117,7 @@ export class FakeSite {
     // An agent is told of what is theirs, and of how it ended.
     const isTold =
       held.view.agent === 'a1' || ['closed', 'snoozed', 'queued', 'reopened', 'assigned'].includes(event.kind)
-    if (isTold) {
-      const isFirst = event.kind === 'assigned' && event.agent === 'a1'
-      for (const each of isFirst ? held.events : [whole]) this.push({ event: each })
-    }
+    if (isTold) this.push({ event: whole })
     return whole
   }
 
