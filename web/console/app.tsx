@@ -51,9 +51,17 @@ export function App({ nodes, locale, parts }: AppProps) {
       const account = loadAccount()
       if (account && !isOpen.current && !linkFromUrl()) open(account)
     }
+    // A password link that is pasted over the sign-in form changes only the hash.
+    const followLink = () => {
+      if (!isOpen.current) setLink(linkFromUrl())
+    }
     enter()
     addEventListener('storage', enter)
-    return () => removeEventListener('storage', enter)
+    addEventListener('hashchange', followLink)
+    return () => {
+      removeEventListener('storage', enter)
+      removeEventListener('hashchange', followLink)
+    }
   }, [])
   useEffect(() => () => screen?.stop(), [screen])
   useEffect(() => {

@@ -1,5 +1,5 @@
 // Everything that an agent can do by a key or in the palette, in one table.
-import { check, clock, moon, pen, robot, undo as undoIcon } from '../ui/action-icons.ts'
+import { check, checks, clock, moon, pen, robot, undo as undoIcon } from '../ui/action-icons.ts'
 import {
   eye,
   filter,
@@ -20,7 +20,7 @@ import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { assistIcon } from './conversation/assist-menu.tsx'
 import { ASSIST_TASKS, type AssistTask } from './conversation/assist-tasks.ts'
 import type { ViewId } from './desk/views.ts'
-import type { Screen } from './screen.ts'
+import type { BulkDialog, Screen } from './screen.ts'
 
 export interface Command {
   name: ConsoleKey
@@ -29,7 +29,7 @@ export interface Command {
   key?: string
   /** The shortcut waits a moment, in case its letter is the start of a word. */
   isDelayed?: boolean
-  group: 'talk' | 'list' | 'go' | 'other'
+  group: 'talk' | 'list' | 'bulk' | 'go' | 'other'
   /** Left out: always. */
   can?(screen: Screen): boolean
   run(screen: Screen): void
@@ -51,7 +51,45 @@ const assistCommand = (task: AssistTask): Command => ({
   run: ({ writing }) => writing?.assist(task),
 })
 
+/** `label` is the short name for a button. */
+const bulkCommand = (name: ConsoleKey, label: ConsoleKey, icon: string, key: string, dialog: BulkDialog) => ({
+  name,
+  label,
+  icon,
+  key,
+  isDelayed: true,
+  group: 'bulk' as const,
+  can: (screen: Screen) => screen.hasSelection && !screen.bulk.isBusy && screen.selection.state.all !== 'loading',
+  run: (screen: Screen) => screen.open(dialog),
+})
+
+/** While conversations are checked, these keys act on them and not on the open conversation. */
+export const BULK_COMMANDS = [
+  bulkCommand('bulk.resolve', 'do.resolve', check, 'e', 'bulkResolve'),
+  bulkCommand('bulk.assign', 'bulk.assign_short', pass, 't', 'bulkAssign'),
+  bulkCommand('bulk.label', 'do.label', tag, 'l', 'bulkLabel'),
+  bulkCommand('bulk.snooze', 'do.snooze', moon, 's', 'bulkSnooze'),
+]
+
 export const COMMANDS: readonly Command[] = [
+  ...BULK_COMMANDS,
+  {
+    name: 'bulk.check',
+    icon: check,
+    key: 'x',
+    group: 'list',
+    can: ({ selection, lists, state }) =>
+      selection.isAvailable && lists.state.entries.some(({ session }) => session === state.chosen),
+    run: ({ selection, state }) => selection.toggle(state.chosen ?? ''),
+  },
+  {
+    name: 'bulk.all',
+    icon: checks,
+    key: 'ctrl a',
+    group: 'list',
+    can: ({ selection, lists, state }) => selection.isAvailable && !state.page && lists.state.entries.length > 0,
+    run: ({ selection }) => void selection.selectAll(),
+  },
   {
     name: 'offer.accept',
     icon: check,
@@ -113,7 +151,14 @@ export const COMMANDS: readonly Command[] = [
     can: ({ state }) => state.undo !== null,
     run: screen => screen.undo(),
   },
-  { name: 'filter.title', icon: filter, key: 'f', group: 'list', run: screen => screen.open('filter') },
+  {
+    name: 'filter.title',
+    icon: filter,
+    key: 'f',
+    group: 'list',
+    can: s => !s.state.page,
+    run: screen => screen.open('filter'),
+  },
   viewCommand('con.mine', inbox, 'g m', 'mine'),
   viewCommand('con.waiting', clock, 'g w', 'waiting'),
   viewCommand('con.bot', robot, 'g b', 'bot'),

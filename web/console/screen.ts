@@ -2,19 +2,30 @@
 
 import type { SiteResponse } from '../api/schemas.ts'
 import { Observable } from '../protocol/observable.ts'
+import { type BulkAction, BulkRunner } from './bulk/runner.ts'
+import { Selection } from './bulk/selection.ts'
 import type { AssistTask } from './conversation/assist-tasks.ts'
-import type { Desk } from './desk/desk.ts'
+import type { Desk, Recipient } from './desk/desk.ts'
 import type { Mode } from './desk/drafts.ts'
-import type { Lists } from './desk/lists.ts'
+import { type Lists, seqOf } from './desk/lists.ts'
 import type { MessageItem } from './desk/timeline.ts'
 import { type Filters, filterView, type SavedView, type ViewId } from './desk/views.ts'
+import { canChange, isSupervisor } from './permissions.ts'
+import { isPage, type Page, type Route } from './route.ts'
 import { isPhone } from './use-screen.ts'
 
-export type Dialog = 'palette' | 'keys' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'view' | 'you'
+export type Dialog = 'palette' | 'keys' | 'transfer' | 'snooze' | 'labels' | 'filter' | 'view' | 'you' | BulkDialog
+export type BulkDialog = 'bulkResolve' | 'bulkAssign' | 'bulkLabel' | 'bulkSnooze'
 
 export interface ScreenState {
   /** The session that is open. */
   chosen: string | null
+  /** The message to scroll to. Each request is a new object, so that the same message can be requested again. */
+  target: { seq: number } | null
+  /** While a page is shown, no conversation is open. */
+  page: { name: Page; session: string | null } | null
+  /** The session that the transfer dialog assigns, if it was opened from a page. */
+  assigning: string | null
   /** The session that the agent has asked to get. Its composer shows the reply field even before they have it. */
   claimed: string | null
   dialog: Dialog | null
@@ -59,11 +70,16 @@ export type ConversationAction =
 export class Screen extends Observable<ScreenState> {
   readonly desk: Desk
   readonly lists: Lists
+  readonly selection: Selection
+  readonly bulk: BulkRunner
   writing: ComposerHandle | null = null
   /** The composer that is about to appear should take the focus. */
   wantsFocus = false
   #state: ScreenState = {
     chosen: null,
+    target: null,
+    page: null,
+    assigning: null,
     claimed: null,
     dialog: null,
     undo: null,
@@ -77,6 +93,8 @@ export class Screen extends Observable<ScreenState> {
     super()
     this.desk = desk
     this.lists = lists
+    this.selection = new Selection(desk, lists)
+    this.bulk = new BulkRunner(desk)
     // Who only reads has none of their own.
     const stop = desk.subscribe(({ me, isSeated }) => {
       if (!isSeated) return
@@ -96,15 +114,34 @@ export class Screen extends Observable<ScreenState> {
 
   // --- where the agent is
 
+  get route(): Route {
+    const { page, chosen, target } = this.#state
+    if (page) return { place: page.name, session: page.session, seq: null }
+    return { place: this.lists.state.view, session: chosen, seq: target?.seq ?? null }
+  }
+
+  navigate({ place, session, seq }: Route): void {
+    if (isPage(place)) this.openPage(place, session)
+    else {
+      this.lists.selectView(place)
+      this.select(session, seq)
+    }
+  }
+
   openView(view: ViewId): void {
     this.lists.selectView(view)
-    this.#set({ cover: null, dialog: null })
+    this.#set({ page: null, cover: null, dialog: null })
+  }
+
+  openPage(name: Page, session: string | null = null): void {
+    this.select(null)
+    this.#set({ page: { name, session } })
   }
 
   /** Shows what has these in common; with `staysOpen` the dialog has more to say. */
   applyFilters(filters: Filters, staysOpen = false): void {
     this.lists.selectView(Object.keys(filters).length > 0 ? filterView(filters) : 'all')
-    if (!staysOpen) this.#set({ cover: null, dialog: null })
+    this.#set({ page: null, ...(!staysOpen && { cover: null, dialog: null }) })
   }
 
   async saveView(name: string, filters: Filters, mine: boolean): Promise<boolean> {
@@ -120,35 +157,41 @@ export class Screen extends Observable<ScreenState> {
     if (await this.lists.removeView(view)) this.applyFilters(view.filters)
   }
 
-  select(session: string | null): void {
+  /** Opens a conversation, at the message `seq` if there is one. */
+  select(session: string | null, seq?: number | null): void {
     const claimed = this.#state.claimed === session ? session : null
+    const target = seq ? { seq } : null
     this.wantsFocus = false
-    this.#set({ chosen: session, claimed, cover: null, dialog: null, refused: null })
+    this.#set({ chosen: session, target, claimed, page: null, cover: null, dialog: null, refused: null })
   }
 
   /** Opens a conversation and, if the agent can reply to it, focuses its composer. */
-  selectAndFocus(session: string): void {
+  selectAndFocus(session: string, seq?: number): void {
     const isOpen = this.#state.chosen === session && this.writing !== null
-    this.select(session)
+    this.select(session, seq)
     if (!isOpen) this.wantsFocus = true
     else if (this.can('write') || this.can('invite')) this.write()
   }
 
   /** The next or previous conversation of the list; the first when none is open. */
   moveSelection(by: 1 | -1): void {
-    const sessions = this.#sessions()
-    const at = sessions.indexOf(this.#state.chosen ?? '')
-    const next = at < 0 ? sessions[0] : sessions[at + by]
-    if (next) this.select(next)
-  }
-
-  #sessions() {
+    const { chosen } = this.#state
     const { entries, done } = this.lists.state
-    return [...entries, ...done].map(({ session }) => session)
+    const rows = [...entries, ...done]
+    if (by < 0) rows.reverse()
+    const at = rows.findIndex(({ session }) => session === chosen)
+    // A conversation can have several rows among the mentions.
+    const next = at < 0 ? (entries[0] ?? done[0]) : rows.slice(at).find(({ session }) => session !== chosen)
+    if (next) this.select(next.session, seqOf(next))
   }
 
   open(dialog: Dialog | null): void {
-    this.#set({ dialog })
+    this.#set({ dialog, assigning: null })
+  }
+
+  /** Opens the transfer dialog for a conversation that is not open. */
+  assign(session: string): void {
+    this.#set({ dialog: 'transfer', assigning: session, refused: null })
   }
 
   showCover(cover: ScreenState['cover']): void {
@@ -172,6 +215,28 @@ export class Screen extends Observable<ScreenState> {
     this.writing?.focus(mode)
   }
 
+  // --- the conversations that are checked
+
+  get hasSelection(): boolean {
+    return this.selection.state.sessions.size > 0 && !this.#state.page
+  }
+
+  /** Moves to the next or previous conversation, and checks both. */
+  extendSelection(by: 1 | -1): void {
+    const { chosen } = this.#state
+    this.moveSelection(by)
+    const next = this.#state.chosen
+    if (next && this.selection.isAvailable) this.selection.extendTo(next, chosen, this.lists.state.entries)
+  }
+
+  runBulk(action: BulkAction): void {
+    const { state, filters } = this.selection
+    this.open(null)
+    void this.bulk.run(action, [...state.sessions], filters)
+    // Labeling leaves the conversations in the list, and is often followed by another action.
+    if (action.kind !== 'label') this.selection.clear()
+  }
+
   // --- the conversation that is open
 
   /** Whose it is decides what can be done with it. */
@@ -181,18 +246,17 @@ export class Screen extends Observable<ScreenState> {
     const { agent, role } = this.desk.state.me
     if (!view || role === 'viewer') return false
     const isMine = view.state === 'open' && view.agent === agent
-    const isSupervisor = role !== 'agent'
     switch (what) {
       case 'write':
-      case 'snooze':
         return isMine
+      case 'snooze':
       case 'resolve':
       case 'transfer':
-        return isMine || (isSupervisor && view.state === 'open')
+        return canChange(what, { state: view.state, agent: view.agent ?? view.last_agent }, { agent, role })
       case 'take':
         return view.state === 'waiting'
       case 'takeOver':
-        return view.state === 'bot' || (isSupervisor && view.state === 'open' && !isMine)
+        return view.state === 'bot' || (isSupervisor(role) && view.state === 'open' && !isMine)
       case 'reopen':
         return (
           view.last_agent !== null &&
@@ -219,8 +283,10 @@ export class Screen extends Observable<ScreenState> {
   }
 
   /** To an agent, a team, or with neither back to the queue. */
-  transfer(to: { agent?: string; team?: string; note?: string }): void {
-    this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
+  transfer(to: Recipient): void {
+    const { assigning } = this.#state
+    if (assigning) this.desk.transfer(assigning, to).catch(() => this.#set({ refused: 'failed' }))
+    else this.#actAndAdvance('transfer', null, session => this.desk.transfer(session, to))
   }
 
   /** Does it at once, and opens the next conversation. */
@@ -240,7 +306,8 @@ export class Screen extends Observable<ScreenState> {
     this.#offerUndo(undo && { session, conversation, what: undo, name, view: this.lists.state.view })
     action(session, conversation).catch(() => {
       this.#offerUndo(null)
-      this.#set({ refused: what === 'transfer' ? 'full' : 'failed', chosen: session })
+      this.select(session)
+      this.#set({ refused: what === 'transfer' ? 'full' : 'failed' })
     })
   }
 

@@ -1,40 +1,24 @@
-import { useEffect } from 'preact/hooks'
-import { isView, type ViewId } from './desk/views.ts'
+import { useLayoutEffect } from 'preact/hooks'
+import { formatRoute, parseRoute } from './route.ts'
 import type { Screen } from './screen.ts'
+import { isPhone } from './use-screen.ts'
 
-/** `#view/session`: a reload, a link and the button "back" lead to the same place. */
-function read(): { view: ViewId; session: string | null } {
-  const [view = '', session = ''] = location.hash.slice(1).split('/').map(decode)
-  return { view: isView(view) ? view : 'mine', session: session || null }
-}
-
-function decode(text: string): string {
-  try {
-    return decodeURIComponent(text)
-  } catch {
-    return ''
-  }
-}
-
+/** Keeps the URL and the screen in sync, so that reloads, links, Back and Forward work. */
 export function useHashRoute(screen: Screen): void {
-  useEffect(() => {
-    const follow = () => {
-      const { view, session } = read()
-      if (view !== screen.lists.state.view) screen.openView(view)
-      if (session !== screen.state.chosen) screen.select(session)
-    }
+  useLayoutEffect(() => {
+    const follow = () => screen.navigate(parseRoute(location.hash))
     const write = () => {
-      const { chosen } = screen.state
-      const { view } = screen.lists.state
-      const address = `#${encodeURIComponent(view)}${chosen ? `/${encodeURIComponent(chosen)}` : ''}`
-      const before = read()
-      if (before.view === view && before.session === chosen) return
-      // On phones a conversation covers the list, and "back" uncovers it.
-      const isNewPlace = chosen !== null && before.session === null
-      history[isNewPlace ? 'pushState' : 'replaceState'](null, '', address)
+      const [before, next] = [parseRoute(location.hash), screen.route]
+      if (formatRoute(before) === formatRoute(next)) return
+      const isRedirect = before.place === 'mine' && screen.desk.state.me.role === 'viewer'
+      // After the arrow that closes a conversation on a phone, Back must not open it again.
+      const isClosing = isPhone() && before.place === next.place && !next.session
+      history[isRedirect || isClosing ? 'replaceState' : 'pushState'](null, '', formatRoute(next))
     }
+    // One action can change both the view and the conversation, and must add only one history entry.
+    const writeSoon = () => queueMicrotask(write)
     if (location.hash) follow()
-    const stops = [screen.subscribe(write), screen.lists.subscribe(write)]
+    const stops = [screen.subscribe(writeSoon), screen.lists.subscribe(writeSoon)]
     addEventListener('popstate', follow)
     return () => {
       for (const stop of stops) stop()

@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks'
 import { COMMANDS, type Command } from './commands.ts'
+import { readPreference, writePreference } from './preferences.ts'
 import type { Screen } from './screen.ts'
 import { ShortcutGuard } from './shortcut-guard.ts'
 
@@ -7,19 +8,8 @@ const CHORD_WITHIN_MS = 1500
 const SINGLE = 'everdesk.console.keys'
 
 /** Single letters can be switched off (WCAG 2.1.4). */
-export function hasSingleKeyShortcuts(): boolean {
-  try {
-    return localStorage.getItem(SINGLE) !== 'off'
-  } catch {
-    return true
-  }
-}
-
-export function setSingleKeyShortcuts(isOn: boolean): void {
-  try {
-    localStorage.setItem(SINGLE, isOn ? 'on' : 'off')
-  } catch {}
-}
+export const hasSingleKeyShortcuts = () => readPreference(SINGLE) !== 'off'
+export const setSingleKeyShortcuts = (isOn: boolean) => writePreference(SINGLE, isOn ? 'on' : 'off')
 
 const isTextField = (target: EventTarget | null) =>
   target instanceof HTMLElement && target.closest('input, textarea, select, [contenteditable]') !== null
@@ -47,7 +37,15 @@ export function useShortcuts(screen: Screen): void {
         screen.open(screen.state.dialog === 'palette' ? null : 'palette')
         return event.preventDefault()
       }
-      if (event.ctrlKey || event.metaKey || screen.state.dialog) return
+      // Pages have dialogs of their own.
+      if (screen.state.dialog || document.querySelector('dialog[open]')) return
+      if (event.ctrlKey || event.metaKey) {
+        const isInList = event.target instanceof Element && event.target.closest('.list') !== null
+        const act = isInList && key === 'a' && commandFor('ctrl a', screen)
+        if (!act) return
+        run(act)
+        return event.preventDefault()
+      }
       if (event.key === 'Escape' || event.key === 'Tab') guard.endRun()
       if (event.key === 'Escape') return handleEscape(screen, event)
       const isLetter = key.length === 1
@@ -57,8 +55,9 @@ export function useShortcuts(screen: Screen): void {
       if (isTextField(event.target) || (isLetter && !hasSingleKeyShortcuts())) return
       const step = { arrowdown: 1, j: 1, arrowup: -1, k: -1 }[key] as 1 | -1 | undefined
       const isInPlace = (event.target as Element | null)?.closest?.('[role=menu], [role=log], select')
-      if (step && !(key.startsWith('arrow') && isInPlace)) {
-        screen.moveSelection(step)
+      if (step && !screen.state.page && !(key.startsWith('arrow') && isInPlace)) {
+        if (event.shiftKey) screen.extendSelection(step)
+        else screen.moveSelection(step)
         return event.preventDefault()
       }
       // Enter presses whatever has the focus; only where that is nothing it writes.
@@ -70,8 +69,8 @@ export function useShortcuts(screen: Screen): void {
         screen.write()
         return event.preventDefault()
       }
-      const act = COMMANDS.find(each => each.key === chord)
-      if (act && (!act.can || act.can(screen))) {
+      const act = commandFor(chord, screen)
+      if (act) {
         run(act)
         event.preventDefault()
       } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.typed()
@@ -87,10 +86,15 @@ export function useShortcuts(screen: Screen): void {
   }, [screen])
 }
 
+function commandFor(key: string, screen: Screen): Command | undefined {
+  const act = COMMANDS.find(each => each.key === key && (each.group !== 'bulk' || screen.hasSelection))
+  return act && (!act.can || act.can(screen)) ? act : undefined
+}
+
 function handleEscape(screen: Screen, event: KeyboardEvent) {
   if (screen.state.cover) screen.showCover(null)
   else if (isTextField(event.target)) {
     ;(event.target as HTMLElement).blur()
     document.querySelector<HTMLElement>('.options')?.focus()
-  }
+  } else screen.selection.clear()
 }

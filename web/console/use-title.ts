@@ -1,14 +1,21 @@
 import { useEffect } from 'preact/hooks'
 import { useWords } from '../ui/console-words.ts'
 import { useStore } from '../ui/store.ts'
+import { titleOf } from './list/list.tsx'
 import type { Screen } from './screen.ts'
 
-/** The window's title says how much is new: it is all that is seen of a page behind others. */
+/** Shows the current view and the number of unread conversations in the tab's title, and on the installed app's icon. */
 export function useTitle(screen: Screen): void {
   const say = useWords()
-  const { mine, offers } = useStore(screen.desk)
-  const news = mine.filter(({ line }) => line && line.unread > 0).length + offers.length
+  const { mine, offers, site } = useStore(screen.desk)
+  const { view } = useStore(screen.lists)
+  const { page } = useStore(screen)
+  const unread = mine.filter(({ line }) => line && line.unread > 0).length + offers.length
+  const title = page ? say(`con.${page.name}`) : titleOf(view, say, site?.teams ?? [])
   useEffect(() => {
-    document.title = `${news ? `(${news}) ` : ''}${say('con.mine')} · Everdesk`
-  }, [news, say])
+    document.title = `${unread ? `(${unread}) ` : ''}${title} · Everdesk`
+  }, [unread, title])
+  useEffect(() => {
+    navigator.setAppBadge?.(unread).catch(() => {})
+  }, [unread])
 }

@@ -27,6 +27,10 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   view: lazy(() => import('./dialogs/save-view.tsx').then(file => file.SaveView)),
   you: lazy(() => import('./dialogs/account.tsx').then(file => file.AccountDialog)),
   keys: lazy(() => import('./dialogs/shortcuts.tsx').then(file => file.ShortcutsDialog)),
+  bulkResolve: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkResolve)),
+  bulkAssign: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkAssign)),
+  bulkLabel: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkLabel)),
+  bulkSnooze: lazy(() => import('./bulk/dialogs.tsx').then(file => file.BulkSnooze)),
 }
 
 /** Where, which, what and who: the four columns, and what covers them. */
@@ -41,6 +45,12 @@ export function Workspace({ screen }: { screen: Screen }) {
     // Also without a network a key must open them.
     for (const each of Object.values(DIALOGS)) void each.preload()
   }, [])
+  useEffect(() => {
+    // A bulk action runs in this page, and stops with it.
+    const warn = (event: Event) => screen.bulk.isBusy && event.preventDefault()
+    addEventListener('beforeunload', warn)
+    return () => removeEventListener('beforeunload', warn)
+  }, [screen])
   const Opened = dialog && DIALOGS[dialog]
   return (
     <ScreenContext.Provider value={screen}>

@@ -13,6 +13,24 @@ const EQUAL_WITHIN_MS = 20_000
 /** The field for a reply to the visitor. Until the conversation is the agent's, the one for notes stands in its place. */
 export const replyField = (page: Page) => page.getByRole('textbox', { name: /^Reply to / })
 
+/** A new visitor writes to a team, and waits. */
+export async function writeAsVisitor(base: string, text: string, team: string): Promise<void> {
+  const made = await fetch(`${base}v1/sites/demo/visitors`, { method: 'POST' })
+  const { session, token } = (await made.json()) as { session: string; token: string }
+  const post = (path: string, ...frames: object[]) =>
+    fetch(`${base}v1/poll${path}`, {
+      method: 'POST',
+      body: frames.map(frame => JSON.stringify(frame)).join('\n'),
+    })
+  const begun = await post('', { id: 1, hello: { token, device: 'd-e2e' } })
+  const { connection } = (await begun.json()) as { connection: string }
+  await fetch(`${base}v1/poll/${connection}?after=0`)
+  const about = { session, facts: { name: text.slice(0, 8) }, team }
+  const sent = await post(`/${connection}?n=1`, { id: 2, about }, { id: 3, send: { session, cid: 'c1', text } })
+  if (!sent.ok) throw new Error(`a visitor cannot write: ${sent.status} ${await sent.text()}`)
+  await fetch(`${base}v1/poll/${connection}?after=1`)
+}
+
 export class Desks {
   #pages: ViteDevServer
   #base: string
@@ -68,22 +86,8 @@ export class Desks {
     return answer.json() as Promise<T>
   }
 
-  /** A new visitor writes to a team, and waits. */
-  async visitorWrites(text: string, team: string): Promise<void> {
-    const made = await fetch(`${this.#base}v1/sites/demo/visitors`, { method: 'POST' })
-    const { session, token } = (await made.json()) as { session: string; token: string }
-    const post = (path: string, ...frames: object[]) =>
-      fetch(`${this.#base}v1/poll${path}`, {
-        method: 'POST',
-        body: frames.map(frame => JSON.stringify(frame)).join('\n'),
-      })
-    const begun = await post('', { id: 1, hello: { token, device: 'd-e2e' } })
-    const { connection } = (await begun.json()) as { connection: string }
-    await fetch(`${this.#base}v1/poll/${connection}?after=0`)
-    const about = { session, facts: { name: text.slice(0, 8) }, team }
-    const sent = await post(`/${connection}?n=1`, { id: 2, about }, { id: 3, send: { session, cid: 'c1', text } })
-    if (!sent.ok) throw new Error(`a visitor cannot write: ${sent.status} ${await sent.text()}`)
-    await fetch(`${this.#base}v1/poll/${connection}?after=1`)
+  visitorWrites(text: string, team: string): Promise<void> {
+    return writeAsVisitor(this.#base, text, team)
   }
 
   /** The log of the conversation that is open, if one is, and the lists are what the API answers. */

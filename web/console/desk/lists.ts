@@ -2,7 +2,7 @@
 // conversations are known from the socket alone; what else a line says is asked for session by session (row-loader.ts).
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
-import type { OnlineView } from '../../api/types.ts'
+import type { HitView, InboxPage, OnlineView } from '../../api/types.ts'
 import type { InboxChanges } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
@@ -32,7 +32,12 @@ export interface ListEntry {
   mention?: { seq: number; note?: SessionEvent }
   /** Of a visitor who is on the site. */
   online?: OnlineView
+  /** The newest message that matches a search. */
+  hit?: Pick<HitView, 'seq' | 'snippet'>
 }
+
+/** The message at which a row opens its conversation. */
+export const seqOf = ({ hit, mention }: ListEntry) => (hit ?? mention)?.seq
 
 export interface ListState {
   view: ViewId
@@ -307,14 +312,23 @@ export class Lists extends Observable<ListState> {
     return found
   }
 
-  /** Sessions in which something was found, the newest first. */
+  /** Customers whose name or address matches, and then conversations with a matching message, the newest first. */
   async #fetchHits(view: ViewId): Promise<SearchResult[]> {
     const filters = filtersOf(view, this.#state.saved)
     if (!filters) return []
-    const { hits } = await this.#desk.api.get<SiteResponse<'SearchView'>>(
-      `search?limit=${HITS_MAX}&${queryOf(filters)}`,
-    )
-    return [...new Set(hits.map(({ session }) => session))].map(session => ({ session }))
+    const { api } = this.#desk
+    const { q, by, ...others } = filters
+    const byName = `inbox?limit=${HITS_MAX}&who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
+    const [{ hits }, customers] = await Promise.all([
+      api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&${queryOf(filters)}`),
+      // A text that is too long for a name can still match messages.
+      q && !by ? api.get<InboxPage>(byName).catch(() => null) : null,
+    ])
+    const found = new Map<string, SearchResult>(customers?.lines.map(({ session }) => [session, { session }]))
+    for (const { session, seq, snippet } of hits) {
+      if (!found.get(session)?.hit) found.set(session, { session, hit: { seq, snippet } })
+    }
+    return [...found.values()]
   }
 
   #mentionResult({ session, seq }: { session: string; seq: number }): SearchResult {
@@ -392,7 +406,7 @@ export class Lists extends Observable<ListState> {
 
   /** The same object while nothing changed, so that its row is not drawn again. */
   #entryOf(found: SearchResult, line: InboxRow | undefined): ListEntry {
-    const isOfList = !found.online && !found.mention && line
+    const isOfList = !found.online && !found.mention && !found.hit && line
     const key = isOfList ? line : found
     const known = this.#entries.get(key)
     if (known && known.line === line) return known

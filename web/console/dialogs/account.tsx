@@ -9,6 +9,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
+import { needsInstall } from '../install-hint.tsx'
 import {
   disableNotifications,
   enableNotifications,
@@ -152,7 +153,14 @@ function BrowserNotifications() {
       setTold({ is: 'bad', text: 'notice.failed' })
     }
   }
-  if (notices === 'none') return null
+  if (notices === 'none') {
+    return needsInstall() ? (
+      <section>
+        <h3>{say('notice.title')}</h3>
+        <p class="hint">{say('notice.install')}</p>
+      </section>
+    ) : null
+  }
   return (
     <section>
       <h3>{say('notice.title')}</h3>
@@ -231,7 +239,7 @@ function Logins() {
     <section>
       <h3>{say('you.logins')}</h3>
       <ul class="logins">
-        {logins.toReversed().map(each => (
+        {[...logins].reverse().map(each => (
           <Login key={each.login} login={each}>
             <button
               type="button"

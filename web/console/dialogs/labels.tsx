@@ -17,6 +17,12 @@ export function Labels() {
   return chosen ? <LabelsOf session={chosen} /> : null
 }
 
+/** The label that the query would create, or an empty string if it exists. Labels are case-insensitive. */
+export function newLabel(query: string, known: readonly string[]): string {
+  const label = query.trim().slice(0, 64)
+  return known.some(each => each.toLowerCase() === label.toLowerCase()) ? '' : label
+}
+
 function LabelsOf({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
@@ -45,9 +51,8 @@ function LabelsOf({ session }: { session: string }) {
       staysOpen: true,
       pick: () => set(label, !on.includes(label)),
     }))
-  const fresh = query.trim().slice(0, 64)
-  // Letter case has no meaning in labels.
-  if (fresh && !known.some(label => label.toLowerCase() === fresh.toLowerCase())) {
+  const fresh = newLabel(query, known)
+  if (fresh) {
     options.push({
       key: 'new',
       text: say('label.new', { label: fresh }),

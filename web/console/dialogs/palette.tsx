@@ -23,6 +23,8 @@ const ASK_AFTER_MS = 200
 const HITS_MAX = 6
 const OTHERS_MAX = 6
 
+const isCheck = (command: string) => command.startsWith('bulk.')
+
 /** Every verb, everybody, and everything that was said. */
 export function CommandPalette() {
   const say = useWords()
@@ -75,15 +77,15 @@ export function CommandPalette() {
             pick: () => screen.transfer({ agent }),
           }))
   // These change the conversation, so they match only from their first letter: "Sol" must not find "Resolve".
-  const commands = [...can('list'), ...can('talk')].filter(({ text }) =>
-    text.toLowerCase().startsWith(sought.toLowerCase()),
+  const commands = [...can('bulk'), ...can('list').filter(({ key }) => !isCheck(key)), ...can('talk')].filter(
+    ({ text }) => text.toLowerCase().startsWith(sought.toLowerCase()),
   )
   const found: Option[] = hits.map(hit => ({
     key: `hit ${hit.session} ${hit.seq}`,
     text: hit.snippet.map(({ text }) => text).join(''),
     icon: bubble,
     hint: `${hit.author ? personName(people, hit.author) : visitorName(screen.lists.row(hit.session), hit.session, say)} · ${timeFormats(say.locale).ago(hit.ts, say('now'))}`,
-    pick: () => screen.select(hit.session),
+    pick: () => screen.select(hit.session, hit.seq),
   }))
   if (sought) {
     found.push({
@@ -107,7 +109,7 @@ export function CommandPalette() {
     { title: say('find.go'), options: narrow([...can('go'), ...places], 12) },
     { title: say('find.visitors'), options: customers },
     { title: say('find.said'), options: found },
-    { title: say('find.you'), options: narrow(can('other')) },
+    { title: say('find.you'), options: narrow([...can('other'), ...can('list').filter(({ key }) => isCheck(key))], 8) },
   ]
   return (
     <Picker label={say('con.find')} icon={search} groups={groups} query={query} onQuery={setQuery}>

@@ -38,7 +38,7 @@ export function ShortcutsDialog() {
       <div class="sheet-groups" tabIndex={0}>
         <ShortcutGroup
           title={say('keys.list')}
-          rows={[['keys.next', ['J', 'K', '↓', '↑']], ...rowsOf('list', 'other')]}
+          rows={[['keys.next', ['J', 'K', '↓', '↑']], ['bulk.extend', ['Shift', '↓', '↑']], ...rowsOf('list', 'other')]}
         />
         <ShortcutGroup title={say('keys.talk')} rows={rowsOf('talk')} />
         <ShortcutGroup title={say('keys.go')} rows={rowsOf('go')} />

@@ -12,6 +12,11 @@ const MORNING = 9
 
 /** Lays the conversation aside until a time, or until the visitor writes. */
 export function Snooze() {
+  const screen = useScreen()
+  return <SnoozePicker label={useWords()('later.title')} onPick={until => screen.snooze(until)} />
+}
+
+export function SnoozePicker({ label, onPick }: { label: string; onPick(until: number): void }) {
   const say = useWords()
   const screen = useScreen()
   const [query, setQuery] = useState('')
@@ -21,7 +26,7 @@ export function Snooze() {
     text,
     icon: clock,
     hint: formatFutureTime(at, say, now),
-    pick: () => screen.snooze(at),
+    pick: () => onPick(at),
   })
   const options = [
     option('hour', say('later.hour'), now + HOUR_MS),
@@ -32,7 +37,7 @@ export function Snooze() {
   return (
     <Picker
       isNarrow
-      label={say('later.title')}
+      label={label}
       icon={moon}
       query={query}
       onQuery={setQuery}
@@ -44,7 +49,7 @@ export function Snooze() {
           event.preventDefault()
           const at = new Date(String(new FormData(event.currentTarget).get('at'))).getTime()
           if (at > Date.now()) {
-            screen.snooze(at)
+            onPick(at)
             screen.open(null)
           }
         }}

@@ -1,4 +1,6 @@
+import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { CAPACITY_MAX } from '../../api/people.ts'
 import type { SeatView } from '../../api/types.ts'
 import { clock } from '../../ui/action-icons.ts'
 import { pass, users } from '../../ui/console-icons.ts'
@@ -8,69 +10,101 @@ import { personName } from '../../ui/names.ts'
 import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
+import type { Recipient } from '../desk/desk.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 import { TransferNote } from './transfer-note.tsx'
 
-/** To a team, to a colleague who is there and has room, or back to the queue; perhaps with a note. */
+/** Transfers a conversation to a team, a colleague or the queue, with an optional note. */
 export function Transfer() {
-  const { chosen } = useStore(useScreen())
+  const { chosen, assigning } = useStore(useScreen())
+  const session = assigning ?? chosen
   // The key discards the note if another conversation opens behind the dialog.
-  return chosen ? <TransferPicker key={chosen} session={chosen} /> : null
+  return session ? <TransferPicker key={session} session={session} /> : null
 }
 
 function TransferPicker({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
+  const talk = screen.desk.conversation(session)
+  const { view } = useStore(talk)
+  const [note, setNote] = useState('')
+  return (
+    <RecipientPicker
+      label={say(talk.isMine ? 'give.to' : 'give.assign')}
+      hasMe={!talk.isMine}
+      hasTeams={view?.state === 'open' || view?.state === 'bot'}
+      onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
+    >
+      <TransferNote session={session} note={note} onChange={setNote} />
+    </RecipientPicker>
+  )
+}
+
+interface RecipientPickerProps {
+  label: string
+  hasMe: boolean
+  /** Also offers the teams and the queue. The server accepts them only for a conversation that somebody has. */
+  hasTeams: boolean
+  onPick(to: Recipient): void
+  children?: ComponentChildren
+}
+
+export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: RecipientPickerProps) {
+  const say = useWords()
+  const screen = useScreen()
   const { site, people, me } = useDesk()
   const [query, setQuery] = useState('')
-  const [note, setNote] = useState('')
-  // Who has just come, or has no room any more.
+  // Statuses and capacities may have changed since the last poll.
   useEffect(() => void screen.desk.refresh(), [])
-  const give = (to: { agent?: string; team?: string }) =>
-    screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })
 
   const teams: Option[] = (site?.teams ?? []).map(({ team, name }) => ({
     key: `team ${team}`,
     text: name,
     icon: users,
-    pick: () => give({ team }),
+    pick: () => onPick({ team }),
   }))
-  const seats = (site?.seats ?? []).filter(({ agent }) => agent !== me.agent)
-  const colleagues: Option[] = seats
-    .map(seat => ({ seat, isFree: isFree(seat) }))
-    .sort((a, b) => Number(b.isFree) - Number(a.isFree))
-    .map(({ seat, isFree }) => ({
-      key: `agent ${seat.agent}`,
-      text: personName(people, seat.agent),
-      face: <AgentAvatar agent={seat.agent} size={20} />,
+  const person = (agent: string, text: string): Option => ({
+    key: `agent ${agent}`,
+    text,
+    face: <AgentAvatar agent={agent} size={20} />,
+    pick: () => onPick({ agent }),
+  })
+  const colleagues: Option[] = (site?.seats ?? [])
+    .filter(({ agent }) => agent !== me.agent)
+    .sort((a, b) => Number(isFree(b)) - Number(isFree(a)))
+    .map(seat => ({
+      ...person(seat.agent, personName(people, seat.agent)),
       hint: describeCapacity(seat, say),
-      isDisabled: !isFree,
-      pick: () => give({ agent: seat.agent }),
+      isDisabled: !isFree(seat),
     }))
-  const queue: Option = { key: 'queue', text: say('give.queue'), icon: clock, pick: () => give({}) }
+  if (hasMe) colleagues.unshift(person(me.agent, say('do.take')))
+  const queue: Option = { key: 'queue', text: say('give.queue'), icon: clock, pick: () => onPick({}) }
   const narrow = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   return (
     <Picker
       isNarrow
-      label={say('give.to')}
+      label={label}
       icon={pass}
       query={query}
       onQuery={setQuery}
       groups={[
-        { title: say('give.teams'), options: narrow(teams) },
+        { title: say('give.teams'), options: hasTeams ? narrow(teams) : [] },
         { title: say('give.people'), options: narrow(colleagues) },
-        { options: narrow([queue]) },
+        { options: hasTeams ? narrow([queue]) : [] },
       ]}
     >
-      <TransferNote session={session} note={note} onChange={setNote} />
+      {children}
     </Picker>
   )
 }
 
-const isFree = ({ state, open, capacity }: SeatView) => state !== 'offline' && state !== 'away' && open < capacity
+const isPresent = ({ state }: SeatView) => state !== 'offline' && state !== 'away'
+const isFree = (seat: SeatView) => isPresent(seat) && seat.open < seat.capacity
 
-function describeCapacity({ state, open, capacity }: SeatView, say: ConsoleTranslator): string {
-  if (state === 'offline' || state === 'away') return say('give.away')
-  return open >= capacity ? say('give.full') : say('give.room', { n: open, all: capacity })
+function describeCapacity(seat: SeatView, say: ConsoleTranslator): string {
+  const { open, capacity } = seat
+  if (!isPresent(seat)) return say('give.away')
+  if (open >= capacity) return say('give.full')
+  return say(capacity === CAPACITY_MAX ? 'seat.count' : 'give.room', { n: open, all: capacity })
 }

@@ -2,16 +2,20 @@ import { check, down } from '../../ui/action-icons.ts'
 import { filter, menu, search } from '../../ui/console-icons.ts'
 import { type ConsoleKey, type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { lazy } from '../../ui/lazy.tsx'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import { useStore } from '../../ui/store.ts'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import { filtersOf, hasOrder, isSearch, type Order, type ViewId } from '../desk/views.ts'
+import { InstallHint } from '../install-hint.tsx'
 import { PasswordLinkNotice } from '../password-link-notice.tsx'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { FilterBar } from './filter-bar.tsx'
 import './list.css'
 import { Offer } from './offer.tsx'
 import { Rows } from './rows.tsx'
+
+const BulkPanel = lazy(() => import('../bulk/panel.tsx').then(file => file.BulkPanel))
 
 const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.last_first' }
 
@@ -73,6 +77,7 @@ export function ConversationList() {
       <FilterBar />
       <ConnectionBanner />
       <PasswordLinkNotice />
+      <InstallHint />
       {hasMissed && (
         <p class="strip warn" role="status">
           <span class="gap">{say('seat.missed')}</span>
@@ -84,6 +89,7 @@ export function ConversationList() {
       {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{say('seat.full')}</p>}
       {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} behind={offers.length - 1} />}
       <Rows key={view} title={title} />
+      <BulkPanel />
     </section>
   )
 }

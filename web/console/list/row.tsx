@@ -1,5 +1,5 @@
 import type { Person } from '../../api/types.ts'
-import { undo as undoIcon } from '../../ui/action-icons.ts'
+import { check, undo as undoIcon } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -9,12 +9,16 @@ import { personName, visitorName } from '../../ui/names.ts'
 import type { ListEntry } from '../desk/lists.ts'
 import { formatFutureTime, formatTimestamp, formatWait } from '../format-time.ts'
 import type { Undo } from '../screen.ts'
-import { isPhone, useDesk, useScreen } from '../use-screen.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
 import type { DisplayedEntry } from './keep-order.ts'
+import { RowDetails } from './row-details.tsx'
+import { useHasDraft } from './use-has-draft.ts'
 
 /** From here on somebody waits too long. Sites cannot set it yet. */
 const LATE_MS = 120_000
 const WORDS_CHARS_MAX = 160
+/** A row is narrow, so a search hit starts shortly before its first match. */
+const HIT_LEAD_CHARS_MAX = 12
 
 interface RowProps {
   entry: DisplayedEntry
@@ -22,16 +26,22 @@ interface RowProps {
   isDone: boolean
   /** What the visitor thought of it counts, not what was said last. */
   isRating: boolean
+  hasDetails: boolean
+  isCheckable: boolean
+  /** Undefined while no row is checked. */
+  isChecked: boolean | undefined
+  onPress(entry: DisplayedEntry, isCheckable: boolean, event: MouseEvent): void
   at: number
   count: number
   now: number
 }
 
-export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: RowProps) => {
+export const Row = memo((props: RowProps) => {
+  const { entry, isChosen, isDone, isRating, hasDetails, isCheckable, isChecked, onPress, at, count, now } = props
   const say = useWords()
-  const screen = useScreen()
   const { people, me } = useDesk()
-  const { session, line, online, isGone } = entry
+  const { session, line, online, hit, isGone } = entry
+  const hasDraft = useHasDraft(session) && !isChosen
   const name = visitorName(line, session, say)
   const since = line?.waitsSince ?? null
   const isLate = since !== null && now - since >= LATE_MS && !isDone && !isGone && !online
@@ -41,23 +51,37 @@ export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: 
     // biome-ignore lint/a11y/useFocusableInteractive: the list is one tab stop, see aria-activedescendant
     <div
       id={`row-${session}`}
-      class={`row ${isChosen ? 'on' : ''} ${isNew ? 'new' : ''} ${isDone ? 'done' : ''} ${isGone ? 'gone' : ''}`}
+      class={`row ${isChosen ? 'on' : ''} ${isNew ? 'new' : ''} ${isDone ? 'done' : ''} ${isGone ? 'gone' : ''} ${isCheckable ? 'checkable' : ''}`}
       role="option"
       aria-selected={isChosen}
+      aria-checked={isCheckable ? isChecked : undefined}
       aria-setsize={count}
       aria-posinset={at}
-      // On a phone the keyboard would cover the conversation.
-      onClick={() => (isPhone() ? screen.select(session) : screen.selectAndFocus(session))}
+      onClick={event => onPress(entry, isCheckable, event)}
     >
       <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={Boolean(online)} />
+      {isCheckable && (
+        <span class="check" title={say('bulk.check')} aria-hidden="true">
+          <span>{isChecked && <Icon path={check} size={14} />}</span>
+        </span>
+      )}
       <b class="cut" dir="auto">
         {name}
       </b>
       <span class={`at ${isLate ? 'late' : ''}`}>{line || online ? timeOf(entry, since, isDone, now, say) : ''}</span>
       <span class="words cut" dir="auto">
-        {online ? pageOf(entry) : isRating ? commentOf(entry, people, say) : previewText(entry, people, me.agent, say)}
+        {hit ? (
+          <Snippet parts={hit.snippet} />
+        ) : online ? (
+          pageOf(entry)
+        ) : isRating ? (
+          commentOf(entry, people, say)
+        ) : (
+          previewText(entry, people, me.agent, say)
+        )}
       </span>
       <span class="end">
+        {hasDraft && <span class="draft-mark">{say('con.draft')}</span>}
         {isNew && line && (
           <span class="count">
             <span aria-hidden="true">{line.unread}</span>
@@ -66,9 +90,20 @@ export const Row = memo(({ entry, isChosen, isDone, isRating, at, count, now }: 
         )}
         {(isDone || isRating) && line?.score && <span class="quiet">{say('con.rated', { n: line.score })}</span>}
       </span>
+      {hasDetails && line && <RowDetails line={line} />}
     </div>
   )
 })
+
+function Snippet({ parts }: { parts: NonNullable<ListEntry['hit']>['snippet'] }) {
+  const shorten = (text: string) => {
+    const chars = Array.from(text)
+    return chars.length > HIT_LEAD_CHARS_MAX ? `…${chars.slice(-HIT_LEAD_CHARS_MAX).join('')}` : text
+  }
+  return parts.map(({ text, found }, at) =>
+    found ? <mark key={at}>{text}</mark> : at === 0 && parts.length > 1 ? shorten(text) : text,
+  )
+}
 
 function timeOf(
   { line, online }: ListEntry,

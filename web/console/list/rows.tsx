@@ -1,8 +1,9 @@
-import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { useCallback, useEffect, useMemo, useRef } from 'preact/hooks'
 import { useWords } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
+import { seqOf } from '../desk/lists.ts'
 import { filtersOf } from '../desk/views.ts'
-import { useNow, useScreen } from '../use-screen.ts'
+import { isPhone, useNow, useScreen } from '../use-screen.ts'
 import { EmptyState } from './empty.tsx'
 import { type DisplayedEntry, keepOrder } from './keep-order.ts'
 import { Row, RowSkeleton, UndoRow } from './row.tsx'
@@ -52,7 +53,10 @@ export function Rows({ title }: { title: string }) {
   const lists = useStore(screen.lists)
   const { chosen, undo: undoable } = useStore(screen)
   const undo = undoable?.view === lists.view ? undoable : null
-  const isRating = filtersOf(lists.view, lists.saved)?.rating_min !== undefined
+  const { sessions: checked } = useStore(screen.selection)
+  const filters = filtersOf(lists.view, lists.saved)
+  const isRating = filters?.rating_min !== undefined
+  const hasDetails = filters !== null && !isRating && lists.view !== 'bot'
   const now = useNow(TIMES_EVERY_MS)
   const { isPointed, ...pointer } = useHover()
   const before = useRef<readonly DisplayedEntry[]>([])
@@ -66,6 +70,20 @@ export function Rows({ title }: { title: string }) {
   useEffect(() => {
     before.current = entries
   }, [entries])
+  const onPress = useCallback(
+    (entry: DisplayedEntry, isCheckable: boolean, event: MouseEvent) => {
+      const { selection, state } = screen
+      const isOnBox = (event.target as Element).closest('.check') !== null
+      const isTapping = isPhone() && screen.hasSelection
+      if (isCheckable && event.shiftKey)
+        selection.extendTo(entry.session, selection.anchor ?? state.chosen, before.current)
+      else if (isCheckable && (isOnBox || isTapping || event.ctrlKey || event.metaKey)) selection.toggle(entry.session)
+      // On a phone the keyboard would cover the conversation.
+      else if (isPhone()) screen.select(entry.session, seqOf(entry))
+      else screen.selectAndFocus(entry.session, seqOf(entry))
+    },
+    [screen],
+  )
   // What was resolved leaves at once, not when the server says so.
   const open = undo ? entries.filter(({ session }) => session !== undo.session) : entries
   const done = lists.done.filter(
@@ -95,7 +113,11 @@ export function Rows({ title }: { title: string }) {
           {say('empty.failed')}
         </p>
       )}
-      <div ref={list} class="rows" onScroll={onScroll}>
+      <div
+        ref={list}
+        class={`rows ${hasDetails ? 'has-details' : ''} ${checked.size ? 'is-checking' : ''}`}
+        onScroll={onScroll}
+      >
         <div class="probe" aria-hidden="true" ref={probe}>
           <RowSkeleton />
         </div>
@@ -122,6 +144,10 @@ export function Rows({ title }: { title: string }) {
                       isChosen={row.entry.session === chosen}
                       isDone={row.isDone}
                       isRating={isRating}
+                      hasDetails={hasDetails}
+                      isCheckable={screen.selection.isAvailable && !row.isDone && !row.entry.isGone}
+                      isChecked={checked.size > 0 ? checked.has(row.entry.session) : undefined}
+                      onPress={onPress}
                       at={at + 1}
                       count={rows.count}
                       now={now}

@@ -1,14 +1,18 @@
 import { check, down } from '../../ui/action-icons.ts'
-import { bell, keys, logout, person, shield, theme } from '../../ui/console-icons.ts'
+import { bell, globe, keys, logout, person, shield, theme } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { switchLanguage } from '../../ui/language.ts'
 import { MenuItem, MenuRoot } from '../../ui/menu.tsx'
 import { currentTheme, toggleTheme } from '../../ui/theme.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
-import { hasSound, setSound } from '../use-notifications.ts'
+import { hasSound, setSound } from '../notifications/sound.ts'
+import { isSupervisor } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 
 const STATES = ['online', 'busy', 'away'] as const
+/** Each name is in its own language, so that an agent can find it in a console that they cannot read. */
+const LANGUAGES = Object.entries({ en: 'English', 'zh-CN': '简体中文' })
 
 /** Who is logged in, and whether they take conversations. */
 export function StatusMenu() {
@@ -68,12 +72,17 @@ export function StatusMenu() {
           <MenuItem icon={theme} onPick={toggleTheme}>
             {say(currentTheme() === 'dark' ? 'do.light' : 'do.dark')}
           </MenuItem>
+          {LANGUAGES.filter(([language]) => language !== say.language).map(([language, name]) => (
+            <MenuItem key={language} icon={globe} onPick={() => switchLanguage(language)}>
+              <span lang={language}>{name}</span>
+            </MenuItem>
+          ))}
           <MenuItem icon={keys} onPick={() => screen.open('keys')}>
             {say('keys.all')}
           </MenuItem>
-          {(me.role === 'admin' || me.role === 'owner') && (
-            <MenuItem icon={shield} onPick={() => location.assign('../admin/')}>
-              {say('do.admin')}
+          {isSupervisor(me.role) && (
+            <MenuItem icon={shield} onPick={() => location.assign(`../admin/${location.search}`)}>
+              {say(me.role === 'supervisor' ? 'do.reports' : 'do.admin')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void screen.desk.logout()}>

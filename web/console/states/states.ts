@@ -282,6 +282,17 @@ const list = (view: Parameters<Screen['openView']>[0]): State => ({
   act: screen => screen.openView(view),
 })
 
+/** A supervisor has checked the whole list of open conversations. */
+const checked = (more: (screen: Screen, site: FakeSite) => unknown): State => ({
+  site: supervised(morning),
+  async act(screen, site) {
+    screen.openView('all')
+    await until('.row-details')
+    await screen.selection.selectAll()
+    await more(screen, site)
+  },
+})
+
 export const states: Record<string, State> = {
   mine: { site: offered },
   talk: {
@@ -375,6 +386,13 @@ export const states: Record<string, State> = {
       screen.open('view')
     },
   },
+  bulk: checked(() => until('.bulk')),
+  'bulk-resolve': checked(screen => screen.open('bulkResolve')),
+  'bulk-label': checked(screen => screen.open('bulkLabel')),
+  'bulk-failed': checked(screen => {
+    screen.runBulk({ kind: 'snooze', until: Date.now() + minutes(60) })
+    return until('.bulk-failures')
+  }),
   found: list('filter:q=tracking'),
   queued: { site: morning, act: screen => screen.select('wait0') },
   closed: { site: morning, act: screen => screen.select('juni') },

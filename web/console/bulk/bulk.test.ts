@@ -1,0 +1,129 @@
+import { afterEach, expect, test, vi } from 'vitest'
+import type { Role } from '../../api/types.ts'
+import { memoryStore } from '../../protocol/store.ts'
+import { Desk } from '../desk/desk.ts'
+import { Lists } from '../desk/lists.ts'
+import { Screen } from '../screen.ts'
+import { FakeSite } from '../testing/fake-site.ts'
+import { CONCURRENCY } from './runner.ts'
+
+let site: FakeSite
+let screen: Screen
+/** Can answer a write in place of the site. */
+let intercept: (url: string) => Response | undefined
+let inFlight: { now: number; max: number }
+
+const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms)
+const checked = () => [...screen.selection.state.sessions]
+const closed = () => [...site.sessions.values()].filter(({ view }) => view.state === 'closed').length
+
+/** Opens the queue, in which the visitors `s0`, `s1` and so on wait in that order. */
+async function openQueue(count: number, role: Role = 'supervisor') {
+  vi.useFakeTimers({ now: 1_800_000_000_000 })
+  site = new FakeSite()
+  site.people = site.people.map(person => ({ ...person, role }))
+  for (let at = 0; at < count; at++) site.visitor(`s${at}`, 'Hello', count - at)
+  intercept = () => undefined
+  inFlight = { now: 0, max: 0 }
+  vi.stubGlobal('fetch', async (url: string, init: RequestInit) => {
+    if (init.method !== 'POST') return site.fetch(url, init)
+    inFlight.max = Math.max(inFlight.max, ++inFlight.now)
+    const response = intercept(url) ?? (await site.fetch(url, init))
+    inFlight.now--
+    return response
+  })
+  const account = { site: 'demo', name: 'fern', agent: 'a1', token: 'at_1' }
+  const desk = new Desk(account, {
+    nodes: ['http://node/'],
+    connect: site.connect,
+    store: memoryStore(),
+    onLogout() {},
+  })
+  screen = new Screen(desk, new Lists(desk))
+  void desk.start()
+  screen.openView('waiting')
+  await pass(500)
+}
+
+async function selectAll() {
+  void screen.selection.selectAll()
+  await pass(100)
+}
+
+afterEach(() => {
+  screen.stop()
+  vi.useRealTimers()
+  vi.unstubAllGlobals()
+})
+
+test('a selection has ranges, and loses rows that leave the view', async () => {
+  await openQueue(6)
+  screen.select('s1')
+  screen.extendSelection(1)
+  screen.selection.extendTo('s4', screen.selection.anchor, screen.lists.state.entries)
+  screen.selection.toggle('s3')
+  expect(checked()).toEqual(['s1', 's2', 's4'])
+  site.assign('s2', 'a2')
+  await pass(1000)
+  expect(checked()).toEqual(['s1', 's4'])
+  screen.openView('all')
+  await pass(0)
+  expect(checked()).toEqual([])
+})
+
+test('select all covers unloaded rows, and skips those that changed since', async () => {
+  await openQueue(250)
+  await selectAll()
+  expect(checked()).toHaveLength(250)
+  site.assign('s240', 'a2')
+  site.visitor('late', 'Hello')
+  screen.runBulk({ kind: 'resolve' })
+  await pass(2000)
+  expect(screen.bulk.state.job).toMatchObject({ succeeded: 249, failures: [{ session: 's240', reason: 'changed' }] })
+  expect([closed(), inFlight.max]).toEqual([249, CONCURRENCY])
+})
+
+test('a rate limit pauses every worker, and cancel ends the job', async () => {
+  await openQueue(20)
+  await selectAll()
+  let writes = 0
+  intercept = () => (++writes > 8 ? Response.json({ retry_after_ms: 30_000 }, { status: 429 }) : undefined)
+  screen.runBulk({ kind: 'resolve' })
+  await pass(29_000)
+  expect(writes).toBeLessThanOrEqual(8 + CONCURRENCY)
+  screen.bulk.cancel()
+  await pass(1000)
+  expect(screen.bulk.state.job).toMatchObject({ status: 'ended', succeeded: 8, failures: [] })
+  expect(closed()).toBe(8)
+})
+
+test('failures are listed with their reasons, and can be retried', async () => {
+  await openQueue(3)
+  await selectAll()
+  intercept = url => {
+    if (url.includes('/s0/')) return Response.json({ detail: 'too many labels' }, { status: 422 })
+    return url.includes('/s1/') ? Response.json({}, { status: 503 }) : undefined
+  }
+  screen.runBulk({ kind: 'label', label: 'spam', on: true })
+  await pass(10_000)
+  expect(screen.bulk.state.job?.failures).toMatchObject([
+    { session: 's0', reason: 'refused', detail: 'too many labels' },
+    { session: 's1', reason: 'network' },
+  ])
+  intercept = () => undefined
+  screen.bulk.retryFailed()
+  await pass(100)
+  expect([...site.sessions.values()].map(({ view }) => view.labels)).toEqual([['spam'], ['spam'], ['spam']])
+})
+
+test('an agent can take queued conversations, but cannot resolve them', async () => {
+  await openQueue(2, 'agent')
+  await selectAll()
+  screen.runBulk({ kind: 'resolve' })
+  await pass(100)
+  expect(screen.bulk.state.job?.failures.map(({ reason }) => reason)).toEqual(['not_yours', 'not_yours'])
+  await selectAll()
+  screen.runBulk({ kind: 'transfer', to: { agent: 'a1' } })
+  await pass(500)
+  expect(screen.desk.state.mine).toHaveLength(2)
+})

@@ -1,0 +1,82 @@
+// The dialogs that start a bulk action on the checked conversations.
+import { useState } from 'preact/hooks'
+import { plus, tag } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
+import { close } from '../../ui/icons.ts'
+import type { Option } from '../../ui/picker.tsx'
+import { useStore } from '../../ui/store.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { newLabel } from '../dialogs/labels.tsx'
+import { Modal, Picker } from '../dialogs/picker.tsx'
+import { SnoozePicker } from '../dialogs/snooze.tsx'
+import { RecipientPicker } from '../dialogs/transfer.tsx'
+import { LabelDot } from '../label-dot.tsx'
+import { useScreen } from '../use-screen.ts'
+import './panel.css'
+
+const useCount = () => ({ n: useStore(useScreen().selection).sessions.size })
+
+/** A bulk resolve has no Undo, so it asks first. */
+export function BulkResolve() {
+  const say = useWords()
+  const screen = useScreen()
+  const title = say('bulk.ask_resolve', useCount())
+  return (
+    <Modal label={title} class="bulk-confirm">
+      <h2>{title}</h2>
+      <p>{say('bulk.no_undo')}</p>
+      <footer>
+        <button type="button" class="btn" onClick={() => screen.open(null)}>
+          {say('bulk.cancel')}
+        </button>
+        <button type="button" class="btn main" data-first onClick={() => screen.runBulk({ kind: 'resolve' })}>
+          {say('do.resolve')}
+        </button>
+      </footer>
+    </Modal>
+  )
+}
+
+export function BulkAssign() {
+  const screen = useScreen()
+  const label = useWords()('bulk.ask_assign', useCount())
+  return <RecipientPicker label={label} hasMe hasTeams onPick={to => screen.runBulk({ kind: 'transfer', to })} />
+}
+
+export function BulkSnooze() {
+  const screen = useScreen()
+  const label = useWords()('bulk.ask_snooze', useCount())
+  return <SnoozePicker label={label} onPick={until => screen.runBulk({ kind: 'snooze', until })} />
+}
+
+export function BulkLabel() {
+  const say = useWords()
+  const screen = useScreen()
+  const [query, setQuery] = useState('')
+  const { labels } = screen.lists
+  const option = (label: string, on: boolean): Option => ({
+    key: `${on} ${label}`,
+    text: sanitizeName(label),
+    icon: on ? tag : close,
+    hint: <LabelDot label={label} />,
+    pick: () => screen.runBulk({ kind: 'label', label, on }),
+  })
+  const matches = labels.filter(label => matchesQuery(label, query))
+  const additions = matches.map(label => option(label, true))
+  const label = newLabel(query, labels)
+  if (label) additions.push({ ...option(label, true), text: say('label.new', { label }), icon: plus })
+  return (
+    <Picker
+      isNarrow
+      label={say('bulk.ask_label', useCount())}
+      icon={tag}
+      query={query}
+      onQuery={setQuery}
+      groups={[
+        { title: say('bulk.add_label'), options: additions },
+        { title: say('bulk.remove_label'), options: matches.map(each => option(each, false)) },
+      ]}
+    />
+  )
+}

@@ -1,0 +1,138 @@
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { visitorName } from '../../ui/names.ts'
+import { useStore } from '../../ui/store.ts'
+import { BULK_COMMANDS } from '../commands.ts'
+import { useScreen } from '../use-screen.ts'
+import type { BulkJob } from './runner.ts'
+import { SELECTION_MAX } from './selection.ts'
+import './panel.css'
+
+const FAILURES_SHOWN_MAX = 200
+
+/** The actions for the checked conversations, and the progress of the last one. It is below the list, so rows stay in place. */
+export function BulkPanel() {
+  const screen = useScreen()
+  const { job } = useStore(screen.bulk)
+  const { sessions } = useStore(screen.selection)
+  return (
+    <>
+      {job && <Progress job={job} />}
+      {sessions.size > 0 && !screen.bulk.isBusy && <Actions />}
+    </>
+  )
+}
+
+function Actions() {
+  const say = useWords()
+  const screen = useScreen()
+  const { selection } = screen
+  const { sessions, all } = useStore(selection)
+  const { total } = useStore(screen.lists)
+  const hasMore = sessions.size < Math.min(total, SELECTION_MAX) && all !== 'loading' && all !== 'selected'
+  return (
+    <section class="bulk" aria-label={say('bulk.title')}>
+      <div class="bulk-line">
+        <b role="status">{say('bulk.selected', { n: sessions.size })}</b>
+        <span class="gap" />
+        {hasMore && (
+          <button type="button" class="btn bare small" onClick={() => void selection.selectAll()}>
+            {say('bulk.all')}
+          </button>
+        )}
+        <button type="button" class="ib small" aria-label={say('bulk.clear')} onClick={() => selection.clear()}>
+          <Icon path={close} size={16} />
+        </button>
+      </div>
+      {all === 'failed' && <p role="alert">{say('bulk.partial')}</p>}
+      {sessions.size === SELECTION_MAX && <p>{say('bulk.limit', { n: SELECTION_MAX })}</p>}
+      <div class="bulk-actions">
+        {BULK_COMMANDS.map(({ name, label, icon, key, run }) => (
+          <button
+            type="button"
+            key={name}
+            class="btn small"
+            title={key?.toUpperCase()}
+            disabled={all === 'loading'}
+            onClick={() => run(screen)}
+          >
+            <Icon path={icon} size={14} />
+            {say(label)}
+          </button>
+        ))}
+      </div>
+    </section>
+  )
+}
+
+function Progress({ job }: { job: BulkJob }) {
+  const say = useWords()
+  const screen = useScreen()
+  const { action, status, total, succeeded, failures } = job
+  const processed = succeeded + failures.length
+  if (status !== 'ended') {
+    return (
+      <section class="bulk" aria-label={say('bulk.progress')}>
+        <div class="bulk-line">
+          <b>{say('bulk.running', { n: processed, all: total })}</b>
+          <span class="gap" />
+          <button
+            type="button"
+            class="btn small"
+            disabled={status === 'canceling'}
+            onClick={() => screen.bulk.cancel()}
+          >
+            {say('bulk.cancel')}
+          </button>
+        </div>
+        <progress max={total} value={processed} aria-label={say('bulk.progress')} />
+      </section>
+    )
+  }
+  return (
+    <section class="bulk" aria-label={say('bulk.progress')}>
+      <div class="bulk-line">
+        <p role="alert">
+          <b>{say(`bulk.done_${action.kind}`, { n: succeeded })}</b>
+          {failures.length > 0 && ` · ${say('bulk.failed', { n: failures.length })}`}
+          {processed < total && ` · ${say('bulk.canceled', { n: total - processed })}`}
+        </p>
+        <span class="gap" />
+        <button type="button" class="ib small" aria-label={say('close')} onClick={() => screen.bulk.dismiss()}>
+          <Icon path={close} size={16} />
+        </button>
+      </div>
+      {failures.length > 0 && <Failures failures={failures} />}
+    </section>
+  )
+}
+
+function Failures({ failures }: Pick<BulkJob, 'failures'>) {
+  const say = useWords()
+  const screen = useScreen()
+  return (
+    <>
+      <ul class="bulk-failures">
+        {failures.slice(0, FAILURES_SHOWN_MAX).map(failure => (
+          <li key={failure.session}>
+            <button type="button" onClick={() => screen.select(failure.session)}>
+              <b class="cut" dir="auto">
+                {visitorName(failure, failure.session, say)}
+              </b>
+              <span>
+                {say(`bulk.why_${failure.reason}`)} <span lang="en">{failure.detail}</span>
+              </span>
+            </button>
+          </li>
+        ))}
+        {failures.length > FAILURES_SHOWN_MAX && (
+          <li>{say('bulk.more', { n: failures.length - FAILURES_SHOWN_MAX })}</li>
+        )}
+      </ul>
+      <button type="button" class="btn small" onClick={() => screen.bulk.retryFailed()}>
+        {say('bulk.retry')}
+      </button>
+    </>
+  )
+}

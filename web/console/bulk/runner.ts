@@ -1,0 +1,174 @@
+// Applies one action to many conversations, with one API request for each.
+// Invariant: a conversation is changed only if it still matches the view in which it was selected.
+import { isTemporary } from '../../api/site-api.ts'
+import type { LineView } from '../../protocol/agent-frames.ts'
+import { ApiError, retryAfterMs } from '../../protocol/api.ts'
+import { Observable } from '../../protocol/observable.ts'
+import { randomId } from '../../protocol/outbox.ts'
+import type { Desk, Recipient } from '../desk/desk.ts'
+import { rowFromView } from '../desk/inbox-row.ts'
+import { type Filters, matchesFilters } from '../desk/views.ts'
+import { canChange } from '../permissions.ts'
+
+/** Browsers open six connections to a host, and the agent's other work needs some. */
+export const CONCURRENCY = 4
+/** The limit of `GET /v1/inbox/lines`. */
+const BATCH = 100
+const ATTEMPTS_MAX = 6
+const RETRY_MS = 400
+
+export type BulkAction =
+  | { kind: 'resolve' }
+  | { kind: 'transfer'; to: Recipient }
+  | { kind: 'label'; label: string; on: boolean }
+  | { kind: 'snooze'; until: number }
+
+export interface Failure {
+  session: string
+  name: string | null
+  reason: 'changed' | 'closed' | 'not_yours' | 'unassigned' | 'network' | 'refused'
+  /** The server's explanation of a refusal. */
+  detail?: string | undefined
+}
+
+export interface BulkJob {
+  action: BulkAction
+  filters: Filters | null
+  status: 'running' | 'canceling' | 'ended'
+  total: number
+  succeeded: number
+  failures: readonly Failure[]
+}
+
+export class BulkRunner extends Observable<{ job: BulkJob | null }> {
+  #desk: Desk
+  #state: { job: BulkJob | null } = { job: null }
+  /** All workers wait until then, after one of them was rate limited. */
+  #pausedUntil = 0
+
+  constructor(desk: Desk) {
+    super()
+    this.#desk = desk
+  }
+
+  get state(): { job: BulkJob | null } {
+    return this.#state
+  }
+
+  get isBusy(): boolean {
+    return this.#state.job !== null && this.#state.job.status !== 'ended'
+  }
+
+  async run(action: BulkAction, sessions: readonly string[], filters: Filters | null): Promise<void> {
+    if (this.isBusy) return
+    this.#set({ action, filters, status: 'running', total: sessions.length, succeeded: 0, failures: [] })
+    for (let at = 0; at < sessions.length && this.#isRunning; at += BATCH) {
+      await this.#runBatch(action, sessions.slice(at, at + BATCH), filters)
+    }
+    this.#update(() => ({ status: 'ended' }))
+  }
+
+  /** Requests in flight still finish, and nothing is rolled back. */
+  cancel(): void {
+    if (this.isBusy) this.#update(() => ({ status: 'canceling' }))
+  }
+
+  retryFailed(): void {
+    const { job } = this.#state
+    if (!job) return
+    const sessions = job.failures.map(({ session }) => session)
+    void this.run(job.action, sessions, job.filters)
+  }
+
+  dismiss(): void {
+    if (this.#state.job?.status === 'ended') this.#set(null)
+  }
+
+  get #isRunning() {
+    return this.#state.job?.status === 'running' && !this.#desk.api.isStopped
+  }
+
+  async #runBatch(action: BulkAction, sessions: readonly string[], filters: Filters | null) {
+    const path = `inbox/lines?sessions=${sessions.join(',')}`
+    const load = () => this.#desk.api.get<{ lines: LineView[]; partial: boolean }>(path)
+    const page = await this.#retry(load).catch(() => null)
+    const lines = new Map(page?.lines.map(line => [line.session, line]))
+    const queue = [...sessions]
+    const work = async () => {
+      for (let session = queue.shift(); session && this.#isRunning; session = queue.shift()) {
+        const line = lines.get(session)
+        if (!line) this.#fail({ session, name: null, reason: !page || page.partial ? 'network' : 'changed' })
+        else await this.#apply(action, line, filters)
+      }
+    }
+    await Promise.all(Array.from({ length: CONCURRENCY }, work))
+  }
+
+  async #apply(action: BulkAction, line: LineView, filters: Filters | null) {
+    const { session } = line
+    const row = rowFromView(line)
+    const request = filters && !matchesFilters(filters, row) ? 'changed' : this.#requestFor(action, line)
+    if (typeof request === 'string') return this.#fail({ session, name: row.name, reason: request })
+    const [route, body] = request
+    const key = randomId(12)
+    try {
+      // A reply that is still being sent would be rejected after the change.
+      if (this.#desk.rowOf(session)) await this.#desk.conversation(session).whenSent()
+      await this.#retry(() => this.#desk.api.write('POST', `conversations/${session}/${route}`, body, key))
+      this.#update(({ succeeded }) => ({ succeeded: succeeded + 1 }))
+    } catch (error) {
+      if (error instanceof ApiError && error.status === 429) return
+      const detail = error instanceof ApiError && !error.isTemporary ? (await error.problem()).detail : undefined
+      this.#fail({ session, name: row.name, reason: isTemporary(error) ? 'network' : 'refused', detail })
+    }
+  }
+
+  #requestFor(action: BulkAction, line: LineView): [route: string, body: object] | Failure['reason'] {
+    const { me } = this.#desk.state
+    const { state, conversation } = line
+    if (action.kind === 'label') return ['events', { label: { label: action.label, on: action.on } }]
+    if (state === 'closed') return 'closed'
+    if (!canChange(action.kind, line, me)) {
+      const isTaking = action.kind === 'transfer' && action.to.agent === me.agent && state === 'waiting'
+      return isTaking ? ['take', { conversation }] : 'not_yours'
+    }
+    if (action.kind === 'resolve') return ['close', {}]
+    if (action.kind === 'snooze') return ['events', { snooze: { conversation, until: action.until } }]
+    return !action.to.agent && (state === 'waiting' || state === 'snoozed') ? 'unassigned' : ['transfer', action.to]
+  }
+
+  /** Retries temporary errors a few times, and rate limits until the job is canceled. */
+  async #retry<Answer>(request: () => Promise<Answer>): Promise<Answer> {
+    for (let attempts = 1; ; ) {
+      while (this.#isRunning && Date.now() < this.#pausedUntil) await sleep(this.#pausedUntil - Date.now())
+      // The request was not sent, so it counts as neither a success nor a failure.
+      if (!this.#isRunning && attempts === 1) throw new ApiError(429)
+      try {
+        return await request()
+      } catch (error) {
+        if (error instanceof ApiError && error.status === 429 && this.#isRunning) {
+          const wait_ms = retryAfterMs(await error.problem()) || RETRY_MS
+          this.#pausedUntil = Math.max(this.#pausedUntil, Date.now() + wait_ms)
+        } else if (isTemporary(error) && attempts < ATTEMPTS_MAX && this.#isRunning) await sleep(RETRY_MS * attempts++)
+        else throw error
+      }
+    }
+  }
+
+  #fail(failure: Failure) {
+    this.#update(({ failures }) => ({ failures: [...failures, failure] }))
+  }
+
+  #update(change: (job: BulkJob) => Partial<BulkJob>) {
+    const { job } = this.#state
+    if (job) this.#set({ ...job, ...change(job) })
+  }
+
+  #set(job: BulkJob | null) {
+    this.#state = { job }
+    this.schedule(() => this.notify(() => this.#state))
+  }
+}
+
+/** Sleeps for a second at most, so that a canceled job ends promptly. */
+const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, Math.min(ms, 1000)))

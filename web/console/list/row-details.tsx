@@ -1,0 +1,35 @@
+import { useWords } from '../../ui/console-words.ts'
+import { personName } from '../../ui/names.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { InboxRow } from '../desk/inbox-row.ts'
+import { LabelDot } from '../label-dot.tsx'
+import { useDesk } from '../use-screen.ts'
+
+const LABELS_SHOWN_MAX = 2
+
+/** The third line of a row in a shared list: the assignee, the team and the labels. */
+export function RowDetails({ line }: { line: InboxRow }) {
+  const say = useWords()
+  const { people, site } = useDesk()
+  const { state, labels } = line
+  const agent =
+    state === 'waiting' ? say('con.unassigned') : state === 'bot' ? say('con.bot') : personName(people, line.agent)
+  const team = site?.teams.find(({ team }) => team === line.team)?.name
+  const owner = [state === 'closed' && say('state.closed'), agent, team].filter(Boolean).join(' · ')
+  return (
+    <span class="row-details">
+      <span class="cut" dir="auto" title={owner}>
+        {owner}
+      </span>
+      {labels.slice(0, LABELS_SHOWN_MAX).map(label => (
+        <span key={label} class="tag">
+          <LabelDot label={label} />
+          <span class="cut" dir="auto">
+            {sanitizeName(label)}
+          </span>
+        </span>
+      ))}
+      {labels.length > LABELS_SHOWN_MAX && <span title={labels.join(', ')}>+{labels.length - LABELS_SHOWN_MAX}</span>}
+    </span>
+  )
+}

@@ -1,0 +1,39 @@
+// Finds the changes to an agent's desk that deserve a sound or a notification.
+import type { DeskState } from '../desk/desk.ts'
+
+export interface Alert {
+  kind: 'offer' | 'assigned' | 'message' | 'mention'
+  session: string
+}
+
+type Snapshot = Pick<DeskState, 'isSeated' | 'offers' | 'mine' | 'mentions'>
+
+export class AlertTracker {
+  #before: Snapshot | null = null
+  /** Newly assigned sessions whose alert waits for the row, which has the name and the question. */
+  #arriving = new Set<string>()
+
+  /** Returns what is new since the last call. What was there when the page loaded is not new, except for offers. */
+  update(state: Snapshot): Alert[] {
+    if (!state.isSeated) return []
+    const before = this.#before ?? { ...state, offers: [] }
+    this.#before = state
+    const alerts: Alert[] = []
+    for (const { session, offer } of state.offers) {
+      if (!before.offers.some(each => each.offer === offer)) alerts.push({ kind: 'offer', session })
+    }
+    for (const { session, seq } of state.mentions) {
+      const isKnown = before.mentions.some(each => each.session === session && each.seq === seq)
+      if (!isKnown) alerts.push({ kind: 'mention', session })
+    }
+    const rows = new Map(before.mine.map(({ session, line }) => [session, line]))
+    for (const { session, line } of state.mine) {
+      if (!rows.has(session)) this.#arriving.add(session)
+      if (!line) continue
+      const previous = rows.get(session)
+      if (this.#arriving.delete(session)) alerts.push({ kind: 'assigned', session })
+      else if (previous && line.by === 'visitor' && line.at > previous.at) alerts.push({ kind: 'message', session })
+    }
+    return alerts
+  }
+}

@@ -1,0 +1,62 @@
+// Bulk actions on 1,000 conversations on a real node. Times are meaningless on a busy machine, so this runs only with MEASURE=1.
+import type { Page } from 'playwright-core'
+import { afterAll, expect, test } from 'vitest'
+import type { InboxPage } from '../api/types.ts'
+import { writeAsVisitor } from './desk.ts'
+import { SingleNode } from './single-node.ts'
+
+const COUNT = 1000
+const AT_ONCE = 20
+const DONE_WITHIN_MS = 180_000
+
+const node = new SingleNode()
+afterAll(() => node.stop())
+
+/** Runs a step, and prints its duration and the page's tasks above 50 ms. */
+async function measure(page: Page, name: string, step: () => Promise<void>) {
+  const tasks = await page.evaluateHandle(() => {
+    const durations: number[] = []
+    const observer = new PerformanceObserver(list => durations.push(...list.getEntries().map(task => task.duration)))
+    observer.observe({ type: 'longtask' })
+    return durations
+  })
+  const start = Date.now()
+  await step()
+  const [took_ms, long] = [Date.now() - start, await tasks.jsonValue()]
+  console.log(`${name}: ${took_ms} ms, ${long.length} tasks above 50 ms, the longest ${Math.max(0, ...long)} ms`)
+}
+
+test.runIf(process.env.MEASURE)(
+  'measures selecting, labeling and resolving 1,000 conversations',
+  async () => {
+    await node.start()
+    node.front.servesDist = true
+    await node.api('PUT', 'teams/t2', { name: 'Advice' })
+    for (let made = 0; made < COUNT; made += AT_ONCE) {
+      await Promise.all(
+        Array.from({ length: AT_ONCE }, (_, at) => writeAsVisitor(node.base, `Spam ${made + at}`, 't2')),
+      )
+    }
+    const page = await node.logIn('/desk/console/#waiting')
+    const see = (text: string) => page.getByText(text).waitFor({ timeout: DONE_WITHIN_MS })
+    const actions = page.getByRole('region', { name: 'Bulk actions' })
+    await page.locator('.options .check').first().click()
+    await measure(page, 'select all', async () => {
+      await actions.getByRole('button', { name: 'Select all' }).click()
+      await see('1,000 selected')
+    })
+    await actions.getByRole('button', { name: 'Label' }).click()
+    await page.getByRole('combobox').fill('spam')
+    await measure(page, 'label', async () => {
+      await page.keyboard.press('Enter')
+      await see('1,000 updated')
+    })
+    await actions.getByRole('button', { name: 'Resolve' }).click()
+    await measure(page, 'resolve', async () => {
+      await page.getByRole('dialog').getByRole('button', { name: 'Resolve' }).click()
+      await see('1,000 resolved')
+    })
+    expect((await node.api<InboxPage>('GET', 'inbox?state=waiting')).total).toBe(0)
+  },
+  600_000,
+)

@@ -1,0 +1,144 @@
+// The console's lists, URLs, sounds and bulk actions on a real node.
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { InboxPage } from '../api/types.ts'
+import { AgentAtWork } from './agent.ts'
+import { until } from './cluster.ts'
+import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+
+const node = new SingleNode()
+let page: Page
+let alder: AgentAtWork
+let ids: Record<string, string>
+let wren: Customer
+
+const eventually = <T>(read: () => T) => expect.poll(read, { timeout: WITHIN_MS })
+const row = ({ session }: Customer) => page.locator(`#row-${session}`)
+const hash = () => new URL(page.url()).hash
+const chimes = () => page.evaluate(() => Number(document.body.dataset.tones ?? 0) / 2)
+const openView = (name: string) => page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
+const listed = async (query: string) => (await node.api<InboxPage>('GET', `inbox?${query}`)).lines
+const assign = ({ session }: Customer, agent: string | undefined) =>
+  node.api('POST', `conversations/${session}/transfer`, { agent })
+
+beforeAll(async () => {
+  await node.start()
+  node.front.servesDist = true
+  alder = new AgentAtWork([node.base], await node.cluster.agent('alder', 'supervisor'))
+  const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
+  ids = Object.fromEntries(agents.map(({ agent, name }) => [name, agent]))
+  await node.api('PUT', `seats/${ids.alder}`, { capacity: 1 })
+  await node.api('PUT', `seats/${ids.fern}`, { capacity: 1 })
+  wren = await node.customer('Wren')
+  await until('Alder has Wren', WITHIN_MS, () => alder.session)
+  page = await node.logIn()
+  await page.evaluate(() => {
+    const { start } = OscillatorNode.prototype
+    OscillatorNode.prototype.start = function (when) {
+      document.body.dataset.tones = String(Number(document.body.dataset.tones ?? 0) + 1)
+      start.call(this, when)
+    }
+  })
+})
+
+afterAll(async () => {
+  alder?.stop()
+  await node.stop()
+})
+
+test('a transferred conversation rings, and its row has the question', async () => {
+  wren.chat.send('My tent leaks')
+  await eventually(async () => (await listed('state=open'))[0]?.unread).toBe(2)
+  await openView('Your inbox')
+  await eventually(async () => (await node.api<{ connected: boolean }>('GET', 'me/seat')).connected).toBe(true)
+  await assign(wren, ids.fern)
+  await row(wren).getByText('My tent leaks').waitFor()
+  await row(wren).getByText('2 unread messages').waitFor()
+  await eventually(chimes).toBe(1)
+})
+
+test('Back and Forward step through views and conversations', async () => {
+  await row(wren).click()
+  await page.getByRole('textbox', { name: /^Reply to / }).fill('One moment')
+  await openView('All open')
+  await openView('Snoozed')
+  for (const expected of [`#all/${wren.session}`, `#mine/${wren.session}`, '']) {
+    await page.goBack()
+    expect(hash()).toBe(expected)
+  }
+  await page.getByText('Select a conversation').waitFor()
+  await row(wren).getByText('Draft').waitFor()
+  await page.goForward()
+  await page.getByRole('main', { name: 'Conversation with Wren' }).waitFor()
+})
+
+test('search lists the matching message, and customers by name', async () => {
+  await node.api('POST', `conversations/${wren.session}/events`, { text: 'We can repair it' })
+  const search = async (text: string) => {
+    await page.keyboard.press('Control+k')
+    await page.getByRole('combobox').fill(text)
+    await page.getByRole('option', { name: 'See all results' }).click()
+  }
+  await search('leaks')
+  await row(wren).locator('mark', { hasText: 'leaks' }).click()
+  await eventually(hash).toMatch(new RegExp(`^#filter:q=leaks/${wren.session}/\\d+$`))
+  await search('wren')
+  await row(wren).getByText('We can repair it').waitFor()
+})
+
+test('a row keeps its preview through a snooze and its undo', async () => {
+  await openView('Your inbox')
+  await page.getByRole('main').getByRole('button', { name: 'Snooze' }).click()
+  await page.getByRole('option', { name: 'In 1 hour' }).click()
+  await eventually(async () => (await listed('state=snoozed')).length).toBe(1)
+  await page.getByRole('button', { name: 'Undo' }).click()
+  await page.getByRole('textbox', { name: /^Reply to / }).waitFor()
+  await row(wren).getByText('We can repair it').waitFor()
+})
+
+test('a supervisor labels and resolves queued conversations in bulk', async () => {
+  await node.customer('Ivy')
+  const spam = [await node.customer('Spam 1'), await node.customer('Spam 2'), await node.customer('Spam 3')]
+  const [first, second, third] = spam.map(row)
+  await openView('Queue')
+  await first?.locator('.check').click()
+  await third?.click({ modifiers: ['Shift'] })
+  await second?.click({ modifiers: ['Control'] })
+  await page.getByText('2 selected').waitFor()
+  await page.keyboard.press('l')
+  await page.getByRole('combobox', { name: 'Label 2 conversations…' }).fill('spam')
+  await page.keyboard.press('Enter')
+  await page.getByText('2 updated').waitFor()
+  await third?.locator('.tag', { hasText: 'spam' }).waitFor()
+  await page.getByRole('button', { name: 'Select all' }).click()
+  await page.getByRole('region', { name: 'Bulk actions' }).getByRole('button', { name: 'Resolve' }).click()
+  await page.getByRole('dialog', { name: 'Resolve 3 conversations?' }).getByRole('button', { name: 'Resolve' }).click()
+  await page.getByText('3 resolved').waitFor()
+  expect(await listed('state=closed')).toHaveLength(3)
+  expect(await listed('label=spam')).toHaveLength(2)
+})
+
+test('the console can be installed from below a proxy path', async () => {
+  const browser = await page.context().newCDPSession(page)
+  const { url, data, errors } = await browser.send('Page.getAppManifest')
+  const { start_url, display, icons } = JSON.parse(data ?? '')
+  expect([errors, display, new URL(start_url, url).href]).toEqual([[], 'standalone', `${node.base}console/`])
+  for (const { src } of icons) expect((await fetch(new URL(src, url))).status, src).toBe(200)
+})
+
+test("a supervisor's menu switches the language and links to reports", async () => {
+  const other = await node.logIn('/desk/console/', 'alder')
+  await other.locator('.self').click()
+  await other.getByRole('menuitem', { name: '简体中文' }).click()
+  await other.getByRole('heading', { name: '我的对话' }).waitFor()
+  await other.locator('.self').click()
+  await other.getByRole('menuitem', { name: '报表与设置' }).click()
+  await other.waitForURL(/\/admin\//)
+  await other.locator('html[lang=zh-CN]').waitFor()
+  await other.close()
+})
+
+test('a forced sign-out gives its reason', async () => {
+  await node.api('DELETE', 'me/logins')
+  await page.getByText("You've been signed out").waitFor({ timeout: 3 * WITHIN_MS })
+})
