@@ -1,1 +1,0 @@
-import{U as e}from"./admin-Bh-QDasD.js";var t=()=>e();export{t};
