@@ -1,10 +1,16 @@
-/** Whether a key sends: `Enter` does, but not while an input method composes, when it picks a word. */
-export const isSendKey = (event: Pick<KeyboardEvent, 'key' | 'shiftKey' | 'isComposing' | 'keyCode'>) =>
-  // Safari ends the composition before it tells of its Enter; 229 says that the key was the input method's.
-  event.key === 'Enter' && !event.shiftKey && !event.isComposing && event.keyCode !== 229
+type KeyState = Pick<KeyboardEvent, 'isComposing' | 'keyCode'>
+
+/** Whether the key belongs to an input method. Safari clears `isComposing` before the last key, but keeps code 229. */
+export const isComposing = (event: KeyState) => event.isComposing || event.keyCode === 229
+
+export const isSendKey = (event: KeyState & Pick<KeyboardEvent, 'key' | 'shiftKey'>) =>
+  event.key === 'Enter' && !event.shiftKey && !isComposing(event)
+
+/** Command on Apple devices, where Control moves the caret, and Control elsewhere. AltGr sets Control and Alt. */
+export const hasCommandKey = (event: KeyboardEvent) => (isApple() ? event.metaKey : event.ctrlKey) && !event.altKey
 
 /** `G` then `M`, as keys are drawn. */
 export const keysOf = (key: string): string[] =>
-  key.split(' ').map(each => (each === 'ctrl' ? (isApple() ? '⌘' : 'Ctrl') : each.toUpperCase()))
+  key.split(' ').map(each => (each === 'ctrl' ? (isApple() ? '⌘' : 'Ctrl') : each === 'shift' ? '⇧' : each.toUpperCase()))
 
 const isApple = () => /Mac|iP(hone|ad)/.test(navigator.platform)

@@ -3,20 +3,27 @@ import { safeHref } from './text.ts'
 
 export type TextSegment = { text: string; href?: string }
 
-const ADDRESS = /\bhttps?:\/\/[^\s<>"'`\u3000-\u303f\uff00-\uffef\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]+/gi
+/** Chinese and Japanese, which have no space after a URL. */
+const CJK = '\\u3040-\\u30ff\\u3400-\\u9fff'
+/** Spaces, quotes, full-width punctuation, and marks that change the direction of text. */
+const END = '\\s<>"\'`\\u061c\\u200e-\\u202e\\u2066-\\u2069\\u3000-\\u303f\\uff00-\\uffef'
+/** CJK text is part of a URL only directly after a separator, as in `/item/鞋` or `?q=鞋`. */
+const URL_REST = `(?:[/=#_+-][${CJK}][^${END}/?&#]*|[^${END}${CJK}])+`
+const EMAIL = '\\w[\\w.+-]{0,63}@(?:[a-z\\d-]{1,63}\\.){1,8}[a-z]{2,24}\\b'
+const ADDRESS = new RegExp(`\\b(?:(${EMAIL})|(?:https?:/(?=/)|(www)(?=\\.[a-z\\d-]{1,63}\\.[a-z\\d]))${URL_REST})`, 'gi')
 const TRAILING = '.,;:!?*_~)]}'
 
-/** Finds the links in a text. Only `http` and `https` become one. */
+/** Finds the links in a text: `http` and `https` URLs, `www.` addresses and email addresses. */
 export function splitLinks(text: string): TextSegment[] {
   const found: TextSegment[] = []
   let end = 0
-  for (const match of text.matchAll(ADDRESS)) {
-    const address = withoutTrailing(match[0])
-    const href = safeHref(address)
+  for (const { 0: match, 1: email, 2: www, index } of text.matchAll(ADDRESS)) {
+    const address = withoutTrailing(match)
+    const href = email ? `mailto:${email}` : safeHref(www ? `https://${address}` : address)
     if (!href) continue
-    if (match.index > end) found.push({ text: text.slice(end, match.index) })
+    if (index > end) found.push({ text: text.slice(end, index) })
     found.push({ text: address, href })
-    end = match.index + address.length
+    end = index + address.length
   }
   if (end < text.length) found.push({ text: text.slice(end) })
   return found

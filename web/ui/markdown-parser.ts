@@ -1,4 +1,4 @@
-// The Markdown subset of bots' answers. Everything outside the subset, including HTML and images, stays text.
+// The Markdown subset of bots and agents. Everything outside the subset, including HTML and images, stays text.
 // Invariant: time is linear in the input, and the result matches the Rust renderer on `markdown-cases.json`.
 
 export type Span =
@@ -15,13 +15,19 @@ const LIST_MARKER = /^(?:[-*]|(\d{1,9})\.) \s*/
 const MARK = /\\[!-/:-@[-`{-~]|`+|\*+|\[|https?:\/\/|mailto:|tel:/gi
 /** The label and the URL both end at the next `[`, which keeps the search linear. */
 const LINK = /\[((?:\\.|[^[\]\\])+)\]\(((?:[^\s\p{Cc}()[]|\([^\s\p{Cc}()[]*\))+)\)/uy
+/** In typed text, a backslash is never an escape, and the renderer finds bare URLs as it does in plain text. */
+const TYPED_MARK = /`+|\*+|\[/g
+/** The characters around a mark that is part of ordinary text, as in `2**3`, `` it`s `` or the masked name `张**，`. */
+const INSIDE_WORD = /^(?:[a-z\d]{2}|\p{L}[,.;:)，。、；：）])$/iu
 const SAFE_URL = /^(?:https?:\/\/|mailto:|tel:)[\p{L}\p{N}+]/iu
 
-export function parseMarkdown(text: string): Block[] {
+/** `isTyped`: a person wrote it in a chat, so backslashes, indentation, blank lines and numbers stay as they are. */
+export function parseMarkdown(text: string, isTyped = false): Block[] {
   const blocks: Block[] = []
   const lines = text.replace(/\r?\n$/, '').split(/\r?\n/)
+  let previous = -1
   for (let at = 0; at < lines.length; at++) {
-    const line = lines[at]?.trim()
+    const line = isTyped ? lines[at]?.trimEnd() : lines[at]?.trim()
     if (!line) continue
     if (FENCE.test(line)) {
       // A block without a closing fence runs to the end, as it does while an answer is streamed.
@@ -33,27 +39,37 @@ export function parseMarkdown(text: string): Block[] {
     const last = blocks.at(-1)
     const [marker = '', number] = LIST_MARKER.exec(line) ?? []
     // A list is always numbered from 1, so a line that starts with another number stays text.
-    const isNumbered = number === '1' || (number !== undefined && last?.kind === 'numbers')
+    const next = last?.kind === 'numbers' ? last.lines.length + 1 : 1
+    const isNumbered = number !== undefined && (number === String(next) || (!isTyped && next > 1))
     const kind = isNumbered ? 'numbers' : marker && !number ? 'bullets' : 'paragraph'
-    const spans = parseLine(kind === 'paragraph' ? line : line.slice(marker.length), true)
-    if (last?.kind === kind && (kind !== 'paragraph' || lines[at - 1]?.trim())) last.lines.push(spans)
-    else blocks.push({ kind, lines: [spans] })
+    const spans = parseLine(kind === 'paragraph' ? line : line.slice(marker.length), true, isTyped)
+    const blanks = kind === 'paragraph' ? at - previous - 1 : 0
+    previous = at
+    if (last?.kind === kind && (isTyped || blanks === 0)) {
+      for (let blank = 0; blank < blanks; blank++) last.lines.push([])
+      last.lines.push(spans)
+    } else blocks.push({ kind, lines: [spans] })
   }
   return blocks
 }
 
 /** The text without Markdown marks. Lists keep their markers, and links become `label (address)`. */
-export function toPlainText(markdown: string): string {
+export function toPlainText(markdown: string, isTyped = false): string {
   const blockText = (block: Block) => {
     if (block.kind === 'code') return block.text
     const marker = (at: number) => ({ paragraph: '', bullets: '- ', numbers: `${at + 1}. ` })[block.kind]
     return block.lines.map((spans, at) => marker(at) + spans.map(spanText).join('')).join('\n')
   }
-  return parseMarkdown(markdown).map(blockText).join('\n\n')
+  return parseMarkdown(markdown, isTyped).map(blockText).join('\n\n')
 }
 
-/** A message's text for quotes and previews. Only bots write Markdown. */
-export const plainTextOf = ({ text, bot }: { text: string; bot?: object }) => (bot ? toPlainText(text) : text)
+/** A message's text for quotes and previews. Only bots and agents write Markdown. */
+export const plainTextOf = ({ text, bot, from }: { text: string; bot?: object; from?: string }) =>
+  bot || from === 'agent' ? toPlainText(text, !bot) : text
+
+/** Converts a bot's Markdown to text for the composer, which has no escapes. */
+export const toTyped = (markdown: string) =>
+  markdown.replace(/`[^`]*`|\\([!-/:-@[-`{-~])/g, (code, escaped) => escaped ?? code)
 
 /** Completes or hides the marks that are still open at the end of a streamed text, so that they do not flash by. */
 export function closeOpenMarks(partial: string): string {
@@ -78,9 +94,9 @@ function spanText(span: Span): string {
   return text === span.url || text === address ? text : `${text} (${address})`
 }
 
-function parseLine(line: string, hasLinks: boolean): Span[] {
+function parseLine(line: string, hasLinks: boolean, isTyped: boolean): Span[] {
   const spans: Span[] = []
-  const marks = new RegExp(MARK)
+  const marks = new RegExp(isTyped ? TYPED_MARK : MARK)
   /** The index in `spans` of the `**` that is not closed yet. */
   let boldAt = -1
   let end = 0
@@ -92,13 +108,14 @@ function parseLine(line: string, hasLinks: boolean): Span[] {
       const inner = spans.splice(boldAt).slice(1)
       spans.push({ kind: 'bold', spans: inner })
       boldAt = -1
-    } else if (mark[0] === '*') {
+    } else if (isTyped && mark !== '[' && INSIDE_WORD.test(line.charAt(at - 1) + line.charAt(end))) spans.push(mark)
+    else if (mark[0] === '*') {
       if (mark === '**' && line[end]?.trim()) boldAt = spans.length
       spans.push(mark)
     } else if (mark[0] === '\\') spans.push(mark.slice(1))
     else {
       const read = mark[0] === '`' ? readCode : !hasLinks ? null : mark === '[' ? readLink : readBareUrl
-      const [span, length] = read?.(line, at, mark) ?? [mark, mark.length]
+      const [span, length] = read?.(line, at, mark, isTyped) ?? [mark, mark.length]
       spans.push(span)
       end = at + length
       marks.lastIndex = end
@@ -117,12 +134,12 @@ function readCode(line: string, at: number, ticks: string): Parsed {
   return [{ kind: 'code', text: line.slice(at + ticks.length, end) }, end + ticks.length - at]
 }
 
-function readLink(line: string, at: number): Parsed {
+function readLink(line: string, at: number, _mark: string, isTyped: boolean): Parsed {
   LINK.lastIndex = at
   const [source, label = '', url = ''] = LINK.exec(line) ?? []
   if (!source || !label.trim() || !SAFE_URL.test(url)) return null
-  const isImage = line[at - 1] === '!'
-  return [isImage ? source : { kind: 'link', spans: parseLine(label, false), url }, source.length]
+  const isImage = !isTyped && line[at - 1] === '!'
+  return [isImage ? source : { kind: 'link', spans: parseLine(label, false, isTyped), url }, source.length]
 }
 
 /** The URL ends at non-ASCII text, because Chinese has no space after it. */

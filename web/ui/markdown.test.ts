@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
 import type { ComponentChild, VNode } from 'preact'
 import { expect, test } from 'vitest'
-import { renderBlock } from './markdown.tsx'
-import { closeOpenMarks, parseMarkdown, toPlainText } from './markdown-parser.ts'
+import { renderMarkdown } from './markdown.tsx'
+import { closeOpenMarks, toPlainText, toTyped } from './markdown-parser.ts'
 
 const escapeHtml = (text: string) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 
@@ -16,13 +16,47 @@ function serialize(node: ComponentChild): string {
   return `<${type}${href}>${serialize(props.children)}</${type}>`
 }
 
-const html = (markdown: string) => serialize(parseMarkdown(markdown).map(renderBlock))
+const html = (text: string, isTyped = false) => serialize(renderMarkdown({ text, isTyped }))
 
 const CASES = new URL('../../extensions/knowledge/markdown-cases.json', import.meta.url)
 const cases: { markdown: string; html: string }[] = JSON.parse(readFileSync(CASES, 'utf8'))
 
 test.each(cases)('renders $markdown like the Rust renderer', expected => {
   expect(html(expected.markdown)).toBe(expected.html)
+})
+
+test.each([
+  '2*3*4 and 2**3**4, x**2 + y**2',
+  'snake_case_name __init__ *sigh* ~~no~~',
+  'One\nTwo\n\n\n    indented   and spaced\n  - not a list',
+  'C:\\Users\\*.txt \\\\server\\share ¯\\_(ツ)_/¯',
+  'it`s here, isn`t it',
+  '张**，李**，138****5678',
+  '2. Second\n5. Fifth',
+  '# 1 > 0 [a] (b)',
+])("an agent's ordinary text %j stays as typed", text => {
+  expect(html(text, true)).toBe(`<p>${escapeHtml(text)}</p>`)
+  expect(toPlainText(text, true)).toBe(text)
+})
+
+test("an agent's marks are rendered, and numbers are never changed", () => {
+  expect(html('请**注意**`a\\*`, hi![docs](https://a.example)\n- x\n1. y\n3. z', true)).toBe(
+    '<p>请<strong>注意</strong><code>a\\*</code>, hi!<a href="https://a.example">docs</a></p>' +
+      '<ul><li>x</li></ul><ol><li>y</li></ol><p>3. z</p>',
+  )
+  expect(html('**https://a.example/?a[0]=Mü**', true)).toContain('>https://a.example/?a[0]=Mü</a></strong>')
+})
+
+test.each([true, false])('www and email addresses are links, except in code and links (typed: %s)', isTyped => {
+  expect(html('www.a.example a@b.example `c@d.example` [e@f.example](https://g.example)', isTyped)).toBe(
+    '<p><a href="https://www.a.example/">www.a.example</a> <a href="mailto:a@b.example">a@b.example</a> ' +
+      '<code>c@d.example</code> <a href="https://g.example">e@f.example</a></p>',
+  )
+})
+
+test("a bot's answer keeps its formatting in the composer", () => {
+  const answer = '**Size** 2\\*3 in `a\\_b`, see [this](https://a.example)'
+  expect(html(toTyped(answer), true)).toBe(html(answer))
 })
 
 test('plain text has no marks, and keeps list markers and link addresses', () => {

@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { Highlight } from './highlight.tsx'
 import { Icon } from './icon.tsx'
+import { isComposing } from './keys.ts'
 import { Modal } from './modal.tsx'
 
 export interface Option {
@@ -49,7 +50,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
 
   const pick = (option: Option | undefined) => option && !option.isDisabled && onPick(option)
   const onKeyDown = (event: KeyboardEvent) => {
-    if (event.isComposing) return
+    if (isComposing(event)) return
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key]
     if (step) setAt((Math.min(at, all.length - 1) + step + all.length) % Math.max(1, all.length))
     else if (event.key === 'Enter') pick(chosen)

@@ -31,6 +31,29 @@ describe('pieces', () => {
     expect(links('请看https://a.example/鞋，谢谢')).toEqual(['https://a.example/鞋'])
   })
 
+  it('ends a link where Chinese follows Latin letters', () => {
+    expect(links('请看https://x.example/returns里面的说明和https://x.example?a=1的')).toEqual([
+      'https://x.example/returns',
+      'https://x.example?a=1',
+    ])
+    expect(links('“https://x.example/item/苹果2代?q=鞋&n=1”')).toEqual(['https://x.example/item/苹果2代?q=鞋&n=1'])
+    expect(links('https://x.example/wiki/Müller.')).toEqual(['https://x.example/wiki/Müller'])
+  })
+
+  it('links www addresses and email addresses', () => {
+    const hrefs = (text: string) => splitLinks(text).flatMap(({ href }) => href ?? [])
+    expect(hrefs('见www.x.example里面, or ann.lee+shop@mail.x.example.')).toEqual([
+      'https://www.x.example/',
+      'mailto:ann.lee+shop@mail.x.example',
+    ])
+    expect(hrefs('awww.so.cute www. www.what @ann 3@1.50 a@b')).toEqual([])
+  })
+
+  // A quadratic search would need minutes for these.
+  it.each(['a.', 'a@', 'a@a.1', 'www.', 'https://a.example/a和'])('scans 100,000 times %j', unit => {
+    expect(splitLinks(unit.repeat(100_000)).length).toBeGreaterThan(0)
+  })
+
   it('makes no link of an address that does something else', () => {
     const texts = [
       'javascript:alert(1)',

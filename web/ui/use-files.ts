@@ -65,9 +65,21 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
     },
   }
   const paste = (event: ClipboardEvent) => {
-    if (!event.clipboardData?.files.length || !accept()) return
+    if (!event.clipboardData || !isFilePaste(event.clipboardData) || !accept()) return
     event.preventDefault()
     add(event.clipboardData.files)
   }
   return { pick, paste, drop, isOver, isTooMany, previews: previews.current }
+}
+
+/** Word and Excel put a picture of the copied text on the clipboard, so text wins unless it only names the files. */
+export function isFilePaste(clipboard: Pick<DataTransfer, 'getData'> & { files: Iterable<{ name: string }> }): boolean {
+  const files = [...clipboard.files]
+  const text = clipboard.getData('text/plain').trim()
+  const html = clipboard.getData('text/html')
+  // "Copy image" in a browser adds the image's URL as text.
+  const isWebImage = html.includes('<img') && !html.replace(/<[^<>]*>/g, '').trim()
+  // File managers add the names or the paths.
+  const isFileList = text.startsWith('file://') || files.every(({ name }) => text.includes(name))
+  return files.length > 0 && (!text || isWebImage || isFileList)
 }

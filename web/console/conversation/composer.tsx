@@ -6,8 +6,9 @@ import { bolt } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { isSendKey } from '../../ui/keys.ts'
+import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { lazy } from '../../ui/lazy.tsx'
+import { findLast } from '../../ui/list.ts'
 import { plainTextOf } from '../../ui/markdown-parser.ts'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Files } from '../../ui/use-files.ts'
@@ -140,13 +141,13 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
     field.current?.focus()
   }
   const editLast = () => {
-    const last = state.items.findLast(item => item.kind === 'message' && item.agent === me.agent && canEdit(item))
+    const last = findLast(state.items, item => item.kind === 'message' && item.agent === me.agent && canEdit(item))
     if (last?.kind === 'message' && last.text) aim({ kind: 'edit', item: last })
     return last !== undefined
   }
 
   const onKeyDown = (event: KeyboardEvent) => {
-    if (event.isComposing) return
+    if (isComposing(event)) return
     // Escape must still leave the composer. Otherwise "Escape, N" would start typing a note into the reply.
     if (event.key === 'Escape') {
       replies?.close()

@@ -1,4 +1,5 @@
 // Arranges what a log shows: days, and who said several things in a row.
+import { findLast } from '../../ui/list.ts'
 import { dayNumber } from '../../ui/times.ts'
 import type { ActivityItem, MessageItem, TimelineItem } from '../desk/timeline.ts'
 
@@ -14,7 +15,7 @@ export function buildThread(items: readonly TimelineItem[], me: string, now = Da
   const parts: ThreadRow[] = []
   // What was said today needs no day.
   let day: number | undefined = dayNumber(now)
-  const newest = items.findLast(item => item.kind === 'message' && item.agent === me && !item.isRecalled)
+  const newest = findLast(items, item => item.kind === 'message' && item.agent === me && !item.isRecalled)
   items.forEach((item, at) => {
     const today = dayNumber(item.at)
     if (today !== day) parts.push({ kind: 'day', key: `day ${today}`, at: item.at })

@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SuggestedReply } from '../../api/types.ts'
+import { findLast } from '../../ui/list.ts'
 import type { ConversationState } from '../desk/conversation.ts'
 import { useScreen } from '../use-screen.ts'
 
@@ -25,7 +26,7 @@ export function useSuggestedReplies(
   const [found, setFound] = useState<{ topic: string; choices: readonly SuggestedReply[]; at: number } | null>(null)
   const [closedTopic, setClosedTopic] = useState('')
   const query = text.trim()
-  const last = items.findLast(({ kind }) => kind === 'message')
+  const last = findLast(items, ({ kind }) => kind === 'message')
   const question = last?.kind === 'message' && last.from === 'visitor' && last.text ? last.key : null
   // Results stay visible while the topic is the same, so that the list does not flicker with each key.
   const topic = query ? `${session} typed` : `${session} ${question}`

@@ -3,6 +3,7 @@ import type { Bot, BotRecord, Party, SendBody, SessionEvent } from '../../protoc
 import type { OutboxEntry } from '../../protocol/outbox.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import { fileInfo } from '../../protocol/timeline.ts'
+import { findLast } from '../../ui/list.ts'
 
 export type TimelineItem = MessageItem | ActivityItem
 
@@ -112,7 +113,7 @@ export function buildTimeline(facts: TimelineInput): TimelineItem[] {
   for (const event of facts.events) {
     const target = said.get(event.of ?? -1)
     // After a handoff, the only note that a bot adds is the summary.
-    const handoff = event.bot && event.kind === 'note' ? currentItems(items).findLast(isHandoff)?.handoff : undefined
+    const handoff = event.bot && event.kind === 'note' ? lastHandoff(items) : undefined
     if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
     else if (handoff) handoff.summary = event.text ?? ''
     else if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
@@ -145,16 +146,18 @@ const isIdentityAttribute = ({ kind, name = '', by, from, bot }: SessionEvent) =
 
 const activityOf = (item: TimelineItem | undefined) => (item?.kind === 'happened' ? item.what : undefined)
 
-const isHandoff = (item: TimelineItem): item is ActivityItem => activityOf(item) === 'handoff'
+function lastHandoff(items: readonly TimelineItem[]): Handoff | undefined {
+  const last = findLast(currentItems(items), item => activityOf(item) === 'handoff')
+  return last?.kind === 'happened' ? last.handoff : undefined
+}
 
 /** The items since the last conversation ended. */
-const currentItems = (items: readonly TimelineItem[]) =>
-  items.slice(items.findLastIndex(item => activityOf(item) === 'closed') + 1)
+const currentItems = (items: readonly TimelineItem[]) => items.slice(items.map(activityOf).lastIndexOf('closed') + 1)
 
 /** A bot's record is stored as a note. It is shown below the answer that it describes, or as a handoff card. */
 function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: Bot, record: BotRecord) {
   const current = currentItems(items)
-  const answer = items.findLast(item => item.kind === 'message' && item.bot)
+  const answer = findLast(items, item => item.kind === 'message' && item.bot !== undefined)
   const isAfterQuestion = (answer?.seq ?? 0) > (record.question_seq ?? 0)
   if (answer?.kind === 'message' && isAfterQuestion) answer.record ??= record
   if (!record.handoff) return
