@@ -23,6 +23,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
   en: async () => ({
     ...(await import('../ui/words/en.ts')).en,
     ...(await import('../ui/words/console-en.ts')).consoleEn,
+    ...(await import('../ui/words/composer-en.ts')).composerEn,
     ...(await import('../ui/words/admin-en.ts')).adminEn,
     ...(await import('../ui/words/admin-systems-en.ts')).adminSystemsEn,
     ...(await import('../ui/words/admin-bots-en.ts')).adminBotsEn,
@@ -32,6 +33,7 @@ const loaders: Record<Language, () => Promise<AdminWords>> = {
   'zh-CN': async () => ({
     ...(await import('../ui/words/zh-CN.ts')).zhCN,
     ...(await import('../ui/words/console-zh-CN.ts')).consoleZhCN,
+    ...(await import('../ui/words/composer-zh-CN.ts')).composerZhCN,
     ...(await import('../ui/words/admin-zh-CN.ts')).adminZhCN,
     ...(await import('../ui/words/admin-systems-zh-CN.ts')).adminSystemsZhCN,
     ...(await import('../ui/words/admin-bots-zh-CN.ts')).adminBotsZhCN,

@@ -17,6 +17,7 @@ let page: Page
 
 beforeAll(async () => {
   await node.start()
+  node.front.servesDist = true
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   await node.api('PUT', 'macros/thanks', { actions: [{ say: 'Thank you' }] })
   page = await node.logIn()

@@ -9,6 +9,7 @@ let page: Page
 
 beforeAll(async () => {
   await node.start()
+  node.front.servesDist = true
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   await node.api('PUT', 'macros/refund', {
     actions: [{ say: 'Refunded. '.repeat(30) }, { label: 'paid' }, { close: 'done' }],

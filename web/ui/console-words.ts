@@ -1,4 +1,5 @@
 import { useTranslator } from './translator.ts'
+import type { composerEn } from './words/composer-en.ts'
 import type { consoleEn } from './words/console-en.ts'
 import {
   createTranslator,
@@ -10,7 +11,7 @@ import {
   type Word,
 } from './words.ts'
 
-export type ConsoleKey = Key | keyof typeof consoleEn
+export type ConsoleKey = Key | keyof typeof consoleEn | keyof typeof composerEn
 export type ConsoleTranslator = Translator<ConsoleKey>
 
 type ConsoleWords = Readonly<Record<ConsoleKey, Word>>
@@ -20,10 +21,12 @@ const loaders: Record<Language, () => Promise<ConsoleWords>> = {
   en: async () => ({
     ...(await import('./words/en.ts')).en,
     ...(await import('./words/console-en.ts')).consoleEn,
+    ...(await import('./words/composer-en.ts')).composerEn,
   }),
   'zh-CN': async () => ({
     ...(await import('./words/zh-CN.ts')).zhCN,
     ...(await import('./words/console-zh-CN.ts')).consoleZhCN,
+    ...(await import('./words/composer-zh-CN.ts')).composerZhCN,
   }),
 }
 

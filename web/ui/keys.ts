@@ -11,6 +11,8 @@ export const hasCommandKey = (event: KeyboardEvent) => (isApple() ? event.metaKe
 
 /** `G` then `M`, as keys are drawn. */
 export const keysOf = (key: string): string[] =>
-  key.split(' ').map(each => (each === 'ctrl' ? (isApple() ? '⌘' : 'Ctrl') : each === 'shift' ? '⇧' : each.toUpperCase()))
+  key
+    .split(' ')
+    .map(each => (each === 'ctrl' ? (isApple() ? '⌘' : 'Ctrl') : each === 'shift' ? '⇧' : each.toUpperCase()))
 
 const isApple = () => /Mac|iP(hone|ad)/.test(navigator.platform)

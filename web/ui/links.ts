@@ -10,7 +10,10 @@ const END = '\\s<>"\'`\\u061c\\u200e-\\u202e\\u2066-\\u2069\\u3000-\\u303f\\uff0
 /** CJK text is part of a URL only directly after a separator, as in `/item/鞋` or `?q=鞋`. */
 const URL_REST = `(?:[/=#_+-][${CJK}][^${END}/?&#]*|[^${END}${CJK}])+`
 const EMAIL = '\\w[\\w.+-]{0,63}@(?:[a-z\\d-]{1,63}\\.){1,8}[a-z]{2,24}\\b'
-const ADDRESS = new RegExp(`\\b(?:(${EMAIL})|(?:https?:/(?=/)|(www)(?=\\.[a-z\\d-]{1,63}\\.[a-z\\d]))${URL_REST})`, 'gi')
+const ADDRESS = new RegExp(
+  `\\b(?:(${EMAIL})|(?:https?:/(?=/)|(www)(?=\\.[a-z\\d-]{1,63}\\.[a-z\\d]))${URL_REST})`,
+  'gi',
+)
 const TRAILING = '.,;:!?*_~)]}'
 
 /** Finds the links in a text: `http` and `https` URLs, `www.` addresses and email addresses. */

@@ -1,37 +1,40 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import type { CannedView, SuggestedReply } from '../../api/types.ts'
-import { canEdit, FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
-import { clip, smile } from '../../ui/action-icons.ts'
-import { bolt } from '../../ui/console-icons.ts'
+import type { SuggestedReply } from '../../api/types.ts'
+import { canEdit, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
+import { clip, more, pen, smile } from '../../ui/action-icons.ts'
+import { bolt, plus } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { close } from '../../ui/icons.ts'
 import { isComposing, isSendKey } from '../../ui/keys.ts'
-import { lazy } from '../../ui/lazy.tsx'
 import { findLast } from '../../ui/list.ts'
-import { plainTextOf } from '../../ui/markdown-parser.ts'
+import { Markdown } from '../../ui/markdown.tsx'
+import { toTyped } from '../../ui/markdown-parser.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { byteLength } from '../../ui/sizes.ts'
 import type { Files } from '../../ui/use-files.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import './composer.css'
-import { sanitizeName } from '../../ui/text.ts'
 import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
+import { BlockedReply, ComposerProblems, TargetBar } from './composer-notices.tsx'
+import { FormatBar } from './format-bar.tsx'
+import { EmojiPicker } from './lazy-parts.ts'
+import { MentionHint } from './note-text.tsx'
 import { ReplacementBar } from './replacement-bar.tsx'
 import type { Suggestion } from './suggest.ts'
 import { SuggestedReplyList } from './suggested-reply-list.tsx'
 import { SuggestionList } from './suggestion-list.tsx'
+import { applyEdit, applyFormat, autosize, handleFormatKey } from './text-field.ts'
 import { Uploads } from './uploads.tsx'
 import { useComposerAssist } from './use-composer-assist.ts'
 import { useComposerFocus } from './use-composer-focus.ts'
-import { type ComposerState, useComposerState } from './use-composer-state.ts'
+import { useComposerState } from './use-composer-state.ts'
 import { useReplacement } from './use-replacement.ts'
 import { handleReplyKey, useSuggestedReplies } from './use-suggested-replies.ts'
 import { useSuggestions } from './use-suggestions.ts'
+import { findUnfilled } from './variables.ts'
 
-const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
-const LINES_PX_MAX = 220
 /** From here on it is said how much too long a text is. */
 const NEAR_END_BYTES = 15_000
 
@@ -40,22 +43,25 @@ interface ComposerProps {
   state: ConversationState
   name: string
   files: Files
+  /** Opens the personal canned replies, or the form for a new one with this text. */
+  onCanned: (text?: string) => void
 }
 
 /** A reply to the visitor, or a note for the team. */
-export function Composer({ talk, state, name, files }: ComposerProps) {
+export function Composer({ talk, state, name, files, onCanned }: ComposerProps) {
   const say = useWords()
   const screen = useScreen()
-  const { me } = useDesk()
+  const { me, people } = useDesk()
   const field = useRef<HTMLTextAreaElement>(null)
   const writing = useComposerState(talk)
-  const { mode, text, target, canInvite, isBlocked, problem, setText, aim } = writing
+  const { mode, text, target, canInvite, isBlocked, setText, aim } = writing
   const [caret, setCaret] = useState(0)
   const [hasEmoji, setEmoji] = useState(false)
+  const [hasPreview, setPreview] = useState(false)
   const isNote = writing.field === 'note'
   const isEditing = writing.field === 'edit'
   const isOwnReply = writing.field === 'reply' && talk.isMine
-  const suggestions = useSuggestions(text, caret, mode, isOwnReply)
+  const suggestions = useSuggestions(state.view, text, caret, mode, isOwnReply)
   const replacement = useReplacement(writing)
   const assist = useComposerAssist(talk, writing, replacement)
   const isAssisting = assist.call?.status === 'running'
@@ -66,25 +72,25 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > NEAR_END_BYTES / 4 ? byteLength(text) : 0
-  const canSend = (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX
+  const unfilled = isNote ? null : findUnfilled(text)
+  const canSend = (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled
   useComposerFocus(writing, assist, field)
 
-  const isFilling = useRef(false)
-  // Set with the text that it belongs to, before the next key comes.
-  const nextCaret = useRef<number | null>(null)
+  useLayoutEffect(() => autosize(field.current), [text, writing.field])
+  // Popups open above the composer and must not leave the window.
   useLayoutEffect(() => {
-    autosize(field.current)
-    const end = nextCaret.current
-    nextCaret.current = null
-    if (end === null) return
-    field.current?.setSelectionRange(end, end)
-    setCaret(end)
-  }, [text, writing.field])
+    const form = field.current?.form
+    if (suggestions || hasEmoji) form?.style.setProperty('--room-above', `${form.getBoundingClientRect().top}px`)
+  })
 
   // Sent while a file is still on its way: the text stays in sight and goes with it.
   const [isHeld, setHeld] = useState(false)
   const go = () => {
-    if ((!canSend && !isUploading) || isBlocked || isFilling.current) return
+    if (unfilled) {
+      field.current?.focus()
+      return field.current?.setSelectionRange(unfilled.from, unfilled.to)
+    }
+    if ((!canSend && !isUploading) || isBlocked) return
     if (isUploading) setHeld(true)
     else writing.send()
   }
@@ -95,44 +101,20 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
     if (isOwnReply && !uploads.some(upload => upload.failure)) go()
   }, [isHeld, isUploading, isOwnReply])
 
-  const put = (words: string, from: number, to: number) => {
-    nextCaret.current = from + words.length
-    setText(text.slice(0, from) + words + text.slice(to))
+  const put = (insert: string, from: number, to: number) => {
+    const select = findUnfilled(insert)
+    if (field.current) applyEdit(field.current, { from, to, insert, ...(select && { select }) })
   }
-  /** Puts in what only the node knows of the visitor. Until then nothing is sent; what is typed meanwhile stays. */
-  const fill = async (canned: CannedView) => {
-    if (!canned.text.includes('{{')) return
-    const element = field.current
-    isFilling.current = true
-    const filled = await screen.desk.replies.expand(talk.session, canned)
-    isFilling.current = false
-    writing.update(current => {
-      const at = current.indexOf(canned.text)
-      if (at < 0) return current
-      const end = at + canned.text.length
-      if (element?.isConnected) {
-        const { selectionStart } = element
-        nextCaret.current = selectionStart < end ? selectionStart : selectionStart + filled.length - canned.text.length
-      }
-      return current.slice(0, at) + filled + current.slice(end)
-    })
-  }
-  const pick = async ({ canned, macro, person }: Suggestion) => {
+  const pick = async ({ text, macro, person }: Suggestion) => {
     if (!suggestions) return
-    const { from, to } = suggestions
-    if (person) put(`@${person.name} `, from, to)
-    else if (canned) {
-      put(canned.text, from, to)
-      await fill(canned)
-    } else if (macro) {
-      put('', from, to)
-      const isDone = await screen.desk.replies.runMacro(talk.session, macro)
-      writing.setProblem(isDone ? null : 'write.no_macro')
-      await talk.refresh()
-    }
+    put(person ? `@${person.name} ` : macro ? '' : text, suggestions.from, suggestions.to)
+    if (!macro) return
+    const isDone = await screen.desk.replies.runMacro(talk.session, macro)
+    writing.setProblem(isDone ? null : 'write.no_macro')
+    await talk.refresh()
   }
   const insertReply = ({ entry, answer }: SuggestedReply) => {
-    replacement.replace(answer, [entry])
+    replacement.replace(toTyped(answer), [entry])
     field.current?.focus()
   }
   /** For buttons that disappear when they are pressed. */
@@ -159,14 +141,14 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       if (step) suggestions.move(step)
       else if (choice && (isSendKey(event) || (event.key === 'Tab' && !choice.macro))) void pick(choice)
       else if (event.key === 'Escape') suggestions.close()
-      else return
+      else if (!handleFormatKey(event)) return
     } else if (replies && handleReplyKey(event, replies, insertReply)) event.preventDefault()
     else if (replacement.canUndo && isUndoKey(event)) replacement.undo()
     else if (isSendKey(event)) go()
     else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target) {
       if (!editLast()) return
     } else if (event.key === 'Escape' && target) aim(null)
-    else return
+    else if (!handleFormatKey(event)) return
     event.preventDefault()
     event.stopPropagation()
   }
@@ -182,7 +164,10 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
       {suggestions && <SuggestionList has={suggestions} onPick={choice => void pick(choice)} />}
       {hasEmoji && (
         <EmojiPicker
-          onPick={emoji => put(emoji, caret, field.current?.selectionEnd ?? caret)}
+          onPick={emoji => {
+            setEmoji(false)
+            put(emoji, field.current?.selectionStart ?? 0, field.current?.selectionEnd ?? 0)
+          }}
           onClose={() => {
             setEmoji(false)
             field.current?.focus()
@@ -202,36 +187,20 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
         <button type="button" aria-pressed={isNote} onClick={() => screen.write('note')}>
           {say('write.note')}
         </button>
-        {isNote && <span class="only-team">{say('write.private')}</span>}
+        {isNote && <span class="only-team cut">{say('write.private')}</span>}
+        <FormatBar
+          onFormat={format => field.current && applyFormat(field.current, format)}
+          hasPreview={hasPreview}
+          onPreview={setPreview}
+        />
       </div>
-      {target && (
-        <p class="target">
-          <span class="cut">
-            {isEditing ? say('act.editing') : say('act.replying', { name })}
-            {!isEditing && <span dir="auto"> {plainTextOf(target.item).slice(0, 100)}</span>}
-          </span>
-          <button type="button" class="ib small" aria-label={say('cancel')} onClick={() => aim(null)}>
-            <Icon path={close} size={14} />
-          </button>
-        </p>
-      )}
+      <TargetBar writing={writing} name={name} />
       <Uploads uploads={uploads} talk={talk} previews={files.previews} />
-      {writing.lostFiles.length > 0 && (
-        <p class="target" role="alert">
-          <span class="hint bad">
-            {say('write.lost_files', { names: writing.lostFiles.map(name => sanitizeName(name)).join(', ') })}
-          </span>
-          <button type="button" class="ib small" aria-label={say('write.dismiss')} onClick={writing.dismissLostFiles}>
-            <Icon path={close} size={14} />
-          </button>
-        </p>
-      )}
-      {files.isTooMany && uploads.length > 0 && <p class="hint bad">{say('file.many', { n: FILES_MAX })}</p>}
-      {problem && (
-        <p class="hint bad" role="alert">
-          {say(problem)}
-        </p>
-      )}
+      <ComposerProblems
+        writing={writing}
+        hasTooManyFiles={files.isTooMany && uploads.length > 0}
+        unfilled={unfilled?.variable}
+      />
       {isBlocked && (text !== '' || hasFile) && <BlockedReply writing={writing} canSend={canSend} />}
       <textarea
         // Each field has its own element, so undo history and input methods cannot carry text from one to another.
@@ -250,9 +219,18 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
           setText(event.currentTarget.value)
         }}
         onSelect={event => setCaret(event.currentTarget.selectionStart)}
+        onKeyUp={event => setCaret(event.currentTarget.selectionStart)}
+        onClick={event => setCaret(event.currentTarget.selectionStart)}
         onPaste={files.paste}
         onKeyDown={onKeyDown}
       />
+      {hasPreview && (
+        // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrolling region must be reachable by keyboard
+        <section class="compose-preview" aria-label={say('format.preview')} tabIndex={0}>
+          {text.trim() ? <Markdown text={text.trim()} isTyped /> : <p class="hint">{say('format.empty')}</p>}
+        </section>
+      )}
+      {isNote && <MentionHint text={suggestions ? text.slice(0, suggestions.from) : text} people={people} />}
       <p class="sr" role="status">
         {listed && say('write.how_many', { n: listed.choices.length })}
         {replies && ` ${say('write.tab_inserts')}`}
@@ -284,13 +262,26 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
             class={`ib small ${suggestions?.kind === 'canned' ? 'on' : ''}`}
             aria-label={say('write.canned')}
             onClick={() => {
-              field.current?.focus()
               const isInWord = caret > 0 && !/\s/.test(text[caret - 1] ?? '')
               put(isInWord ? ' /' : '/', caret, caret)
             }}
           >
             <Icon path={bolt} size={16} />
           </button>
+        )}
+        {!isNote && (
+          <MenuButton icon={more} label={say('saved.menu')} buttonClass="ib small">
+            {() => (
+              <>
+                <MenuItem icon={plus} isDisabled={!text.trim()} onPick={() => onCanned(text.trim())}>
+                  {say('saved.save_as')}
+                </MenuItem>
+                <MenuItem icon={pen} onPick={() => onCanned()}>
+                  {say('saved.title')}
+                </MenuItem>
+              </>
+            )}
+          </MenuButton>
         )}
         <AssistMenu assist={assist} />
         <span class="gap room-left" role="status">
@@ -312,29 +303,5 @@ export function Composer({ talk, state, name, files }: ComposerProps) {
   )
 }
 
-/** Explains why a reply cannot be sent, and offers to reopen the conversation where that helps. */
-function BlockedReply({ writing, canSend }: { writing: ComposerState; canSend: boolean }) {
-  const say = useWords()
-  const screen = useScreen()
-  const canReopen = writing.field === 'reply' && (screen.can('reopen') || screen.can('begin'))
-  return (
-    <p class="hint blocked" role="alert">
-      <span>{say(canReopen ? 'write.not_open' : 'write.not_assigned')}</span>
-      {canReopen && (
-        <button type="button" class="btn small" disabled={!canSend} onClick={() => void writing.reopenAndSend()}>
-          {say('write.reopen_send')}
-        </button>
-      )}
-    </p>
-  )
-}
-
 const isUndoKey = ({ key, ctrlKey, metaKey, shiftKey }: KeyboardEvent) =>
   key === 'z' && (ctrlKey || metaKey) && !shiftKey
-
-/** As high as its text, up to a limit. */
-function autosize(element: HTMLTextAreaElement | null) {
-  if (!element) return
-  element.style.height = 'auto'
-  element.style.height = `${Math.min(element.scrollHeight, LINES_PX_MAX)}px`
-}

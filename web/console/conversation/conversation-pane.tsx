@@ -1,4 +1,4 @@
-import { useEffect } from 'preact/hooks'
+import { useCallback, useEffect, useState } from 'preact/hooks'
 import { check, moon, more, pen, save, undo } from '../../ui/action-icons.ts'
 import { eye, inbox, pass, person, tag } from '../../ui/console-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
@@ -13,11 +13,13 @@ import type { ConversationAction } from '../screen.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
+import { CannedDialog, usePreload } from './lazy-parts.ts'
 import { Log } from './log.tsx'
 import './conversation.css'
 import { useFiles } from '../../ui/use-files.ts'
 import { rowFromConversation } from '../desk/inbox-row.ts'
 import { downloadTranscript } from './transcript.ts'
+import type { MessageTarget } from './use-found-message.ts'
 
 const REFUSED: Record<string, ConsoleKey> = {
   gone: 'do.gone',
@@ -27,7 +29,7 @@ const REFUSED: Record<string, ConsoleKey> = {
 }
 
 /** One conversation: what was said and what happened, and what is written next. */
-export function ConversationPane({ session }: { session: string }) {
+export function ConversationPane({ session, target = null }: { session: string; target?: MessageTarget }) {
   const say = useWords()
   const screen = useScreen()
   const talk = screen.desk.conversation(session)
@@ -38,7 +40,10 @@ export function ConversationPane({ session }: { session: string }) {
   const files = useFiles(talk, state.uploads, () => screen.writing?.acceptFiles() ?? false)
   const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(line, session, say)
+  const [canned, setCanned] = useState<{ text: string | undefined } | null>(null)
+  const openCanned = useCallback((text?: string) => setCanned({ text }), [])
 
+  usePreload()
   useEffect(() => void talk.refresh(), [talk])
   useEffect(() => {
     const read = () => {
@@ -82,9 +87,16 @@ export function ConversationPane({ session }: { session: string }) {
         </p>
       )}
       <AssignmentBanner state={state} />
-      {state.isGone ? <p class="empty">{say('empty.gone')}</p> : <Log talk={talk} state={state} name={name} />}
+      {state.isGone ? (
+        <p class="empty">{say('empty.gone')}</p>
+      ) : (
+        <Log talk={talk} state={state} name={name} target={target} onCanned={openCanned} />
+      )}
       {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
-      {!isViewer && isKnown && !state.isGone && <Composer talk={talk} state={state} name={name} files={files} />}
+      {!isViewer && isKnown && !state.isGone && (
+        <Composer talk={talk} state={state} name={name} files={files} onCanned={openCanned} />
+      )}
+      {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
       {files.isOver && <p class="drop">{say('file.drop')}</p>}
     </main>
   )
@@ -116,9 +128,10 @@ function ConversationActions({ state }: { state: ConversationState }) {
   const screen = useScreen()
   const can = (what: ConversationAction) => screen.can(what)
   const { api } = screen.desk
+  const isMine = can('write')
   return (
     <>
-      {can('transfer') && (
+      {can('transfer') && isMine && (
         <button
           type="button"
           class="ib on-wide"
@@ -145,7 +158,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
           <>
             {isPhone() && can('transfer') && (
               <MenuItem icon={pass} onPick={() => screen.open('transfer')}>
-                {say('do.transfer')}
+                {say(isMine ? 'do.transfer' : 'pane.assign')}
               </MenuItem>
             )}
             {isPhone() && can('snooze') && (
@@ -172,6 +185,12 @@ function ConversationActions({ state }: { state: ConversationState }) {
           </>
         )}
       </MenuButton>
+      {can('transfer') && !isMine && (
+        <button type="button" class="btn on-wide" title="T" onClick={() => screen.open('transfer')}>
+          <Icon path={pass} size={16} flips />
+          {say('pane.assign')}
+        </button>
+      )}
       {can('resolve') && (
         <button type="button" class="btn" title="E" onClick={() => screen.resolve()}>
           <Icon path={check} size={16} />
@@ -203,6 +222,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
 /** No conversation is open. */
 export function NoConversation() {
   const say = useWords()
+  usePreload()
   return (
     <main class="talk no-talk">
       <div class="empty">

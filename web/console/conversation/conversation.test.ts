@@ -1,9 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Person } from '../../api/types.ts'
-import { splitByNames } from './note-text.tsx'
-import { findSuggestions, mentionsIn, queryAtCaret } from './suggest.ts'
-
-const person = (agent: string, name: string): Person => ({ agent, name, role: 'agent', suspended: false })
+import { findSuggestions, queryAtCaret } from './suggest.ts'
 
 describe('what the composer offers', () => {
   const asked = (text: string, mode: 'reply' | 'note' = 'reply') => queryAtCaret(text, text.length, mode)
@@ -21,6 +17,37 @@ describe('what the composer offers', () => {
     expect(asked('@ann')).toBeNull()
   })
 
+  it('opens after Chinese text, and on full-width signs', () => {
+    for (const text of ['您好，/退', '您好/退', '、退', '您好。、退', '／退'])
+      expect(asked(text), text).toMatchObject({ kind: 'canned', query: '退', from: text.length - 2 })
+    for (const text of ['请@', '请＠']) expect(asked(text, 'note'), text).toMatchObject({ kind: 'colleague', from: 1 })
+    expect(asked('换货、退')).toBeNull()
+  })
+
+  const offered = (text: string) => {
+    const replies = {
+      退货: '七天内可退',
+      重置密码: '请点击链接',
+      银行: '请提供卡号',
+      绿色VIP: '',
+      track: '物流单号已发出',
+    }
+    const canned = Object.entries(replies).map(([shortcut, text]) => ({ shortcut, text, team: null, mine: false }))
+    const query = asked(text)
+    return query && findSuggestions(query, { canned, macros: [], people: [] }).map(({ name }) => name)
+  }
+
+  it('finds Chinese shortcuts and texts by pinyin', () => {
+    for (const text of ['/tuihuo', '/tuih', '/th', "、tui'huo", '/HUO']) expect(offered(text), text).toEqual(['退货'])
+    for (const text of ['/chongzhi', '/czmm']) expect(offered(text), text).toEqual(['重置密码'])
+    expect(['/yinhang', '/lvsevip', '/wuliu', '/tuihuan'].map(offered)).toEqual([['银行'], ['绿色VIP'], ['track'], []])
+  })
+
+  it('searches only shortcuts where the slash can mean "or"', () => {
+    expect(offered('/卡号')).toEqual(['银行'])
+    expect(offered('订单号/卡号')).toEqual([])
+  })
+
   it('has names that begin with it first, then texts that hold it', () => {
     const canned = ['postage', 'apology', 'pole', 'label'].map(shortcut => ({
       shortcut,
@@ -30,20 +57,5 @@ describe('what the composer offers', () => {
     }))
     const found = findSuggestions({ kind: 'canned', query: 'po', from: 0, to: 3 }, { canned, macros: [], people: [] })
     expect(found.map(({ name }) => name)).toEqual(['pole', 'postage', 'apology', 'label'])
-  })
-})
-
-describe('colleagues in notes', () => {
-  const people = [person('a1', 'Fern'), person('a2', '小满')]
-
-  it('are told when their whole name stands there', () => {
-    expect(mentionsIn('@Fern and @小满, look', people)).toEqual(['a1', 'a2'])
-    expect(mentionsIn('Fern, @Fe', people)).toEqual([])
-    expect(mentionsIn('ask @Fernando', [...people, person('a3', 'Fernando')])).toEqual(['a3'])
-  })
-
-  it('are marked where they stand', () => {
-    expect(splitByNames('@Fern: ask @Fern', ['@Fern'])).toEqual(['@Fern', ': ask ', '@Fern'])
-    expect(splitByNames('nobody', [])).toEqual(['nobody'])
   })
 })

@@ -15,9 +15,18 @@ import { ActivityRow } from './activity-row.tsx'
 import './log.css'
 import { Message } from './message.tsx'
 import { buildThread } from './thread.ts'
+import { type MessageTarget, useFoundMessage } from './use-found-message.ts'
+
+interface LogProps {
+  talk: Conversation
+  state: ConversationState
+  name: string
+  target: MessageTarget
+  onCanned: (text: string) => void
+}
 
 /** Everything that was said and done, oldest first. */
-export function Log({ talk, state, name }: { talk: Conversation; state: ConversationState; name: string }) {
+export function Log({ talk, state, name, target, onCanned }: LogProps) {
   const say = useWords()
   const { me, people, attributes } = useDesk()
   const { items, visitorDraft, botDraft } = state
@@ -32,6 +41,7 @@ export function Log({ talk, state, name }: { talk: Conversation; state: Conversa
     asked.current = items[0]?.key
     void talk.loadEarlier()
   })
+  const found = useFoundMessage(talk, target, scroll)
   const quotedBy = ({ replyTo }: MessageItem) => {
     const quoted = replyTo === null ? undefined : bySeq.get(replyTo)
     return quoted && quoted.kind !== 'happened' ? plainTextOf(quoted) : undefined
@@ -70,6 +80,8 @@ export function Log({ talk, state, name }: { talk: Conversation; state: Conversa
             quoted={quotedBy(part.item)}
             talk={talk}
             canWrite={talk.isMine}
+            isFound={part.item.seq === found}
+            onCanned={onCanned}
           />
         ),
       )}

@@ -3,7 +3,7 @@ import type { Person } from '../../api/types.ts'
 import { canEdit, canRecall } from '../../protocol/actions.ts'
 import { check, checks, clock, more, pen, reply, undo } from '../../ui/action-icons.ts'
 import { BotAvatar, botName } from '../../ui/bot.tsx'
-import { globe } from '../../ui/console-icons.ts'
+import { bolt, globe } from '../../ui/console-icons.ts'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { FileView } from '../../ui/file-view.tsx'
 import { Icon } from '../../ui/icon.tsx'
@@ -35,10 +35,13 @@ interface MessageProps {
   quoted: string | undefined
   talk: Conversation
   canWrite: boolean
+  /** It is the search result or mention that the agent opened. */
+  isFound: boolean
+  onCanned: (text: string) => void
 }
 
 export const Message = memo((props: MessageProps) => {
-  const { item } = props
+  const { item, isFound } = props
   const say = useWords()
   const [isTranslated, setTranslated] = useState(false)
   const name = authorName(props, say)
@@ -46,7 +49,7 @@ export const Message = memo((props: MessageProps) => {
   const sr = <span class="sr">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
     return (
-      <li class="note">
+      <li class={`note ${isFound ? 'found' : ''}`} aria-current={isFound || undefined}>
         {item.bot ? <BotAvatar size={24} /> : <AgentAvatar agent={item.agent} size={24} />}
         <div class="note-lines">
           <p>
@@ -65,7 +68,8 @@ export const Message = memo((props: MessageProps) => {
   return (
     <li
       id={`said-${item.seq}`}
-      class={`said ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''}`}
+      class={`said ${side} ${item.kind === 'prompt' ? 'is-prompt' : ''} ${item.bot ? 'is-bot' : ''} ${isFound ? 'found' : ''}`}
+      aria-current={isFound || undefined}
     >
       {sr}
       {/* biome-ignore lint/a11y: a tap stands for the hover that phones have not; the menu's button is there for keys */}
@@ -77,6 +81,7 @@ export const Message = memo((props: MessageProps) => {
             talk={props.talk}
             isMine={item.agent === props.me}
             onTranslate={() => setTranslated(true)}
+            onCanned={props.onCanned}
           />
         )}
       </div>
@@ -115,7 +120,11 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
               {quoted.slice(0, 200)}
             </blockquote>
           )}
-          {item.bot ? <Markdown text={item.text} /> : <RichText text={item.text} />}
+          {item.bot || item.from === 'agent' ? (
+            <Markdown text={item.text} isTyped={!item.bot} />
+          ) : (
+            <RichText text={item.text} />
+          )}
           {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
         </div>
       )}
@@ -137,9 +146,10 @@ interface MessageMenuProps {
   talk: Conversation
   isMine: boolean
   onTranslate: () => void
+  onCanned: (text: string) => void
 }
 
-function MessageMenu({ item, talk, isMine, onTranslate }: MessageMenuProps) {
+function MessageMenu({ item, talk, isMine, onTranslate, onCanned }: MessageMenuProps) {
   const say = useWords()
   const screen = useScreen()
   const { seq } = item
@@ -172,6 +182,11 @@ function MessageMenu({ item, talk, isMine, onTranslate }: MessageMenuProps) {
           {item.from === 'visitor' && item.text && screen.desk.assist.availability.isOn && (
             <MenuItem icon={globe} onPick={onTranslate}>
               {say('assist.translate_message')}
+            </MenuItem>
+          )}
+          {item.from === 'agent' && item.text && (
+            <MenuItem icon={bolt} onPick={() => onCanned(item.text)}>
+              {say('saved.save_as')}
             </MenuItem>
           )}
           {isMine && item.text && canEdit(item) && (
@@ -232,7 +247,7 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
     return (
       <p class="meta">
         <Icon path={item.delivery === 'read' ? checks : check} size={14} />
-        {say(item.delivery === 'read' ? 'talk.read' : 'talk.delivered')} · {at}
+        {say(item.delivery === 'read' ? 'talk.read' : item.isReceived ? 'talk.delivered' : 'log.sent')} · {at}
       </p>
     )
   }

@@ -1,38 +1,46 @@
 import type { Person } from '../../api/types.ts'
-import { RichText } from '../../ui/rich-text.tsx'
-import { byLength } from './suggest.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Markdown } from '../../ui/markdown.tsx'
+import { truncate } from '../../ui/text.ts'
+import { findMentions } from './mentions.ts'
 
-/** A note, with the colleagues who were told of it underlined. */
-export function NoteText(props: { text: string; people: readonly Person[]; mentions: readonly string[] }) {
-  const mentioned = props.people.filter(({ agent }) => props.mentions.includes(agent))
-  const names = mentioned.sort(byLength).map(({ name }) => `@${name}`)
+interface NoteTextProps {
+  text: string
+  people: readonly Person[]
+  /** The teammates who were notified. */
+  mentions: readonly string[]
+}
+
+/** A note, with its mentions underlined. */
+export function NoteText({ text, people, mentions }: NoteTextProps) {
+  const decorate = (plain: string) => {
+    const found = findMentions(plain, people).filter(({ person }) => person && mentions.includes(person.agent))
+    const parts = found.map(({ from, to }, at) => [
+      plain.slice(found[at - 1]?.to ?? 0, from),
+      <span key={from} class="at-name">
+        {plain.slice(from, to)}
+      </span>,
+    ])
+    return [parts, plain.slice(found.at(-1)?.to ?? 0)]
+  }
   return (
-    <div class="note-text" dir="auto">
-      {splitByNames(props.text, names).map((part, at) =>
-        names.includes(part) ? (
-          <span key={at} class="at-name">
-            {part}
-          </span>
-        ) : (
-          <RichText key={at} text={part} />
-        ),
-      )}
+    <div class="note-text">
+      <Markdown text={text} isTyped {...(mentions.length > 0 && { decorate })} />
     </div>
   )
 }
 
-/** The text in pieces, of which some are one of `names`. */
-export function splitByNames(text: string, names: readonly string[]): string[] {
-  const pieces: string[] = []
-  let from = 0
-  for (let at = 0; at < text.length; at++) {
-    const name = text[at] === '@' && names.find(each => text.startsWith(each, at))
-    if (!name) continue
-    if (at > from) pieces.push(text.slice(from, at))
-    pieces.push(name)
-    from = at + name.length
-    at = from - 1
-  }
-  if (from < text.length) pieces.push(text.slice(from))
-  return pieces
+/** Shows who will be notified of the note that is being written, and which names match nobody. */
+export function MentionHint({ text, people }: Omit<NoteTextProps, 'mentions'>) {
+  const say = useWords()
+  const mentions = findMentions(text, people)
+  const list = (names: string[]) => truncate([...new Set(names)].join(say('write.comma')), 200)
+  const known = list(mentions.flatMap(({ person }) => person?.name ?? []))
+  const unknown = list(mentions.flatMap(({ from, to, person }) => (person ? [] : text.slice(from, to))))
+  return (
+    <p class="hint mention-hint" role="status">
+      {known && <span>{say('write.notifies', { names: known })}</span>}
+      {unknown && <b>{say('write.no_teammate', { names: unknown })}</b>}
+    </p>
+  )
 }

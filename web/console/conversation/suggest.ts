@@ -3,22 +3,32 @@
 import type { CannedView, MacroView, Person } from '../../api/types.ts'
 import { matchesQuery, splitAtMatch } from '../../ui/find-text.ts'
 import type { Mode } from '../desk/drafts.ts'
+import { matchesPinyin } from './pinyin.ts'
 
-export type SuggestionQuery = { kind: 'canned' | 'macro' | 'colleague'; query: string; from: number; to: number }
+export interface SuggestionQuery {
+  kind: 'canned' | 'macro' | 'colleague'
+  query: string
+  from: number
+  to: number
+  /** The sign directly follows a Chinese character, where it can also mean "or". Only shortcuts are searched then. */
+  isInSentence?: true
+}
 
+/** Chinese input methods produce full-width signs, and `、` for the `/` key. After a word, `、` is a comma. */
 const BEGINNINGS = [
-  ['canned', /(?:^|\s)\/([^\s/]{0,64})$/],
-  ['macro', /^\\([^\s\\]{0,64})$/],
-  ['colleague', /(?:^|\s)@([^\s@]{0,64})$/],
+  ['canned', /(?:(?:^|[\s，。！？；：…～])[/／、]|(?<han>\p{sc=Han})[/／])(?<query>[^\s/／、，。！？]{0,64})$/u],
+  ['macro', /^[\\＼](?<query>[^\s\\]{0,64})$/],
+  ['colleague', /(?:^|[^\w.+/-])[@＠](?<query>[^\s@＠]{0,64})$/],
 ] as const
 
-/** What stands before the caret, if it asks for something. */
+/** The search that the text before the caret starts, if any. */
 export function queryAtCaret(text: string, caret: number, mode: Mode): SuggestionQuery | null {
   const before = text.slice(0, caret)
   for (const [kind, pattern] of BEGINNINGS) {
     if (kind === 'colleague' && mode === 'reply') continue
-    const found = pattern.exec(before)
-    if (found) return { kind, query: found[1] ?? '', from: caret - (found[1] ?? '').length - 1, to: caret }
+    const { query, han } = pattern.exec(before)?.groups ?? {}
+    if (query !== undefined)
+      return { kind, query, from: caret - query.length - 1, to: caret, ...(han && { isInSentence: true }) }
   }
   return null
 }
@@ -34,10 +44,13 @@ export interface Suggestion {
 }
 
 const CHOICES_MAX = 8
+/** Shorter pinyin matches almost every Chinese text. */
+const PINYIN_IN_TEXT_MIN = 4
+const NO_MATCH = 5
 
 /** Those that fit, the best first: names that begin with it, then names and texts that hold it. */
 export function findSuggestions(
-  { kind, query }: SuggestionQuery,
+  { kind, query, isInSentence }: SuggestionQuery,
   has: { canned: readonly CannedView[]; macros: readonly MacroView[]; people: readonly Person[] },
 ): Suggestion[] {
   const all: Suggestion[] =
@@ -49,37 +62,27 @@ export function findSuggestions(
           canned,
         }))
       : kind === 'macro'
-        ? has.macros.map(macro => ({ key: macro.name, name: macro.name, text: stepsOf(macro), macro }))
+        ? has.macros.map(macro => ({ key: macro.name, name: macro.name, text: macroText(macro), macro }))
         : has.people
             .filter(({ suspended }) => !suspended)
-            .map(person => ({ key: person.agent, name: person.name, text: '', person }))
+            .map(person => ({ key: person.agent, name: person.name, text: person.login ?? '', person }))
   const rank = ({ name, text }: Suggestion) => {
-    if (!matchesQuery(name, query)) return matchesQuery(text, query) ? 2 : 3
-    return splitAtMatch(name, query)?.[0] ? 1 : 0
+    if (matchesQuery(name, query)) return splitAtMatch(name, query)?.[0] ? 1 : 0
+    if (matchesPinyin(name, query)) return 2
+    if (isInSentence) return NO_MATCH
+    if (matchesQuery(text, query)) return 3
+    return query.length >= PINYIN_IN_TEXT_MIN && matchesPinyin(text.slice(0, 200), query) ? 4 : NO_MATCH
   }
   return all
     .map(choice => ({ choice, rank: rank(choice) }))
-    .filter(({ rank }) => rank < 3)
+    .filter(({ rank }) => rank < NO_MATCH)
     .sort((a, b) => a.rank - b.rank || (a.choice.name < b.choice.name ? -1 : 1))
     .slice(0, CHOICES_MAX)
     .map(({ choice }) => choice)
 }
 
-const stepsOf = ({ actions }: MacroView) =>
+const macroText = ({ actions }: MacroView) =>
   actions
     .flatMap(action => Object.entries(action))
     .map(([what, how]) => (typeof how === 'string' ? `${what}: ${how}` : what))
     .join(' · ')
-
-/** The colleagues whose names stand behind an `@`. The longest are looked for first: `@Fernando` is not `@Fern`. */
-export function mentionsIn(text: string, people: readonly Person[]): string[] {
-  let rest = text
-  const found = [...people].sort(byLength).filter(({ name }) => {
-    const isThere = rest.includes(`@${name}`)
-    rest = rest.replaceAll(`@${name}`, ' ')
-    return isThere
-  })
-  return found.map(({ agent }) => agent)
-}
-
-export const byLength = (a: Person, b: Person) => b.name.length - a.name.length

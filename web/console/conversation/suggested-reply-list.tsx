@@ -2,6 +2,7 @@ import type { SuggestedReply } from '../../api/types.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
+import { toPlainText } from '../../ui/markdown-parser.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import type { SuggestedReplies } from './use-suggested-replies.ts'
 
@@ -35,7 +36,7 @@ export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyLi
             class={`option ${at === replies.at ? 'on' : ''}`}
             role="option"
             aria-selected={at === replies.at}
-            title={reply.answer}
+            title={toPlainText(reply.answer)}
             onPointerDown={event => event.preventDefault()}
             onClick={() => onPick(reply)}
           >
@@ -43,7 +44,7 @@ export function SuggestedReplyList({ replies, onPick, onHide }: SuggestedReplyLi
               {sanitizeName(reply.entry)}
             </b>
             <span class="cut" dir="auto">
-              {reply.answer.slice(0, 200)}
+              {toPlainText(reply.answer).slice(0, 200)}
             </span>
           </div>
         ))}

@@ -3,11 +3,13 @@ import type { MacroView } from '../../api/types.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Highlight } from '../../ui/highlight.tsx'
 import { KeyboardHints } from '../../ui/keyboard-hints.tsx'
+import { toPlainText } from '../../ui/markdown-parser.ts'
 import { personName } from '../../ui/names.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { useDesk } from '../use-screen.ts'
 import type { Suggestion } from './suggest.ts'
 import type { Suggestions } from './use-suggestions.ts'
+import { findUnfilled } from './variables.ts'
 
 const TITLES = { canned: 'write.canned', macro: 'write.macros', colleague: 'write.colleagues' } as const
 const STEPS = ['say', 'note', 'label', 'unlabel', 'snooze', 'transfer', 'close'] as const
@@ -53,7 +55,7 @@ export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (cho
                 <MacroSteps macro={choice.macro} />
               ) : (
                 <span class="cut" dir="auto">
-                  {choice.person ? choice.name : choice.text.slice(0, 200)}
+                  {choice.person ? choice.name : <CannedText text={choice.text} />}
                 </span>
               )}
               {tagOf(choice) && <span class="tag">{tagOf(choice)}</span>}
@@ -70,6 +72,19 @@ export function SuggestionList({ has, onPick }: { has: Suggestions; onPick: (cho
         {has.kind === 'canned' && has.canRunMacros && <span>{say('write.macros_with', { key: '\\' })}</span>}
       </KeyboardHints>
     </div>
+  )
+}
+
+function CannedText({ text }: { text: string }) {
+  const plain = toPlainText(text, true).slice(0, 200)
+  const unfilled = findUnfilled(plain)
+  if (!unfilled) return plain
+  return (
+    <>
+      {plain.slice(0, unfilled.from)}
+      <span class="unfilled">{unfilled.variable}</span>
+      {plain.slice(unfilled.to)}
+    </>
   )
 }
 

@@ -1,7 +1,7 @@
 // Invariant: an assist result reaches only the draft that the call started from, and only if that is unchanged.
 // The text streams into a preview, so Enter can never send half of it.
 import { useLayoutEffect } from 'preact/hooks'
-import { toPlainText } from '../../ui/markdown-parser.ts'
+import { toTyped } from '../../ui/markdown-parser.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { factOf } from '../desk/inbox-row.ts'
 import { useAssistCall, useHasAssist } from '../use-assist.ts'
@@ -28,7 +28,7 @@ export function useComposerAssist(talk: Conversation, { field, text }: ComposerS
       if (!request) return
       // Drafts are written from entries, which are Markdown.
       void start(request, (result, sources) =>
-        replacement.replace(task === 'draft' ? toPlainText(result) : result, sources),
+        replacement.replace(task === 'draft' ? toTyped(result) : result, sources),
       )
     },
   }

@@ -8,7 +8,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import type { Mode } from '../desk/drafts.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
-import { mentionsIn } from './suggest.ts'
+import { mentionsIn } from './mentions.ts'
 
 /** A message that is being answered or edited. */
 export type Target = { kind: 'answer' | 'edit'; item: MessageItem }

@@ -69,12 +69,13 @@ export class Conversation extends Observable<ConversationState> {
   readonly #uploads: Uploads
   #view: ConversationView | null = null
   #theirRead = 0
+  #theirReceived = 0
   #myRead = 0
   #visitorDraft: string | null = null
   #isVisitorOnline: boolean | null = null
   #isGone = false
   #isFollowed = false
-  #isLoading = false
+  #loadingEarlier: Promise<void> | null = null
   #state: ConversationState | null = null
   #told: ConversationState | null = null
   #line: InboxRow | undefined
@@ -150,12 +151,13 @@ export class Conversation extends Observable<ConversationState> {
     const { me, base } = this.#options
     const events = this.#log.events
     const theirRead = Math.max(this.#theirRead, this.#view?.visitor_cursor.read ?? 0)
+    const theirReceived = Math.max(this.#theirReceived, this.#view?.visitor_cursor.received ?? 0)
     return {
       session: this.session,
       view: this.#view,
-      items: buildTimeline({ events, unsent, failed, me, base: base(), theirRead }),
+      items: buildTimeline({ events, unsent, failed, me, base: base(), theirRead, theirReceived }),
       hasEarlier: this.#log.first > 1,
-      isLoading: this.#isLoading,
+      isLoading: this.#loadingEarlier !== null,
       isGone: this.#isGone,
       visitorDraft: this.#visitorDraft,
       botDraft: this.#view?.state === 'bot' ? this.#botStream.draft : null,
@@ -241,23 +243,34 @@ export class Conversation extends Observable<ConversationState> {
 
   async loadEarlier(): Promise<void> {
     const { first } = this.#log
-    if (this.#isLoading || first <= 1) return
-    this.#isLoading = true
+    if (first <= 1) return
+    this.#loadingEarlier ??= this.#fetchPage(`before=${first}&limit=${PAGE}`)
+      .catch(() => [])
+      .then(events => {
+        this.#log.addHistory(events)
+        this.#loadingEarlier = null
+        this.#changed()
+      })
     this.#changed()
-    const events = await this.#fetchPage(`before=${first}&limit=${PAGE}`).catch(() => [])
-    this.#log.addHistory(events)
-    this.#isLoading = false
-    this.#changed()
+    await this.#loadingEarlier
+  }
+
+  /** Loads the history back to this event. Returns the seq of the message that the event is, or that it changes. */
+  async loadBackTo(seq: number): Promise<number> {
+    if ((this.#log.cursor ?? 0) < seq) await this.refresh()
+    for (let first = 0; this.#log.first > seq && this.#log.first !== first; ) {
+      first = this.#log.first
+      await this.loadEarlier()
+    }
+    const of = this.#log.get(seq)?.of
+    return of !== undefined && of < seq ? this.loadBackTo(of) : seq
   }
 
   /** The number of the conversation that is open, or was last; null when that cannot be told now. */
   async lastConversation(): Promise<number | null> {
     if (this.#view?.conversation) return this.#view.conversation
     await this.refresh()
-    for (let first = 0; this.#log.first > 1 && this.#log.first !== first; ) {
-      first = this.#log.first
-      await this.loadEarlier()
-    }
+    if (this.#log.first > 1) await this.loadBackTo(1)
     return this.#view?.conversation ?? (lastConversation(this.#log.events) || null)
   }
 
@@ -274,8 +287,10 @@ export class Conversation extends Observable<ConversationState> {
   }
 
   handleFrame({ cursor, typing, presence }: ServerFrame): void {
-    if (cursor?.from.kind === 'visitor') this.#theirRead = Math.max(this.#theirRead, cursor.read ?? 0)
-    else if (cursor) this.#myRead = Math.max(this.#myRead, cursor.read ?? 0)
+    if (cursor?.from.kind === 'visitor') {
+      this.#theirRead = Math.max(this.#theirRead, cursor.read ?? 0)
+      this.#theirReceived = Math.max(this.#theirReceived, cursor.received ?? 0)
+    } else if (cursor) this.#myRead = Math.max(this.#myRead, cursor.read ?? 0)
     if (typing?.from.kind === 'visitor') {
       this.#setVisitorDraft(typing.on ? (typing.draft ?? '') : null)
     }

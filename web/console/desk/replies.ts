@@ -2,17 +2,19 @@
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
-import type { CannedView, MacroView } from '../../api/types.ts'
+import type { CannedView, MacroView, ProfileView } from '../../api/types.ts'
 
 const FRESH_MS = 60_000
 
 export interface ReplyLibrary {
   canned: readonly CannedView[]
   macros: readonly MacroView[]
+  /** The agent's display name, for `{{agent.name}}`. */
+  displayName: string | null
 }
 
 export class Replies {
-  known: ReplyLibrary = { canned: [], macros: [] }
+  known: ReplyLibrary = { canned: [], macros: [], displayName: null }
   #api: SiteApi
   #at = 0
   #asking: Promise<ReplyLibrary> | null = null
@@ -21,8 +23,8 @@ export class Replies {
     this.#api = api
   }
 
-  load(): Promise<ReplyLibrary> {
-    if (Date.now() - this.#at < FRESH_MS) return Promise.resolve(this.known)
+  load(maxAge_ms = FRESH_MS): Promise<ReplyLibrary> {
+    if (Date.now() - this.#at < maxAge_ms) return Promise.resolve(this.known)
     this.#asking ??= this.#fetch().finally(() => {
       this.#asking = null
     })
@@ -30,20 +32,40 @@ export class Replies {
   }
 
   async #fetch(): Promise<ReplyLibrary> {
-    const [canned, macros] = await Promise.all([
+    const [canned, macros, profile] = await Promise.all([
       this.#api.get<SiteResponse<'CannedReplies'>>('canned').catch(() => null),
       this.#api.get<SiteSchema<'Macros'>>('macros').catch(() => null),
+      this.#api.get<ProfileView>('me/profile').catch(() => null),
     ])
     if (canned && macros) this.#at = Date.now()
-    this.known = { canned: canned?.canned ?? this.known.canned, macros: macros?.macros ?? this.known.macros }
+    this.known = {
+      canned: canned?.canned ?? this.known.canned,
+      macros: macros?.macros ?? this.known.macros,
+      displayName: profile ? profile.name : this.known.displayName,
+    }
     return this.known
   }
 
-  /** With its variables filled for this visitor; as it is written when no node answers. */
-  async expand(session: string, { shortcut, team, text }: CannedView): Promise<string> {
-    const path = `conversations/${session}/canned/${encodeURIComponent(shortcut)}${team ? `?team=${team}` : ''}`
-    const filled = await this.#api.get<SiteResponse<'Filled'>>(path).catch(() => null)
-    return filled?.text ?? text
+  /** Creates or replaces a personal reply, and deletes the one that it was renamed from. Rejects with `ApiError`. */
+  async save(shortcut: string, text: string, renamedFrom = ''): Promise<void> {
+    const saved = await this.#api.write<CannedView>('PUT', cannedPath(shortcut), { text, mine: true })
+    this.#setCanned([saved, ...this.#without(saved.shortcut)])
+    // The server keeps the stored spelling if only case or accents differ.
+    if (renamedFrom && renamedFrom !== saved.shortcut) await this.remove(renamedFrom)
+  }
+
+  /** Deletes a personal reply. Rejects with `ApiError`. */
+  async remove(shortcut: string): Promise<void> {
+    await this.#api.write('DELETE', `${cannedPath(shortcut)}?mine=true`)
+    this.#setCanned(this.#without(shortcut))
+  }
+
+  #without(shortcut: string) {
+    return this.known.canned.filter(each => !each.mine || each.shortcut !== shortcut)
+  }
+
+  #setCanned(canned: readonly CannedView[]) {
+    this.known = { ...this.known, canned }
   }
 
   /** False: it stopped on the way. */
@@ -54,3 +76,5 @@ export class Replies {
     )
   }
 }
+
+const cannedPath = (shortcut: string) => `canned/${encodeURIComponent(shortcut)}`

@@ -12,7 +12,16 @@ const eventsOf = (...events: Brief[]): SessionEvent[] =>
   events.map((event, at) => ({ session: 's1', seq: at + 1, ts: 1000 * (at + 1), ...event }))
 
 const read = (events: SessionEvent[], more: Partial<Parameters<typeof buildTimeline>[0]> = {}) =>
-  buildTimeline({ events, unsent: [], failed: [], me: 'a1', base: 'https://chat.example/desk/', theirRead: 0, ...more })
+  buildTimeline({
+    events,
+    unsent: [],
+    failed: [],
+    me: 'a1',
+    base: 'https://chat.example/desk/',
+    theirRead: 0,
+    theirReceived: 0,
+    ...more,
+  })
 
 const unsent = (body: OutboxEntry['body'], more: Partial<OutboxEntry> = {}): OutboxEntry => ({
   device: 'd',
@@ -75,6 +84,12 @@ it('shows what is on its way, but not beside its own event', () => {
     ['Hello', 'read'],
     ['And?', 'sending'],
   ])
+})
+
+it("marks a reply as received once the visitor's cursor has passed it", () => {
+  const events = eventsOf(...['One', 'Two'].map(text => ({ kind: 'message', from: fern, text })))
+  const items = read(events, { theirReceived: 1 }) as MessageItem[]
+  expect(items.map(({ isReceived }) => isReceived)).toEqual([true, false])
 })
 
 it('shows an edit at once, and a refused note with its text', () => {

@@ -35,6 +35,8 @@ export interface MessageItem extends Item {
   choices: readonly string[]
   /** Of the reader's own; null for others. */
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
+  /** The visitor's device has it. Until then, `delivered` only means that the server has stored it. */
+  isReceived: boolean
   failure: OutboxEntry['failure'] | null
 }
 
@@ -89,6 +91,8 @@ export interface TimelineInput {
   base: string
   /** How far the visitor has read. */
   theirRead: number
+  /** The last event that the visitor's device has received. */
+  theirReceived?: number
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
@@ -179,7 +183,10 @@ function addBotRecord(items: TimelineItem[], event: SessionEvent, { id, name }: 
 
 const idOf = (party: Party | undefined) => (party?.kind === 'agent' ? party.id : null)
 
-function toMessageItem(event: SessionEvent, { me, base, theirRead }: TimelineInput): Mutable<MessageItem> {
+function toMessageItem(
+  event: SessionEvent,
+  { me, base, theirRead, theirReceived = 0 }: TimelineInput,
+): Mutable<MessageItem> {
   const { seq, ts, text = '', attachments = [] } = event
   const from = event.from?.kind ?? 'system'
   const agent = idOf(event.from)
@@ -202,6 +209,7 @@ function toMessageItem(event: SessionEvent, { me, base, theirRead }: TimelineInp
     reactions: [],
     choices: event.choices ?? [],
     delivery: agent !== me || kind === 'note' ? null : seq <= theirRead ? 'read' : 'delivered',
+    isReceived: seq <= Math.max(theirReceived, theirRead),
     failure: null,
   }
 }
@@ -274,6 +282,7 @@ function addUnsent(
     reactions: [],
     choices: [],
     delivery: failure ? 'failed' : 'sending',
+    isReceived: false,
     failure: failure ?? null,
   })
 }

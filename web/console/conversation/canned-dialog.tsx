@@ -1,0 +1,178 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { CannedView } from '../../api/types.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { pen } from '../../ui/action-icons.ts'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { matchesQuery } from '../../ui/find-text.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { toPlainText } from '../../ui/markdown-parser.ts'
+import { Modal } from '../../ui/modal.tsx'
+import { byteLength } from '../../ui/sizes.ts'
+import { useScreen } from '../use-screen.ts'
+import './canned-dialog.css'
+import { handleFormatKey } from './text-field.ts'
+
+const SHORTCUT = /^(?!\.+$)[\p{L}\p{M}\p{N}._-]+$/u
+const SHORTCUT_BYTES_MAX = 64
+const TEXT_BYTES_MAX = 8192
+
+/** A new reply has no shortcut yet. */
+type Reply = Pick<CannedView, 'shortcut' | 'text'>
+
+interface CannedDialogProps {
+  /** Opens the form for a new reply with this text, instead of the list. */
+  text?: string | undefined
+  onClose: () => void
+}
+
+/** Lists, creates, edits and deletes the agent's personal canned replies. */
+export function CannedDialog({ text, onClose }: CannedDialogProps) {
+  const say = useWords()
+  const { replies } = useScreen().desk
+  const [isLoaded, setLoaded] = useState(false)
+  const [edited, setEdited] = useState<Reply | null>(text ? { shortcut: '', text } : null)
+  useEffect(() => void replies.load(0).then(() => setLoaded(true)), [])
+  const mine = replies.known.canned.filter(({ mine }) => mine).sort((a, b) => a.shortcut.localeCompare(b.shortcut))
+  const title = say(!edited ? 'saved.title' : edited.shortcut ? 'saved.edit' : 'saved.new')
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: this keeps the dialog's keys from the console's shortcuts
+    <div onKeyDown={event => event.stopPropagation()}>
+      <Modal key={title} label={title} class="sheet canned-dialog" onClose={onClose}>
+        <header class="bar">
+          <h2>{title}</h2>
+          <span class="gap" />
+          <button type="button" class="ib" aria-label={say('close')} onClick={onClose}>
+            <Icon path={close} />
+          </button>
+        </header>
+        {edited ? (
+          <CannedForm reply={edited} onDone={text ? onClose : () => setEdited(null)} />
+        ) : (
+          <div class="form">
+            {mine.length === 0 && isLoaded && <p class="quiet">{say('saved.none')}</p>}
+            {mine.length > 0 && <CannedList replies={mine} onEdit={setEdited} />}
+            <p class="form-do">
+              <button type="button" class="btn main" data-first onClick={() => setEdited({ shortcut: '', text: '' })}>
+                {say('saved.new')}
+              </button>
+            </p>
+          </div>
+        )}
+      </Modal>
+    </div>
+  )
+}
+
+function CannedList({ replies, onEdit }: { replies: readonly Reply[]; onEdit: (reply: Reply) => void }) {
+  const say = useWords()
+  return (
+    <ul class="canned-list">
+      {replies.map(reply => (
+        <li key={reply.shortcut}>
+          <button
+            type="button"
+            aria-label={say('saved.edit_one', { name: reply.shortcut })}
+            onClick={() => onEdit(reply)}
+          >
+            <code class="cut">/{reply.shortcut}</code>
+            <span class="cut" dir="auto">
+              {toPlainText(reply.text, true).slice(0, 200)}
+            </span>
+            <Icon path={pen} size={16} />
+          </button>
+        </li>
+      ))}
+    </ul>
+  )
+}
+
+function CannedForm({ reply, onDone }: { reply: Reply; onDone: () => void }) {
+  const say = useWords()
+  const { replies } = useScreen().desk
+  const [problem, setProblem] = useState<ConsoleKey | null>(null)
+  const [isDeleting, setDeleting] = useState(false)
+  const finish = (request: Promise<void>) =>
+    request.then(onDone, error =>
+      setProblem(error instanceof ApiError && !error.isTemporary ? 'saved.refused' : 'in.nobody'),
+    )
+  const save = async (form: HTMLFormElement) => {
+    const data = new FormData(form)
+    const shortcut = String(data.get('shortcut'))
+      .trim()
+      .replace(/^[/／、]/, '')
+    const text = String(data.get('text')).trim()
+    // The server treats shortcuts that differ only in case or accents as one.
+    const isSame = (other: string) => matchesQuery(other, shortcut) && matchesQuery(shortcut, other)
+    const { canned } = await replies.load()
+    if (!SHORTCUT.test(shortcut) || byteLength(shortcut) > SHORTCUT_BYTES_MAX) return setProblem('saved.bad_shortcut')
+    if (!isSame(reply.shortcut) && canned.some(each => each.mine && isSame(each.shortcut)))
+      return setProblem('saved.taken')
+    if (!text || byteLength(text) > TEXT_BYTES_MAX) return setProblem('saved.bad_text')
+    await finish(replies.save(shortcut, text, reply.shortcut))
+  }
+  return (
+    <form
+      class="form"
+      onSubmit={event => {
+        event.preventDefault()
+        void save(event.currentTarget)
+      }}
+    >
+      <label class="field">
+        <span>{say('saved.shortcut')}</span>
+        <input
+          class="in"
+          name="shortcut"
+          data-first
+          required
+          autocomplete="off"
+          autocapitalize="none"
+          dir="auto"
+          defaultValue={reply.shortcut}
+          aria-invalid={problem === 'saved.bad_shortcut' || problem === 'saved.taken'}
+        />
+      </label>
+      <label class="field">
+        <span>{say('saved.text')}</span>
+        <textarea
+          class="in"
+          name="text"
+          rows={6}
+          required
+          dir="auto"
+          defaultValue={reply.text}
+          aria-invalid={problem === 'saved.bad_text'}
+          aria-describedby="canned-hint"
+          onKeyDown={event => handleFormatKey(event) && event.preventDefault()}
+        />
+      </label>
+      <p class="hint" id="canned-hint">
+        {say('saved.hint', { visitor: `{{visitor.name|${say('saved.fallback')}}}`, agent: '{{agent.name}}' })}
+      </p>
+      {problem && (
+        <p class="hint bad" role="alert">
+          {say(problem)}
+        </p>
+      )}
+      <p class="form-do">
+        {reply.shortcut && (
+          <button
+            type="button"
+            class="btn danger"
+            onClick={() => (isDeleting ? void finish(replies.remove(reply.shortcut)) : setDeleting(true))}
+          >
+            {say(isDeleting ? 'saved.confirm_delete' : 'saved.delete')}
+          </button>
+        )}
+        <span class="gap" />
+        <button type="button" class="btn" onClick={onDone}>
+          {say('cancel')}
+        </button>
+        <button type="submit" class="btn main">
+          {say('write.save')}
+        </button>
+      </p>
+    </form>
+  )
+}

@@ -1,0 +1,61 @@
+import { useState } from 'preact/hooks'
+import { eye } from '../../ui/console-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { keysOf } from '../../ui/keys.ts'
+import { FORMATS, type Format } from './formatting.ts'
+
+interface FormatBarProps {
+  onFormat: (format: Format) => void
+  hasPreview: boolean
+  onPreview: (isOn: boolean) => void
+}
+
+/** The formatting buttons. They are one tab stop, and arrows move between them. */
+export function FormatBar({ onFormat, hasPreview, onPreview }: FormatBarProps) {
+  const say = useWords()
+  const [current, setCurrent] = useState(0)
+  const onKeyDown = (event: KeyboardEvent) => {
+    const step = { ArrowRight: 1, ArrowLeft: -1 }[event.key]
+    if (!step) return
+    const buttons = (event.currentTarget as HTMLElement).querySelectorAll('button')
+    const next = (current + step + buttons.length) % buttons.length
+    setCurrent(next)
+    buttons[next]?.focus()
+  }
+  return (
+    <div
+      class="format-bar"
+      role="toolbar"
+      aria-label={say('format.title')}
+      onKeyDown={onKeyDown}
+      // The text field keeps the focus and its selection.
+      onMouseDown={event => event.preventDefault()}
+    >
+      {FORMATS.map((format, at) => (
+        <button
+          key={format.label}
+          type="button"
+          class="ib small"
+          tabIndex={at === current ? 0 : -1}
+          aria-label={say(format.label)}
+          title={`${say(format.label)} (${keysOf(format.keys).join(' ')})`}
+          onClick={() => onFormat(format)}
+        >
+          <Icon path={format.icon} size={16} />
+        </button>
+      ))}
+      <button
+        type="button"
+        class={`ib small ${hasPreview ? 'on' : ''}`}
+        tabIndex={current === FORMATS.length ? 0 : -1}
+        aria-label={say('format.preview')}
+        title={say('format.preview')}
+        aria-pressed={hasPreview}
+        onClick={() => onPreview(!hasPreview)}
+      >
+        <Icon path={eye} size={16} />
+      </button>
+    </div>
+  )
+}

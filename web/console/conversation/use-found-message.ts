@@ -1,0 +1,31 @@
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import type { useScroll } from '../../ui/use-scroll.ts'
+import type { Conversation } from '../desk/conversation.ts'
+
+/** A message to show, such as a search result. Each new object is shown once. */
+export type MessageTarget = { seq: number } | null
+
+/** Loads the target's page and scrolls to it. Returns the seq of the message to highlight. */
+export function useFoundMessage(talk: Conversation, target: MessageTarget, scroll: ReturnType<typeof useScroll>) {
+  const [found, setFound] = useState<MessageTarget>(null)
+  const shown = useRef<MessageTarget>(null)
+  useEffect(() => {
+    if (!target) return
+    let isCurrent = true
+    void talk.loadBackTo(target.seq).then(seq => isCurrent && setFound({ seq }))
+    return () => {
+      isCurrent = false
+    }
+  }, [talk, target])
+  // Runs after every render, because the message can appear a render later than its seq.
+  useLayoutEffect(() => {
+    const element = shown.current !== found && scroll.log.current?.querySelector('.found')
+    if (!element) return
+    shown.current = found
+    // Scroll events arrive later. Reporting both positions now keeps the next render from jumping back to the end.
+    scroll.onScroll()
+    element.scrollIntoView({ block: 'center' })
+    scroll.onScroll()
+  })
+  return found?.seq
+}

@@ -1,0 +1,33 @@
+// Fills the variables of canned replies by the server's rules (node/src/api/canned.rs), with one difference:
+// a variable without a value stays in the text, so that the agent notices it.
+import type { ConversationView } from '../../api/types.ts'
+import { factOf } from '../desk/inbox-row.ts'
+
+export interface VariableValues {
+  view: ConversationView | null
+  site: string
+  displayName: string | null
+  username: string
+}
+
+const VARIABLE = /\{\{([^{}|]{0,256})(?:\|([^{}]{0,256}))?\}\}/g
+/** Code is skipped, so that an agent can still send a template as an example. */
+const CODE_OR_UNFILLED = /`[^`]*`|(\{\{\s*visitor\.[^{}|]{1,256}\}\})/g
+
+export function fillVariables(text: string, { view, site, displayName, username }: VariableValues): string {
+  return text.replace(VARIABLE, (variable, spacedName: string, spacedFallback?: string) => {
+    const [name, fallback] = [spacedName.trim(), spacedFallback?.trim()]
+    if (name === 'site') return site
+    if (name === 'agent.name') return displayName || fallback || username
+    const value = view && name.startsWith('visitor.') ? factOf(view, name.slice('visitor.'.length)) : null
+    return value ?? fallback ?? variable
+  })
+}
+
+/** The first variable about the visitor that is still in the text. */
+export function findUnfilled(text: string): { variable: string; from: number; to: number } | null {
+  for (const { 1: variable, index } of text.matchAll(CODE_OR_UNFILLED)) {
+    if (variable) return { variable, from: index, to: index + variable.length }
+  }
+  return null
+}
