@@ -41,6 +41,10 @@ export interface LineView {
   /** What the visitor said with the rating. */
   comment: string | null
   snoozed_until_ms: number | null
+  /** Present while a reply is due under the site's SLA. */
+  sla?: { target: 'first_response' | 'next_response'; warn_ms: number; due_ms: number }
+  /** When the visitor left the page while waiting in the queue. */
+  left_ms?: number
 }
 
 export interface InboxChanges {
