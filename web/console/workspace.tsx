@@ -35,7 +35,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
 
 /** Where, which, what and who: the four columns, and what covers them. */
 export function Workspace({ screen }: { screen: Screen }) {
-  const { chosen, dialog, cover } = useStore(screen)
+  const { chosen, target, dialog, cover } = useStore(screen)
   useShortcuts(screen)
   useHashRoute(screen)
   useTitle(screen)
@@ -57,7 +57,7 @@ export function Workspace({ screen }: { screen: Screen }) {
       <div class={`workplace ${chosen ? 'has-talk' : ''} ${cover ? `shows-${cover}` : ''}`}>
         <Sidebar />
         <ConversationList />
-        {chosen ? <ConversationPane key={chosen} session={chosen} /> : <NoConversation />}
+        {chosen ? <ConversationPane key={chosen} session={chosen} target={target} /> : <NoConversation />}
         {chosen && <VisitorPane key={chosen} session={chosen} />}
         {cover && (
           <button type="button" class="cover" tabIndex={-1} aria-hidden="true" onClick={() => screen.showCover(null)} />
