@@ -1,1 +1,0 @@
-import{U as e}from"./admin-C0J5XpLB.js";var t=()=>e();export{t};
