@@ -168,6 +168,19 @@ def test_uploads_and_the_addresses_of_visitors_pass_the_ingress():
     assert (backend["name"], backend["port"]) == (client_service["metadata"]["name"], client_service["spec"]["ports"][0]["port"])
 
 
+def test_the_route_has_no_timeout_and_gke_can_check_readiness():
+    enabled = {"enabled": True, "parentRefs": [{"name": "public"}]}
+    objects = render(httpRoute=enabled)
+    (route,) = of_kind(objects, "HTTPRoute")
+    assert route["spec"]["rules"][0]["timeouts"] == {"request": "0s"}
+    assert not of_kind(objects, "HealthCheckPolicy")
+    objects = render(httpRoute={**enabled, "requestTimeout": "", "gkeHealthCheck": True})
+    (route,), (policy,) = of_kind(objects, "HTTPRoute"), of_kind(objects, "HealthCheckPolicy")
+    assert "timeouts" not in route["spec"]["rules"][0]
+    assert policy["spec"]["default"]["config"]["httpHealthCheck"]["requestPath"] == "/health/ready"
+    assert policy["spec"]["targetRef"]["name"] == route["spec"]["rules"][0]["backendRefs"][0]["name"]
+
+
 def test_figures_are_for_the_networks_that_are_named():
     assert "EVERDESK_METRICS_ALLOW" not in env(render())
     allowed = env(render(monitoring={"allowedNetworks": ["10.42.0.0/16", "fd00::/8"]}))["EVERDESK_METRICS_ALLOW"]

@@ -57,6 +57,10 @@ httpRoute:
   # e.g. [{name: public, namespace: gateways}]
   parentRefs: []
   host: chat.example.com
+  # 0s turns off the gateway's request timeout, which would cut event streams and long polls. Set it to "" if the gateway rejects `timeouts`.
+  requestTimeout: 0s
+  # Creates a HealthCheckPolicy for /health/ready. GKE's Gateway needs it, because it ignores readiness probes.
+  gkeHealthCheck: false
 
 # Networks of the proxies whose X-Forwarded-For header is trusted, e.g. [10.42.0.0/16]. Behind an untrusted proxy, all visitors have its address.
 # If empty, all private networks are trusted when `ingress` or `httpRoute` is enabled, and none otherwise.

@@ -10,7 +10,28 @@ spec:
   rules:
     - matches:
         - path: {type: PathPrefix, value: /}
+      {{- with .Values.httpRoute.requestTimeout }}
+      timeouts:
+        request: {{ . | quote }}
+      {{- end }}
       backendRefs:
         - name: {{ include "everdesk.name" . }}
           port: {{ .Values.service.port }}
+{{- if .Values.httpRoute.gkeHealthCheck }}
+---
+apiVersion: networking.gke.io/v1
+kind: HealthCheckPolicy
+metadata:
+  name: {{ include "everdesk.name" . }}
+  labels: {{- include "everdesk.labels" . | nindent 4 }}
+spec:
+  default:
+    config:
+      type: HTTP
+      httpHealthCheck: {portSpecification: USE_SERVING_PORT, requestPath: /health/ready}
+  targetRef:
+    group: ""
+    kind: Service
+    name: {{ include "everdesk.name" . }}
+{{- end }}
 {{- end }}
