@@ -28,7 +28,8 @@ pub(crate) fn extend(db_dir: &Path) -> Result<(), StorageError> {
 fn allocate(db_dir: &Path) -> io::Result<Option<File>> {
     let Some(path) = newest_wal(db_dir)? else { return Ok(None) };
     // RocksDB reserves no space for a file before its first write, and a node that writes nothing gains nothing.
-    if !(1..WAL_BYTES).contains(&path.metadata()?.len()) {
+    // ZFS reads the length and then sets it, which would cut off a write that passes `WAL_BYTES` in between. So a long file is left alone.
+    if !(1..WAL_BYTES / 2).contains(&path.metadata()?.len()) {
         return Ok(None);
     }
     let file = File::options().write(true).open(path)?;

@@ -56,6 +56,17 @@ fn appends_fill_the_zeros_and_survive_a_crash() {
 }
 
 #[test]
+fn a_file_of_half_the_length_is_not_extended() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::rocks(dir.path());
+    node.log().append_wait(entries(0..10, 1)).unwrap();
+    let wal = newest_wal(dir.path());
+    std::fs::File::options().write(true).open(&wal).unwrap().set_len(EXTENDED / 2).unwrap();
+    node.engine.extend_wal().unwrap();
+    assert_eq!(wal.metadata().unwrap().len(), EXTENDED / 2);
+}
+
+#[test]
 fn zeros_in_an_older_file_do_not_hide_a_newer_one() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
