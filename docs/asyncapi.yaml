@@ -964,7 +964,7 @@ components:
             emoji:
               type: string
               minLength: 1
-              maxLength: 32
+              maxLength: 64
             "on":
               type: boolean
               default: true
@@ -1307,7 +1307,7 @@ components:
         An entry in a session. Its fields depend on kind, and are listed here with optional fields in brackets.
         Conversation events are message (from, text, [attachments], [reply_to], [choices], [cid]), assigned (agent, [name]),
         closed (by, [reason], which only agents receive) and queued (by).
-        Action events all have from and an optional cid. They are note (text, [mentions]), edited (of, text), recalled (of),
+        Action events all have from and an optional cid. They are note (text, [mentions], [attachments]), edited (of, text), recalled (of),
         reaction (of, emoji, "on"), label (label, "on"), snoozed (conversation, until), reopened (conversation),
         rated (conversation, score, [comment]), attribute (whose, name, [value]), merged (earlier, upto),
         prompt (trigger, text, [name]), invited (text, until) and declined (of).
@@ -1579,6 +1579,11 @@ components:
                 type: [string, 'null']
               snoozed_until_ms:
                 type: [integer, 'null']
+              sla:
+                type: object
+                description: The deadlines for the next reply, if an SLA target applies.
+              left_ms:
+                type: integer
         gone:
           type: array
           items:

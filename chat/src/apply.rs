@@ -13,6 +13,7 @@ use crate::inbox::index::{self, Index};
 use crate::limits::{DUE_PER_COMMAND_MAX, SWEEPS_PER_COMMAND_MAX, UNSENT_PER_COMMAND_MAX};
 use crate::outcome::{ApplyError, Effect, Outcome, Rejection, Reply};
 use crate::reports::rollup::{Rollups, Tallies};
+use crate::reports::sla::{self, Slas};
 use crate::session::Session;
 use crate::session::message::{SendContent, Sender};
 use crate::site::audit::Entries;
@@ -26,6 +27,7 @@ use crate::state::state_hash::{Journal, Note};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{Command, Event, Mail, Party, Target};
+use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
 use proto::model::resources::ItemKind;
 use proto::peer::report::hour_of;
@@ -48,6 +50,8 @@ pub struct Shard {
     pub(crate) dues: TimerQueue,
     /// The index behind the lists of conversations.
     pub(crate) inbox_index: Index,
+    /// Its section of customers who never had a conversation. After an upgrade, the next checkpoint completes it.
+    pub(crate) contact_index: Index,
     /// How far each webhook got; `None`: the webhook was removed.
     pub(crate) webhooks: Table<WebhookId, Option<WebhookRow>>,
     /// The resources of sites; `None`: it was deleted. `resource_usage` has their number and size.
@@ -84,6 +88,7 @@ pub(crate) struct Work {
     pub feed: Feed,
     /// What this command has counted for reports.
     pub tallies: Tallies,
+    pub slas: Slas,
     /// Before this command, there were no roll-ups from this hour on.
     pub fresh_hour: u32,
     effects: Vec<Effect>,
@@ -129,7 +134,7 @@ impl Work {
 }
 
 impl Shard {
-    /// Opens the shard as of its last checkpoint. Apart from the feed's last block, only the header and version rows are read. A shard without a
+    /// Opens the shard as of its last checkpoint. Apart from the feed's last block and the SLAs, only the header and version rows are read. A shard without a
     /// header is new.
     /// # Errors
     /// `ApplyError` when the header cannot be read.
@@ -147,7 +152,8 @@ impl Shard {
             wants: Table::new(),
             queue: Table::new(),
             dues: TimerQueue::new(),
-            inbox_index: Index::load(version),
+            inbox_index: Index::load(version >= index::VERSION),
+            contact_index: Index::load(version >= index::CONTACTS_SINCE),
             webhooks: Table::new(),
             items: Table::new(),
             resource_usage: Table::new(),
@@ -168,6 +174,7 @@ impl Shard {
                 outbox: Outbox::load(&header.outbox)?,
                 feed: Feed::load(rows, header.feed)?,
                 tallies: Tallies::default(),
+                slas: sla::load(rows)?,
                 fresh_hour: 0,
                 effects: Vec::new(),
             },
@@ -221,6 +228,11 @@ impl Shard {
             Command::Act { session, site, from, device, n, cid, act } => {
                 self.send(rows, session, Sender { from, site, device, n, cid }, SendContent::Act(act))?
             }
+            Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments } => {
+                let content = SendContent::Private { act: Act::Note { text, mentions }, attachments };
+                self.send(rows, session, Sender { from, site: Some(site), device, n: 0, cid }, content)?
+            }
+            Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change)?,
             Command::Bar { session, from, device, n, cid } => {
                 self.send(rows, session, Sender { from, site: None, device, n, cid }, SendContent::Barred)?
             }
@@ -244,6 +256,8 @@ impl Shard {
             Command::Decline { site, agent, session, offer } => self.desk_decline(rows, site, agent, session, offer)?,
             Command::Take { site, agent, session, conversation: n } => self.desk_take(rows, site, agent, session, n)?,
             Command::AgentState { agent, state } => self.agent_state(rows, agent, state)?,
+            Command::SetSla { site, schedule } => self.set_sla(site, schedule.map(|schedule| *schedule)),
+            Command::VisitorLeft { session, has_left } => self.visitor_left(rows, session, has_left)?,
             Command::Tick => self.run_due_timers(rows)?,
             Command::About { session, about } => self.about(rows, session, about)?,
             Command::Release { session, by, seen, team } => self.release_seen(rows, session, by, seen, team)?,
@@ -292,6 +306,9 @@ impl Shard {
         check_version(version)?;
         if self.work.version < index::VERSION && version >= index::VERSION {
             self.begin_inbox(rows)?;
+        }
+        if self.work.version < index::CONTACTS_SINCE && version >= index::CONTACTS_SINCE {
+            self.begin_contacts(rows)?;
         }
         self.retire_legacy_email_keys(rows, version)?;
         self.work.version = self.work.version.max(version);
@@ -387,6 +404,7 @@ impl Shard {
             Mail::Review { site, session, question_seq, closed_seq } => {
                 self.add_review(rows, site, session, (question_seq, closed_seq))?;
             }
+            Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
             Mail::Absent { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

@@ -1,6 +1,8 @@
 //! Shared by this crate's tests and those of other crates: rows in memory, and a decoder for all types of rows.
 //! Invariant: see `proto::testing::fuzzing`; rows in memory behave like those of the real store.
 
+use crate::reports::departures::DepartureRow;
+use crate::reports::sla::SlaRow;
 use crate::state::rows::*;
 use crate::{Changes, Rows, RowsError};
 use proto::codec::CodecError;
@@ -53,6 +55,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
-        OutreachRow, BotRow,
+        OutreachRow, BotRow, SlaRow, DepartureRow,
     )
 }

@@ -35,8 +35,12 @@ pub const ATTRIBUTE_BYTES_MAX: usize = proto::client::limits::ATTRIBUTE_BYTES_MA
 pub const ATTRIBUTES_MAX: usize = 32;
 /// Closed conversations that are read for one page of an inbox.
 pub const INBOX_LOOKS_MAX: usize = 2_000;
-/// The newest events of a session among which a list looks for the last message.
+/// Events that a list reads at once when it looks for the last message.
 pub const INBOX_LINE_EVENTS: usize = 20;
+/// How many events back a list looks for the last message and the unread ones.
+pub const INBOX_LINE_EVENTS_MAX: u64 = 1_000;
+/// Unread messages are counted up to this number.
+pub const INBOX_UNREAD_MAX: u64 = 100;
 /// The excerpt of the last message in a list, in characters.
 pub const INBOX_TEXT_CHARS: usize = 160;
 /// The searchable text about a visitor in the inbox's index, in bytes.

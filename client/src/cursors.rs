@@ -202,11 +202,25 @@ mod tests {
     const S: SessionId = SessionId(1);
 
     fn closed(seq: u64) -> Event<'static> {
-        Event { session: S, seq, ts: seq, kind: EventKind::Closed { by: Party::System, reason: None }, bot: None }
+        Event {
+            session: S,
+            seq,
+            ts: seq,
+            kind: EventKind::Closed { by: Party::System, reason: None },
+            bot: None,
+            note_files: Vec::new(),
+        }
     }
 
     fn assigned(seq: u64) -> Event<'static> {
-        Event { session: S, seq, ts: seq, kind: EventKind::Assigned { agent: AgentId(1), name: None }, bot: None }
+        Event {
+            session: S,
+            seq,
+            ts: seq,
+            kind: EventKind::Assigned { agent: AgentId(1), name: None },
+            bot: None,
+            note_files: Vec::new(),
+        }
     }
 
     #[test]

@@ -65,6 +65,7 @@ impl Log {
             let cid = Some(send.cid.clone().into_owned().into());
             self.events.push(Event {
                 bot: None,
+                note_files: Vec::new(),
                 session: S,
                 seq,
                 ts: seq,

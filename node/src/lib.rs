@@ -29,6 +29,7 @@ pub mod search;
 pub mod session;
 pub mod shard_calls;
 mod site;
+mod sla;
 pub mod startup;
 pub mod telemetry;
 pub mod testing;

@@ -6,15 +6,16 @@ import { sections } from './sections.ts'
 
 /** By section of the administration. */
 const PAGES: Record<string, readonly string[]> = {
-  appearance: ['GET /v1/appearance', 'PUT /v1/appearance'],
+  appearance: ['GET /v1/appearance', 'PUT /v1/appearance', 'PUT /v1/appearance/logo'],
   install: ['GET /v1/appearance/pages'],
   people: [
     ...['GET /v1/agents', 'POST /v1/agents', 'DELETE /v1/agents/{agent}', 'DELETE /v1/agents/{agent}/logins'],
     ...['PUT /v1/agents/{agent}/role', 'PUT /v1/agents/{agent}/suspended', 'POST /v1/agents/{agent}/link'],
     ...['PUT /v1/agents/{agent}/profile', 'PUT /v1/seats/{agent}'],
+    ...['POST /v1/agents/{agent}/link/mail', 'PUT /v1/agents/{agent}/email', 'GET /v1/agent-emails'],
   ],
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
-  routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run'],
+  routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run', 'GET /v1/sla', 'PUT /v1/sla'],
   bots: [
     ...['GET /v1/bots', 'PUT /v1/bots/{name}', 'DELETE /v1/bots/{name}', 'POST /v1/bots/{name}/test'],
     ...['GET /v1/bots/{name}/evaluation', 'PUT /v1/bots/{name}/model', 'DELETE /v1/bots/{name}/model'],
@@ -50,14 +51,19 @@ const PAGES: Record<string, readonly string[]> = {
   visitors: ['GET /v1/inbox', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   audit: ['GET /v1/audit'],
-  reports: ['GET /v1/reports/summary', 'GET /v1/reports/bots'],
+  reports: [
+    'GET /v1/reports/summary',
+    'GET /v1/reports/bots',
+    'GET /v1/reports/export',
+    'GET /v1/reports/conversations',
+  ],
 }
 
 /** By the reason why the administration has no page for them. `*`: whatever follows. */
 const NO_PAGE: Record<string, readonly string[]> = {
   'agents do this in the console': [
     ...['* /v1/conversations*', '* /v1/inbox/*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
-    ...['GET /v1/visitors/online', 'GET /v1/assist'],
+    ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*'],
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems follow what happens': ['GET /v1/events'],
@@ -67,7 +73,12 @@ const NO_PAGE: Record<string, readonly string[]> = {
   ],
   'the list of people has it already': ['GET /v1/agents/{agent}/profile'],
   'mail servers pass on answers': ['POST /v1/mail/inbound/mime'],
-  'the page before the login asks them': ['POST /v1/agents/login', 'POST /v1/agents/password', 'POST /v1/setup'],
+  'the page before the login asks them': [
+    'POST /v1/agents/login',
+    'POST /v1/agents/password*',
+    'POST /v1/setup',
+    'GET /v1/sites/{site}/password-reset',
+  ],
   "visitors' pages ask them": [
     ...[
       'POST /v1/sites/{site}/visitors',
@@ -76,7 +87,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
       'POST /v1/attachments',
     ],
     ...['GET /v1/pictures/*', 'GET /v1/images/*', 'GET /v1/files/*', '* /v1/visitors/transcript*'],
-    'POST /v1/visitors/logout',
+    ...['POST /v1/visitors/logout', 'GET /v1/sites/{site}/logo/{picture}'],
   ],
   'colleagues choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
 }

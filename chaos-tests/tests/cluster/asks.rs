@@ -38,5 +38,6 @@ pub fn json_of(answer: &Answer) -> anyhow::Result<Value> {
 /// The body of `PUT /v1/me/push` for a browser at this address. Its keys are those of RFC 8291, appendix A.
 pub fn push_subscription(endpoint: &str) -> Value {
     let p256dh = "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
-    serde_json::json!({ "endpoint": endpoint, "keys": { "p256dh": p256dh, "auth": "BTBZMqHH6r4Tts7J_aSIgg" } })
+    let keys = serde_json::json!({ "p256dh": p256dh, "auth": "BTBZMqHH6r4Tts7J_aSIgg" });
+    serde_json::json!({ "endpoint": endpoint, "expirationTime": null, "keys": keys })
 }

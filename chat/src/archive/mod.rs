@@ -197,10 +197,9 @@ pub(crate) fn is_message(body: &EventBody) -> bool {
     }
 }
 
-/// The attachments of a message.
+/// The attachments of a message or a note.
 pub(crate) fn files_of(body: &EventBody) -> impl Iterator<Item = AttachmentId> {
-    let attachments = if let EventBody::Message { attachments, .. } = body { attachments.as_slice() } else { &[] };
-    attachments.iter().map(|attachment| attachment.id)
+    body.attachments().iter().map(|attachment| attachment.id)
 }
 
 impl Session {

@@ -71,6 +71,7 @@ impl Shard {
         let ticket = at.desk.change().allocate_ticket();
         let need = at.desk.need(ask, session, at.work.version);
         at.work.tally(Scope::of_team(site, need.team), Tally::Opened);
+        at.work.report_route(session, conversation, ask, need.team);
         at.begin(session, WantRow::new(conversation, 0, need, ticket), ask);
         before.map_or(Ok(()), |want| at.serve_freed(&want))
     }

@@ -1,4 +1,4 @@
-//! The index behind the lists of conversations: one row for each session that had a conversation. A checkpoint writes it with the session, so a
+//! The index behind the lists of conversations: one row for each session that had a conversation or has contact details. A checkpoint writes it with the session, so a
 //! message costs nothing more.
 //! Invariant: from version 2 on, a checkpoint leaves exactly one row for each session that belongs in a list.
 
@@ -6,14 +6,20 @@ use crate::apply::Shard;
 use crate::limits::INBOX_WHO_BYTES_MAX;
 use crate::outcome::ApplyError;
 use crate::session::Session;
-use crate::state::keys;
-use crate::state::rows::{self, Changes, InboxRow, Rows};
+use crate::state::keys::{self, Dated};
+use crate::state::rows::{self, Changes, InboxRow, Rows, SessionRow};
 use proto::ids::{SessionId, SiteId};
 use proto::model::action::Whose;
 use proto::peer::search::Standing;
 
 /// The first version that has the index.
 pub(crate) const VERSION: u16 = 2;
+/// The first version that lists customers who never had a conversation.
+pub(crate) const CONTACTS_SINCE: u16 = 4;
+/// Facts that the widget reports by itself. They do not identify a visitor.
+const AUTOMATIC_FACTS: [&str; 2] = ["language", "page"];
+/// What identifies a visitor best comes first, because the searchable text is limited.
+const CONTACT_DETAILS: [&str; 3] = ["name", "email", "phone"];
 
 /// The state of the index in this shard.
 #[derive(Default)]
@@ -30,8 +36,13 @@ pub(crate) enum Index {
 
 impl Index {
     /// The state of the index after the shard was opened.
-    pub(crate) fn load(version: u16) -> Index {
-        if version >= VERSION { Index::Whole } else { Index::None }
+    pub(crate) fn load(exists: bool) -> Index {
+        if exists { Index::Whole } else { Index::None }
+    }
+
+    /// In a new cluster nothing is missing, and lists are available at once.
+    fn lacking(rows: Changes) -> Index {
+        if rows.is_empty() { Index::Whole } else { Index::Missing(rows) }
     }
 
     pub(crate) fn is_whole(&self) -> bool {
@@ -56,14 +67,14 @@ impl Index {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum IndexSection {
     Open,
-    Closed { last_ms: u64 },
+    Dated { section: Dated, last_ms: u64 },
 }
 
 impl IndexSection {
     fn key(self, site: SiteId, session: SessionId) -> Vec<u8> {
         match self {
             IndexSection::Open => keys::inbox_open(site, session),
-            IndexSection::Closed { last_ms } => keys::inbox_closed(site, last_ms, session),
+            IndexSection::Dated { section, last_ms } => keys::inbox_dated(site, section, last_ms, session),
         }
     }
 }
@@ -76,14 +87,22 @@ pub(crate) struct Indexed {
     writing: Option<IndexSection>,
 }
 
+impl SessionRow {
+    /// Whether this is a customer who never had a conversation: one who was added, imported or verified.
+    pub(crate) fn is_contact(&self) -> bool {
+        self.conversations == 0 && self.merged_into.is_none() && !self.attributes.is_empty()
+    }
+}
+
 impl Session {
-    /// Where the index has the session. `None`: it has no conversation, everything is erased, or it was merged into another session.
+    /// Where the index has the session. `None`: it has neither a conversation nor details, everything is erased, or it was merged into another session.
     fn index_position(&self) -> Option<IndexSection> {
         if self.open.is_some() {
             return Some(IndexSection::Open);
         }
         let is_listed = self.conversations > 0 && self.merged_into.is_none() && self.erased < self.log.head();
-        is_listed.then_some(IndexSection::Closed { last_ms: self.log.last_ms() })
+        let section = if is_listed { Some(Dated::Closed) } else { self.is_contact().then_some(Dated::Contact) };
+        section.map(|section| IndexSection::Dated { section, last_ms: self.log.last_ms() })
     }
 
     /// Call this after the session was loaded from rows.
@@ -91,9 +110,9 @@ impl Session {
         self.indexed.written = self.index_position();
     }
 
-    /// What the index has of the session; `None`: it is in no list.
+    /// What the index has of the session; `None`: it is in no list of conversations.
     pub(crate) fn inbox_row(&self) -> Option<InboxRow> {
-        self.index_position().map(|_| self.current_row())
+        self.index_position().filter(|_| !self.is_contact()).map(|_| self.current_row())
     }
 
     pub(crate) fn current_row(&self) -> InboxRow {
@@ -111,23 +130,25 @@ impl Session {
         }
     }
 
-    /// The texts by which a visitor is found in lists: name, e-mail address and attributes.
+    /// The texts by which a visitor is found in lists: contact details, attributes and form fields.
     fn who(&self) -> String {
-        let set = self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| &row.value);
-        let said =
-            self.about.facts.iter().filter(|(name, _)| name == "name" || name == "email").map(|(_, value)| value);
-        let mut who = set.chain(said).map(|value| value.to_lowercase()).collect::<Vec<_>>().join("\n");
+        let set = self.attributes.iter().filter(|row| row.whose == Whose::Visitor).map(|row| (&row.name, &row.value));
+        let reported = self.about.facts.iter().map(|(name, value)| (name, value));
+        let mut values: Vec<_> =
+            set.chain(reported.filter(|(name, _)| !AUTOMATIC_FACTS.contains(&name.as_str()))).collect();
+        values.sort_by_key(|(name, _)| !CONTACT_DETAILS.contains(&name.as_str()));
+        let mut who = values.iter().map(|(_, value)| value.to_lowercase()).collect::<Vec<_>>().join("\n");
         who.truncate(who.floor_char_boundary(INBOX_WHO_BYTES_MAX));
         who
     }
 
-    pub(crate) fn save_index(&mut self, id: SessionId, out: &mut Changes) {
-        let index_position = self.index_position();
+    pub(crate) fn save_index(&mut self, id: SessionId, version: u16, out: &mut Changes) {
+        let index_position = self.index_position().filter(|_| version >= CONTACTS_SINCE || !self.is_contact());
         if let Some(before) = self.indexed.written.filter(|before| Some(*before) != index_position) {
             out.push((before.key(self.site, id), None));
         }
-        if let (Some(index_position), Some(row)) = (index_position, self.inbox_row()) {
-            rows::save(out, index_position.key(self.site, id), &row);
+        if let Some(index_position) = index_position {
+            rows::save(out, index_position.key(self.site, id), &self.current_row());
         }
         self.indexed.writing = index_position;
     }
@@ -151,26 +172,46 @@ impl Session {
 }
 
 impl Shard {
-    /// Builds the index when version 2 comes into force: every stored session gets its row.
+    /// Builds the index when version 2 comes into force.
     pub(crate) fn begin_inbox(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
+        self.inbox_index = Index::lacking(self.missing_rows(rows, VERSION, |_| true)?);
+        Ok(())
+    }
+
+    /// Adds the customers who never had a conversation when version 4 comes into force.
+    pub(crate) fn begin_contacts(&mut self, rows: &dyn Rows) -> Result<(), ApplyError> {
+        self.contact_index = Index::lacking(self.missing_rows(rows, CONTACTS_SINCE, SessionRow::is_contact)?);
+        Ok(())
+    }
+
+    /// The index rows of the `wanted` sessions that are only stored. Those in memory are marked, so that the next checkpoint writes theirs.
+    fn missing_rows(
+        &mut self,
+        rows: &dyn Rows,
+        version: u16,
+        wanted: fn(&SessionRow) -> bool,
+    ) -> Result<Changes, ApplyError> {
         let in_memory: Vec<SessionId> = self.sessions.range(SessionId(0)).map(|(id, _)| *id).collect();
         for id in &in_memory {
-            if let Some(mut session) = self.sessions.hold(*id, self.work.tick, || Ok::<_, ApplyError>(None))? {
+            if let Some(mut session) = self.sessions.hold(*id, self.work.tick, || Ok::<_, ApplyError>(None))?
+                && wanted(&session)
+            {
                 session.change();
             }
         }
         let (mut stored, mut missing) = (Vec::new(), Changes::new());
-        rows.scan(keys::SESSIONS, None, false, &mut |key, _| {
-            stored.extend(keys::last_session(key).filter(|id| in_memory.binary_search(id).is_err()));
+        rows.scan(keys::SESSIONS, None, false, &mut |key, value| {
+            // A damaged row is reported when it is loaded below.
+            if Session::facts(value).ok().is_none_or(|row| wanted(&row)) {
+                stored.extend(keys::last_session(key).filter(|id| in_memory.binary_search(id).is_err()));
+            }
             true
         })?;
         for id in stored {
             if let Some(mut session) = Session::load(rows, id)? {
-                session.save_index(id, &mut missing);
+                session.save_index(id, version, &mut missing);
             }
         }
-        // In a new cluster nothing is missing, and lists are there at once.
-        self.inbox_index = if missing.is_empty() { Index::Whole } else { Index::Missing(missing) };
-        Ok(())
+        Ok(missing)
     }
 }

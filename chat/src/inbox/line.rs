@@ -1,29 +1,31 @@
 //! What a list shows of a conversation: the visitor, the last message, and what waits. It does not read the archive, so archived messages are not
 //! shown.
 
-use crate::apply::Shard;
-use crate::limits::{INBOX_LINE_EVENTS, INBOX_TEXT_CHARS};
+use crate::apply::{Shard, Work};
+use crate::limits::{INBOX_LINE_EVENTS, INBOX_LINE_EVENTS_MAX, INBOX_TEXT_CHARS, INBOX_UNREAD_MAX};
 use crate::outcome::ApplyError;
 use crate::session::Session;
+use crate::session::event_log::event_bytes;
 use crate::session::history::{self, HistoryRange};
 use crate::state::rows::{InboxRow, Rows};
 use proto::client::InboxLine;
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Event, EventBody, Party};
+use proto::log::command::{EventBody, Party};
 use proto::model::action::{Act, Whose};
 use proto::peer::search::{SaidBy, Standing};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
-/// About how many bytes of events are read for one conversation.
-const BYTES_MAX: usize = 32 << 10;
+/// About how many bytes of events are read at once, and for one conversation at most.
+const PAGE_BYTES: usize = 32 << 10;
+const BYTES_MAX: usize = 512 << 10;
 
 impl Shard {
     /// A conversation as lists show it; `None`: the session is in no list.
     /// # Errors
     /// `ApplyError` when rows cannot be read.
     pub fn inbox_line(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
-        let line = |session: &Session| session.inbox_row().map(|row| line(rows, id, session, row)).transpose();
+        let line =
+            |session: &Session| session.inbox_row().map(|row| line(&self.work, rows, id, session, row)).transpose();
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
 
@@ -34,21 +36,21 @@ impl Shard {
     pub fn line_of(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<InboxLine>, ApplyError> {
         let line = |session: &Session| {
             let is_there = session.site == site && session.merged_into.is_none();
-            is_there.then(|| line(rows, id, session, session.current_row())).transpose()
+            is_there.then(|| line(&self.work, rows, id, session, session.current_row())).transpose()
         };
         self.with_session(rows, id, line)?.unwrap_or(Ok(None))
     }
 }
 
-fn line(rows: &dyn Rows, id: SessionId, session: &Session, row: InboxRow) -> Result<InboxLine, ApplyError> {
-    let log = &session.log;
-    let here = usize::try_from(log.head() - log.cold.last()).unwrap_or(usize::MAX);
-    let events = match here.min(INBOX_LINE_EVENTS) {
-        0 => Vec::new(),
-        limit => history::read(rows, id, log, HistoryRange::Latest, limit, BYTES_MAX)?.events,
-    };
-    let said = LastMessage::of(&events, session.agent_cursor.read);
+fn line(
+    work: &Work,
+    rows: &dyn Rows,
+    id: SessionId,
+    session: &Session,
+    row: InboxRow,
+) -> Result<InboxLine, ApplyError> {
     let needs_agent = !matches!(row.standing, Standing::Closed | Standing::Bot);
+    let said = LastMessage::of(rows, id, session, needs_agent)?;
     Ok(InboxLine {
         session: id,
         visitor: session.visitor,
@@ -74,16 +76,18 @@ fn line(rows: &dyn Rows, id: SessionId, session: &Session, row: InboxRow) -> Res
         },
         at_ms: row.last_ms,
         waits_since_ms: (row.waits_ms > 0).then_some(row.waits_ms),
-        unread: if needs_agent { said.unread } else { 0 },
+        unread: said.unread,
         score: session.rating.map(|rating| rating.score),
         comment: said.comment,
         snoozed_until_ms: session.open.and_then(|open| open.snoozed).map(|snoozed| snoozed.until_ms),
+        sla: session.open.and_then(|_| session.sla_clock(work)),
+        left_ms: session.open.and(session.talk.departure()).map(|mark| mark.left_ms),
     })
 }
 
 impl Session {
     /// A value that is known of the visitor. Attributes, which were proved or set by agents, take precedence over what a page reports.
-    fn known(&self, name: &str) -> Option<String> {
+    pub(crate) fn known(&self, name: &str) -> Option<String> {
         let set = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
         let said = || self.about.facts.iter().find(|(fact, _)| fact == name).map(|(_, value)| value);
         set.map(|row| &row.value).or_else(said).filter(|value| !value.is_empty()).cloned()
@@ -100,32 +104,44 @@ struct LastMessage {
 }
 
 impl LastMessage {
-    fn of(events: &[Arc<Event>], read: u64) -> LastMessage {
-        let (mut last, mut unread, mut edits, mut comment) = (None, 0, BTreeMap::new(), None);
-        for event in events {
-            match &event.body {
-                EventBody::Message { from, text, attachments, .. } => {
-                    match from {
-                        Party::Visitor => unread += u64::from(event.seq > read),
-                        // An agent who answers has read the messages before.
-                        Party::Agent(_) => unread = 0,
-                        Party::System | Party::Bot(_) => {}
+    /// Reads backwards until it has found the last message and all unread ones. If an agent is needed, what a bot wrote is skipped.
+    fn of(rows: &dyn Rows, id: SessionId, session: &Session, needs_agent: bool) -> Result<LastMessage, ApplyError> {
+        let log = &session.log;
+        let oldest = log.cold.last().max(session.erased).max(log.head().saturating_sub(INBOX_LINE_EVENTS_MAX));
+        let (mut found, mut edits) = (LastMessage::default(), BTreeMap::new());
+        let (mut next, mut bytes, mut is_counting, mut is_rated) = (log.head(), 0, needs_agent, false);
+        while next > oldest && bytes < BYTES_MAX && (found.from.is_none() || is_counting) {
+            let limit = INBOX_LINE_EVENTS.min(usize::try_from(next - oldest).unwrap_or(usize::MAX));
+            let page = history::read(rows, id, log, HistoryRange::Before(next + 1), limit, PAGE_BYTES)?;
+            next = page.events.first().map_or(0, |event| event.seq - 1);
+            for event in page.events.iter().rev() {
+                bytes += event_bytes(event);
+                is_counting &= event.seq > session.agent_cursor.read && found.unread < INBOX_UNREAD_MAX;
+                let (from, text): (Party, &str) = match &event.body {
+                    EventBody::Message { from, text, attachments, .. } if text.is_empty() => {
+                        (*from, attachments.first().map_or("", |file| file.name.as_str()))
                     }
-                    let file = attachments.first().map_or("", |file| file.name.as_str());
-                    last = Some((event.seq, *from, if text.is_empty() { file } else { text }));
+                    EventBody::Message { from, text, .. } => (*from, text),
+                    EventBody::Act { from, act: Act::Ask { text, .. }, .. } => (*from, text),
+                    EventBody::Act { act: Act::Edit { seq, text }, .. } => {
+                        edits.entry(*seq).or_insert_with(|| text.clone());
+                        continue;
+                    }
+                    EventBody::Act { act: Act::Rate { comment, .. }, .. } if !is_rated => {
+                        (is_rated, found.comment) = (true, Some(comment.clone()).filter(|text| !text.is_empty()));
+                        continue;
+                    }
+                    _ => continue,
+                };
+                // An agent who answers has read the messages before.
+                is_counting &= !matches!(from, Party::Agent(_));
+                found.unread += u64::from(is_counting && from == Party::Visitor);
+                if found.from.is_none() && !(needs_agent && matches!(from, Party::Bot(_))) {
+                    let words: Vec<_> = edits.get(&event.seq).map_or(text, String::as_str).split_whitespace().collect();
+                    (found.text, found.from) = (words.join(" ").chars().take(INBOX_TEXT_CHARS).collect(), Some(from));
                 }
-                EventBody::Act { from, act: Act::Ask { text, .. }, .. } => last = Some((event.seq, *from, text)),
-                EventBody::Act { act: Act::Edit { seq, text }, .. } => drop(edits.insert(*seq, text.as_str())),
-                EventBody::Act { act: Act::Recall { seq }, .. } => drop(edits.insert(*seq, "")),
-                EventBody::Act { act: Act::Rate { comment: text, .. }, .. } => {
-                    comment = Some(text.clone()).filter(|text| !text.is_empty());
-                }
-                _ => {}
             }
         }
-        let Some((seq, from, text)) = last else { return LastMessage { comment, ..LastMessage::default() } };
-        let text = edits.get(&seq).copied().unwrap_or(text);
-        let words = text.split_whitespace().collect::<Vec<_>>().join(" ");
-        LastMessage { text: words.chars().take(INBOX_TEXT_CHARS).collect(), from: Some(from), unread, comment }
+        Ok(found)
     }
 }

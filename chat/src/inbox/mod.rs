@@ -6,11 +6,13 @@
 pub(crate) mod index;
 /// What a list shows of a conversation.
 mod line;
+mod sla;
 
 use crate::apply::Shard;
 use crate::limits::INBOX_LOOKS_MAX;
 use crate::outcome::ApplyError;
-use crate::state::keys;
+use crate::session::Session;
+use crate::state::keys::{self, Dated};
 use crate::state::rows::{self, InboxRow, Rows};
 use crate::text::{folded_with_whole_numbers, is_same};
 use proto::ids::{AgentId, SessionId, SiteId, TeamId};
@@ -23,6 +25,8 @@ use std::collections::BTreeMap;
 pub struct InboxFilter {
     pub site: SiteId,
     pub standings: Vec<Standing>,
+    /// Lists customers who never had a conversation instead. Their state is closed.
+    pub contacts: bool,
     /// The agent who has the conversation, or had it last.
     pub agent: Option<AgentId>,
     pub team: Option<TeamId>,
@@ -80,7 +84,8 @@ impl InboxFilter {
     }
 
     fn wants_open(&self) -> bool {
-        self.standings.is_empty() || self.standings.iter().any(|standing| *standing != Standing::Closed)
+        let has_open = self.standings.iter().any(|standing| *standing != Standing::Closed);
+        !self.contacts && (self.standings.is_empty() || has_open)
     }
 
     fn is_about(&self, known: &str) -> bool {
@@ -131,8 +136,12 @@ impl Shard {
     }
 
     fn newer(&self, site: SiteId) -> Newer {
+        self.newer_by(site, Session::inbox_row)
+    }
+
+    fn newer_by(&self, site: SiteId, row: fn(&Session) -> Option<InboxRow>) -> Newer {
         let unwritten = self.sessions.unwritten().filter(|(_, session)| session.site == site);
-        unwritten.map(|(id, session)| (*id, session.inbox_row())).collect()
+        unwritten.map(|(id, session)| (*id, row(session))).collect()
     }
 
     /// Visits every conversation of a site that is not closed.
@@ -170,7 +179,10 @@ impl Shard {
         after: Option<InboxPosition>,
         limit: usize,
     ) -> Result<InboxPage, ApplyError> {
-        let newer = self.newer(filter.site);
+        let newer = match filter.contacts {
+            true => self.newer_by(filter.site, |session| session.is_contact().then(|| session.current_row())),
+            false => self.newer(filter.site),
+        };
         let mut places: Vec<InboxPosition> = Vec::new();
         let mut open = 0;
         if filter.wants_open() {
@@ -227,15 +239,16 @@ fn closed_in_rows(
     (limit, newer): (usize, &Newer),
     places: &mut Vec<InboxPosition>,
 ) -> Result<Option<InboxPosition>, ApplyError> {
+    let section = if filter.contacts { Dated::Contact } else { Dated::Closed };
     let after = after.filter(|after| after.group == order.last_group());
     let newest_ms = filter.to_ms.map(|to_ms| to_ms.saturating_sub(1)).into_iter();
     let newest_ms = newest_ms.chain(after.map(|after| !after.ms)).min();
     let from = newest_ms.map(|ms| {
         let session = after.filter(|after| !after.ms == ms).map_or(SessionId(0), |after| after.session);
-        keys::inbox_closed(filter.site, ms, session)
+        keys::inbox_dated(filter.site, section, ms, session)
     });
     let (mut found, mut looks, mut stopped, mut broken) = (0, 0, None, None);
-    rows.scan(&keys::inbox_closed_all(filter.site), from.as_deref(), false, &mut |key, value| {
+    rows.scan(&keys::inbox_dated_all(filter.site, section), from.as_deref(), false, &mut |key, value| {
         let (Some(session), Ok(row)) = (keys::last_session(key), rows::decode::<InboxRow>("inbox", value)) else {
             broken = Some(rows::corrupt("inbox", "a closed conversation cannot be read"));
             return false;

@@ -1,22 +1,34 @@
 //! Counts the figures of a conversation: how long it waited, how fast agents answered, how long it took.
 //! Invariant: each figure is counted as soon as it is known, in the current hour, for the team and agent who have the conversation.
 
-use crate::apply::Work;
+use crate::apply::{Shard, Work};
 use crate::desk::ALL_AGENTS;
 use crate::outcome::ApplyError;
+use crate::reports::departures::DepartureRow;
 use crate::reports::rollup::{Scope, Tally};
-use crate::session::Session;
+use crate::session::{self, Session};
 use crate::state::cache::Mark;
 use crate::state::keys;
 use crate::state::rows::{self, BotRow, Changes, DurationsRow, OpenRow, RatedRow, Rows, TalkRow};
-use proto::ids::{AgentId, SessionId, TeamId};
-use proto::log::command::Party;
+use proto::ids::{AgentId, SessionId, SiteId, TeamId};
+use proto::log::command::{Mail, Party};
+use proto::model::desk::Ask;
+use proto::model::sla::SLA_SINCE;
+use proto::peer::report::ConversationTimes;
+
+/// If the agent who had a conversation reopens it within this time, that undoes the close.
+pub(crate) const UNDO_WITHIN_MS: u64 = 60_000;
+/// From this version on, a closed conversation keeps its counters, so that the close can be undone.
+const UNDO_SINCE: u16 = 4;
 
 /// Counters of the last conversation, in a row of their own.
 #[derive(Default)]
 pub(crate) struct ConversationStats {
     row: TalkRow,
     mark: Mark,
+    /// Boxed, because most sessions have none.
+    departure: Option<Box<DepartureRow>>,
+    departure_mark: Mark,
 }
 
 impl ConversationStats {
@@ -26,17 +38,45 @@ impl ConversationStats {
         let some = [waits.count, waits.sum_ms, waits.max_ms, responses.count, responses.sum_ms, responses.max_ms];
         rows::counted("talk", &some)?;
         rows::counted("talk", &[from_visitors, from_agents])?;
-        Ok(ConversationStats { row, mark: Mark::Clean })
+        let departure = if row.asked_ms > 0 { rows::read(rows, "departure", &keys::departure(session))? } else { None };
+        Ok(ConversationStats { row, departure: departure.map(Box::new), ..ConversationStats::default() })
     }
 
     pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
         if self.mark.begin() {
             rows::save(out, keys::talk(session), &self.row);
         }
+        if self.departure_mark.begin() {
+            out.push((keys::departure(session), self.departure.as_deref().map(proto::codec::encode)));
+        }
     }
 
     pub(crate) fn saved(&mut self, written: bool) {
         self.mark.end(written);
+        self.departure_mark.end(written);
+    }
+
+    pub(crate) fn row(&self) -> &TalkRow {
+        &self.row
+    }
+
+    pub(crate) fn departure(&self) -> Option<DepartureRow> {
+        self.departure.as_deref().copied()
+    }
+
+    pub(super) fn set_departure(&mut self, departure: Option<DepartureRow>) {
+        if self.departure() != departure {
+            self.departure = departure.map(Box::new);
+            self.departure_mark.touch();
+        }
+    }
+
+    /// Clears the counters of a closed conversation. `is_abandoned`: it still awaits its first response if it is reopened.
+    fn reset(&mut self, is_abandoned: bool) {
+        let TalkRow { team, agent, rated, first_ms, .. } = self.row;
+        let first_ms = if is_abandoned { first_ms } else { 0 };
+        *self.change() = TalkRow { team, agent, rated, first_ms, ..TalkRow::default() };
+        self.set_departure(None);
     }
 
     fn change(&mut self) -> &mut TalkRow {
@@ -69,9 +109,9 @@ impl DurationsRow {
 }
 
 impl Session {
-    /// Counts for the team and the agent who have the conversation; `None`: only for the site.
+    /// Counts for the team and the agent who have the conversation; `None`: only for the site and the channel.
     pub(crate) fn scope(&self, agent: Option<AgentId>) -> Scope {
-        Scope::of(self.site, agent.and(self.talk.row.team), agent)
+        Scope::of(self.site, agent.and(self.talk.row.team), agent).in_channel(self.about.channel)
     }
 
     pub(crate) fn holder(&self) -> Option<AgentId> {
@@ -99,7 +139,8 @@ impl Session {
         let opened_ms = work.clock_ms;
         let waits_ms = if by.is_some() { 0 } else { opened_ms };
         *self.talk.change() = TalkRow { opened_ms, first_ms: waits_ms, waits_ms, ..TalkRow::default() };
-        work.tally(Scope::of(self.site, None, None), Tally::Opened);
+        self.talk.set_departure(None);
+        work.tally(self.scope(None), Tally::Opened);
     }
 
     /// Counts a message. If it opened a conversation, that was counted before.
@@ -109,6 +150,7 @@ impl Session {
         match from {
             Party::System | Party::Bot(_) => work.tally(self.scope(None), Tally::FromSystem),
             Party::Visitor => {
+                self.count_returned(work);
                 let talk = self.talk.change();
                 talk.from_visitors += 1;
                 if talk.asked_ms == 0 {
@@ -117,6 +159,8 @@ impl Session {
                 work.tally(self.scope(holder), Tally::FromVisitors(1));
             }
             Party::Agent(agent) => {
+                self.count_sla_reply(work, agent);
+                self.talk.set_departure(None);
                 let scope = self.scope(Some(agent));
                 let talk = self.talk.change();
                 talk.from_agents += 1;
@@ -143,6 +187,11 @@ impl Session {
 
     /// Counts that the open conversation is assigned to an agent.
     pub(crate) fn count_given(&mut self, work: &mut Work, open: &OpenRow, agent: AgentId) {
+        let row = &self.talk.row;
+        if open.current_or_snoozing_agent().is_none() && row.waits_ms == 0 && row.agent == Some(agent) {
+            // After an undone close, the conversation returns to its agent without having waited.
+            return;
+        }
         let team = self.team_for(open);
         if let Some(before) = open.agent {
             work.tally(self.scope(Some(before)), Tally::Transferred);
@@ -179,7 +228,28 @@ impl Session {
         (talk.first_ms, talk.asked_ms, talk.waits_ms) = (work.clock_ms, work.clock_ms, work.clock_ms);
     }
 
+    /// Whether a reopen by this agent undoes the close of the last conversation.
+    pub(crate) fn is_undo(&self, work: &Work, agent: AgentId) -> bool {
+        let TalkRow { opened_ms, waits_ms, agent: last_agent, .. } = self.talk.row;
+        // Only since version 4 does a closed conversation keep `opened_ms`.
+        let had_it = opened_ms > 0 && waits_ms == 0 && last_agent == Some(agent);
+        had_it && work.clock_ms.saturating_sub(self.closed_ms) <= UNDO_WITHIN_MS
+    }
+
+    /// Counts that the last conversation is reopened. An undo subtracts the close instead.
     pub(crate) fn count_reopened(&mut self, work: &mut Work, agent: AgentId) {
+        if self.is_undo(work, agent) {
+            for (scope, tally) in self.close_tallies(work, self.closed_ms, Some(agent), false) {
+                work.untally_at(scope, self.closed_ms, tally);
+            }
+            if let Some(clock) = self.sla_clock(work).filter(|clock| clock.due_ms < self.closed_ms) {
+                work.untally_at(self.sla_scope(Some(agent)), clock.due_ms, Tally::SlaBreached(clock.target));
+            }
+            return;
+        }
+        if self.talk.row.opened_ms > 0 {
+            self.talk.reset(self.talk.row.agent.is_none() && self.last_part == 0);
+        }
         let now_ms = work.clock_ms;
         let talk = self.talk.change();
         (talk.opened_ms, talk.waits_ms, talk.asked_ms) = (now_ms, now_ms, 0);
@@ -188,42 +258,53 @@ impl Session {
 
     /// Counts that the open conversation was closed. `had_it`: its agent.
     pub(crate) fn count_closed(&mut self, work: &mut Work, open: &OpenRow, had_it: Option<AgentId>) {
+        let (now_ms, is_abandoned) = (work.clock_ms, had_it.is_none() && open.part == 0);
+        for (scope, tally) in self.close_tallies(work, now_ms, had_it, is_abandoned) {
+            work.tally(scope, tally);
+        }
+        if let Some(clock) = self.sla_clock(work).filter(|clock| clock.due_ms < now_ms) {
+            work.tally_at(self.sla_scope(had_it), clock.due_ms, Tally::SlaBreached(clock.target));
+        }
+        if work.version < UNDO_SINCE || self.talk.row.opened_ms == 0 {
+            self.talk.reset(is_abandoned);
+        }
+    }
+
+    /// What a close at `closed_ms` counts.
+    fn close_tallies(
+        &self,
+        work: &mut Work,
+        closed_ms: u64,
+        had_it: Option<AgentId>,
+        is_abandoned: bool,
+    ) -> Vec<(Scope, Tally)> {
         let row = self.talk.row;
-        let lasted_ms = work.clock_ms.saturating_sub(row.opened_ms);
-        let is_abandoned = had_it.is_none() && open.part == 0;
+        let lasted_ms = closed_ms.saturating_sub(row.opened_ms);
         let end = if is_abandoned { Tally::Abandoned(lasted_ms) } else { Tally::Resolution(lasted_ms) };
-        let is_unanswered = !is_abandoned && row.first_ms > 0;
         // A bot's resolution is neither an abandonment nor part of the agents' resolution time.
         let is_timed = row.opened_ms > 0 && !self.bot.active().is_some_and(BotRow::is_resolved);
+        let is_unanswered = !is_abandoned && row.first_ms > 0;
+        let of_all = [Some(Tally::Closed), is_timed.then_some(end), is_unanswered.then_some(Tally::Unanswered)];
+        let of_labels = [
+            Some(Tally::FromVisitors(row.from_visitors)),
+            Some(Tally::FromAgents(row.from_agents)),
+            Some(Tally::Waits(row.waits)),
+            Some(Tally::Responses(row.responses)),
+            row.first_response_ms.map(Tally::FirstResponse),
+        ];
         let scope = self.scope(had_it);
-        let label_scopes: Vec<Scope> = self.labels.iter().map(|label| work.label_scope(self.site, label)).collect();
-        for scope in std::iter::once(scope).chain(label_scopes.iter().copied()) {
-            work.tally(scope, Tally::Closed);
-            if is_timed {
-                work.tally(scope, end);
-            }
-            if is_unanswered {
-                work.tally(scope, Tally::Unanswered);
-            }
+        let mut tallies: Vec<_> = of_all.into_iter().flatten().map(|tally| (scope, tally)).collect();
+        for label in &self.labels {
+            let scope = work.label_scope(self.site, label);
+            tallies.extend(of_all.into_iter().chain(of_labels).flatten().map(|tally| (scope, tally)));
         }
-        for scope in label_scopes {
-            work.tally(scope, Tally::FromVisitors(row.from_visitors));
-            work.tally(scope, Tally::FromAgents(row.from_agents));
-            work.tally(scope, Tally::Waits(row.waits));
-            work.tally(scope, Tally::Responses(row.responses));
-            if let Some(ms) = row.first_response_ms {
-                work.tally(scope, Tally::FirstResponse(ms));
-            }
-        }
-        let TalkRow { team, agent, rated, .. } = row;
-        let first_ms = if is_unanswered { 0 } else { row.first_ms };
-        *self.talk.change() = TalkRow { team, agent, rated, first_ms, ..TalkRow::default() };
+        tallies
     }
 
     pub(crate) fn count_labelled(&self, work: &mut Work, label: &str) {
         let scope = work.label_scope(self.site, label);
         work.tally(scope, Tally::Labelled);
-        work.tally(Scope::of(self.site, None, None), Tally::Labelled);
+        work.tally(self.scope(None), Tally::Labelled);
     }
 
     /// Counts the visitor's rating of the last conversation. A new rating replaces the old one.
@@ -231,7 +312,7 @@ impl Session {
         let rated = self.talk.row.rated;
         let (team, agent) = self.talk.rating_of();
         let rating = RatedRow { score, team, agent };
-        let mut scopes = vec![Scope::of(self.site, rating.team, rating.agent)];
+        let mut scopes = vec![Scope::of(self.site, rating.team, rating.agent).in_channel(self.about.channel)];
         scopes.extend(self.labels.iter().map(|label| work.label_scope(self.site, label)));
         for scope in scopes {
             if let Some(before) = rated {
@@ -240,5 +321,53 @@ impl Session {
             work.tally(scope, Tally::Score(score, 1));
         }
         self.talk.change().rated = Some(rating);
+    }
+}
+
+impl Work {
+    /// Sends a new conversation the team that the desk chose for it, unless it asked for that team. SLA targets, reports and lists need the team
+    /// while the conversation waits.
+    pub(crate) fn report_route(&mut self, session: SessionId, conversation: u64, ask: &Ask, team: TeamId) {
+        if self.version >= SLA_SINCE && team != ask.team.unwrap_or(ALL_AGENTS) {
+            self.mail(Mail::Routed { session, conversation, team });
+        }
+    }
+}
+
+impl Shard {
+    /// Records the team that the desk chose, if the conversation is still in its first wait.
+    pub(crate) fn routed(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        conversation: u64,
+        team: TeamId,
+    ) -> Result<(), ApplyError> {
+        let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(()) };
+        if session.open.is_some_and(|open| (open.number, open.part, open.agent) == (conversation, 0, None)) {
+            session.change().note_team(team);
+        }
+        Ok(())
+    }
+
+    /// The times of a session's last conversation. `None` if there is none, or if it was closed before version 4.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn conversation_times(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        id: SessionId,
+    ) -> Result<Option<ConversationTimes>, ApplyError> {
+        let times = |session: &Session| {
+            let TalkRow { opened_ms, waits_ms, first_response_ms, from_visitors, from_agents, .. } = session.talk.row;
+            let is_resolved = session.open.is_none() && waits_ms == 0 && session.closed_ms >= opened_ms;
+            let resolved_ms = is_resolved.then_some(session.closed_ms);
+            let score = session.talk.row.rated.map(|rated| rated.score);
+            let times =
+                ConversationTimes { opened_ms, resolved_ms, first_response_ms, from_visitors, from_agents, score };
+            (session.site == site && opened_ms > 0).then_some(times)
+        };
+        Ok(self.with_session(rows, id, times)?.flatten())
     }
 }

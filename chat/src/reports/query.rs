@@ -3,13 +3,15 @@
 //! running.
 
 use crate::apply::Shard;
+use crate::desk::ALL_AGENTS;
 use crate::outcome::ApplyError;
 use crate::reports::agent_time;
-use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, label_id};
+use crate::reports::rollup::{self, OTHER_LABELS, RollupKey, Tally, label_id, quarter_of};
 use crate::state::keys;
-use crate::state::rows::{self, AgentTimeRow, QuartersRow, Rows};
+use crate::state::rows::{self, AgentTimeRow, InboxRow, QuartersRow, Rows};
+use proto::client::{SlaClock, SlaState};
 use proto::ids::AgentId;
-use proto::peer::report::{Figures, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum};
+use proto::peer::report::{Figures, QUARTERS, ReportKind, ReportPage, ReportRequest, ReportSum, hour_of};
 use std::collections::BTreeMap;
 
 /// Sums by period and id.
@@ -109,8 +111,31 @@ impl Shard {
                 }
             }
         }
+        for (id, clock) in self.open_breaches(rows, ask, now_ms)? {
+            let at = unit.number(hour_of(clock.due_ms), quarter_of(clock.due_ms));
+            if (ask.from..end).contains(&at) {
+                sum(at, id, "", &|figures| rollup::add(figures, Tally::SlaBreached(clock.target)));
+            }
+        }
         let sums = sums.into_iter().map(|((stretch, id), (label, figures))| ReportSum { stretch, id, label, figures });
         Ok(ReportPage { sums: sums.collect(), next })
+    }
+
+    /// The overdue conversations, which no roll-up has yet, each with the id that it counts for.
+    fn open_breaches(
+        &self,
+        rows: &dyn Rows,
+        ask: &ReportRequest,
+        now_ms: u64,
+    ) -> Result<Vec<(u128, SlaClock)>, ApplyError> {
+        let id_of: fn(&InboxRow) -> Option<u128> = match ask.kind {
+            ReportKind::SiteSla => |_| Some(0),
+            ReportKind::TeamSla => |row| Some(row.team.unwrap_or(ALL_AGENTS).0.into()),
+            ReportKind::AgentSla => |row| row.agent.map(|agent| agent.0.into()),
+            _ => return Ok(Vec::new()),
+        };
+        let overdue = self.in_sla_state(rows, ask.site, (SlaState::Breached, now_ms))?;
+        Ok(overdue.into_iter().filter_map(|(_, row, clock)| Some((id_of(&row)?, clock))).collect())
     }
 
     fn rollups_between(

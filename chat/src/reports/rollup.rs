@@ -1,4 +1,4 @@
-//! Roll-ups: the figures of each hour (UTC) for a site, a team, an agent or a label; since version 3, by quarters of the hour.
+//! Roll-ups: the figures of each hour (UTC) for a site, a team, an agent, a label or a channel; since version 3, by quarters of the hour.
 //! Invariant: everything that a command counts is in memory when the command ends, and a checkpoint writes each changed row once. Roll-ups hold
 //! numbers and labels, but nothing that a visitor wrote.
 
@@ -9,8 +9,11 @@ use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
 use crate::state::rows::{self, DueRow, DurationsRow, QuartersRow, RollupRow, Rows, corrupt};
 use crate::state::timers::Due;
+use proto::client::SlaTarget;
 use proto::codec::Frozen;
 use proto::ids::{AgentId, BotId, SessionId, SiteId, TeamId};
+use proto::model::desk::Channel;
+use proto::model::sla::SLA_SINCE;
 use proto::peer::report::{Figures, HOUR_MS, QUARTER_MS, QUARTERS, ReportKind, hour_ms, hour_of};
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_128;
@@ -75,6 +78,11 @@ impl QuartersRow {
     }
 }
 
+/// The quarter of its hour in which a time lies, counted from 0.
+pub(super) fn quarter_of(ms: u64) -> u8 {
+    (ms % HOUR_MS / QUARTER_MS) as u8
+}
+
 /// The id in the reports of a label or a knowledge base entry.
 pub fn label_id(label: &str) -> u128 {
     xxh3_128(label.as_bytes())
@@ -104,9 +112,14 @@ pub(crate) enum Tally {
     Wait(u64),
     Responses(DurationsRow),
     Waits(DurationsRow),
+    /// This and the following ones go into the roll-ups of the SLA kinds.
+    SlaMet(SlaTarget),
+    SlaBreached(SlaTarget),
+    /// The visitor left while waiting.
+    Left,
 }
 
-fn add(to: &mut Figures, tally: Tally) {
+pub(super) fn add(to: &mut Figures, tally: Tally) {
     match tally {
         Tally::Opened => to.opened += 1,
         Tally::Reopened => to.reopened += 1,
@@ -134,6 +147,9 @@ fn add(to: &mut Figures, tally: Tally) {
         Tally::Wait(ms) => to.wait.add(ms),
         Tally::Responses(DurationsRow { count, sum_ms, max_ms }) => to.response.add_sum(count, sum_ms, max_ms),
         Tally::Waits(DurationsRow { count, sum_ms, max_ms }) => to.wait.add_sum(count, sum_ms, max_ms),
+        Tally::SlaMet(target) => *to.sla_mut(target).0 += 1,
+        Tally::SlaBreached(target) => *to.sla_mut(target).1 += 1,
+        Tally::Left => to.abandoned += 1,
     }
 }
 
@@ -144,26 +160,34 @@ pub(crate) struct Scope {
     pub whole_site: bool,
     pub team: Option<TeamId>,
     pub agent: Option<AgentId>,
+    channel: Option<Channel>,
     /// An index into the labels that the command named.
     label: Option<usize>,
 }
 
 impl Scope {
     pub(crate) fn of(site: SiteId, team: Option<TeamId>, agent: Option<AgentId>) -> Scope {
-        Scope { site, whole_site: true, team, agent, label: None }
+        Scope { site, whole_site: true, team, agent, channel: None, label: None }
     }
 
     /// Counts for the team only.
     pub(crate) fn of_team(site: SiteId, team: TeamId) -> Scope {
-        Scope { site, whole_site: false, team: Some(team), agent: None, label: None }
+        Scope { site, whole_site: false, team: Some(team), agent: None, channel: None, label: None }
     }
 
-    fn keys(self, hour: u32) -> impl Iterator<Item = RollupKey> {
+    /// Also counts for the channel.
+    pub(crate) fn in_channel(self, channel: Channel) -> Scope {
+        Scope { channel: Some(channel), ..self }
+    }
+
+    fn keys(self, hour: u32, version: u16) -> impl Iterator<Item = RollupKey> {
         let key = move |kind, id| RollupKey { site: self.site, kind, hour, id };
         let site = self.whole_site.then(|| key(ReportKind::Site, 0));
         let team = self.team.map(|team| key(ReportKind::Team, u128::from(team.0)));
         let agent = self.agent.map(|agent| key(ReportKind::Agent, u128::from(agent.0)));
-        [site, team, agent].into_iter().flatten()
+        let channel = self.channel.filter(|_| version >= SLA_SINCE);
+        let channel = channel.map(|channel| key(ReportKind::Channel, u128::from(channel.0)));
+        [site, team, agent, channel].into_iter().flatten()
     }
 }
 
@@ -174,11 +198,31 @@ pub(crate) struct Tallies {
     labels: Vec<String>,
     /// The figures of bots and knowledge base entries.
     keyed: Vec<(RollupKey, Tally)>,
+    dated: Vec<DatedTally>,
+}
+
+/// A tally for a given time, which may be in the past. Since version 4.
+#[derive(Clone, Copy)]
+struct DatedTally {
+    scope: Scope,
+    at_ms: u64,
+    tally: Tally,
+    is_subtracted: bool,
 }
 
 impl Work {
     pub(crate) fn tally(&mut self, scope: Scope, tally: Tally) {
         self.tallies.pending.push((scope, tally));
+    }
+
+    /// Counts for the time `at_ms`, which is now or earlier.
+    pub(super) fn tally_at(&mut self, scope: Scope, at_ms: u64, tally: Tally) {
+        self.tallies.dated.push(DatedTally { scope, at_ms, tally, is_subtracted: false });
+    }
+
+    /// Subtracts what was counted for the time `at_ms`.
+    pub(super) fn untally_at(&mut self, scope: Scope, at_ms: u64, tally: Tally) {
+        self.tallies.dated.push(DatedTally { scope, at_ms, tally, is_subtracted: true });
     }
 
     pub(crate) fn tally_bot(&mut self, site: SiteId, bot: BotId, tally: Tally) {
@@ -199,13 +243,13 @@ impl Work {
 
     /// The quarter of the hour for which the command counts.
     fn quarter(&self) -> u8 {
-        if self.has_quarters() { (self.clock_ms % HOUR_MS / QUARTER_MS) as u8 } else { 0 }
+        if self.has_quarters() { quarter_of(self.clock_ms) } else { 0 }
     }
 
     /// Counts for a label. The scope is only valid while this command is applied.
     pub(crate) fn label_scope(&mut self, site: SiteId, label: &str) -> Scope {
         self.tallies.labels.push(label.to_owned());
-        Scope { site, whole_site: false, team: None, agent: None, label: Some(self.tallies.labels.len() - 1) }
+        Scope { whole_site: false, label: Some(self.tallies.labels.len() - 1), ..Scope::of(site, None, None) }
     }
 }
 
@@ -215,6 +259,9 @@ impl Shard {
         while let Some((key, tally)) = self.work.tallies.keyed.pop() {
             let quarter = if key.kind == ReportKind::Bot { self.work.quarter() } else { 0 };
             self.change_rollup(rows, key, |row| add(row.quarter(quarter), tally))?;
+        }
+        while let Some(dated) = self.work.tallies.dated.pop() {
+            self.roll_up_dated(rows, dated)?;
         }
         if self.work.tallies.pending.is_empty() {
             self.work.tallies.labels.clear();
@@ -228,7 +275,7 @@ impl Shard {
                 Some(at) => Some(self.label_key(rows, scope.site, hour, &tallies.labels[at])?),
                 None => None,
             };
-            for key in scope.keys(hour).chain(of_label) {
+            for key in scope.keys(hour, self.work.version).chain(of_label) {
                 self.change_rollup(rows, key, |row| {
                     let figures = row.quarter(quarter);
                     run.iter().for_each(|(_, tally)| add(figures, *tally));
@@ -238,6 +285,23 @@ impl Shard {
         tallies.pending.clear();
         tallies.labels.clear();
         self.work.tallies = tallies;
+        Ok(())
+    }
+
+    fn roll_up_dated(&mut self, rows: &dyn Rows, dated: DatedTally) -> Result<(), ApplyError> {
+        let DatedTally { scope, at_ms, tally, is_subtracted } = dated;
+        let (hour, mut figures) = (hour_of(at_ms), Figures::default());
+        add(&mut figures, tally);
+        let label = scope.label.map(|at| self.work.tallies.labels[at].clone());
+        let of_label = label.map(|label| self.label_key(rows, scope.site, hour, &label)).transpose()?;
+        let is_sla = matches!(tally, Tally::SlaMet(_) | Tally::SlaBreached(_) | Tally::Left);
+        for key in scope.keys(hour, self.work.version).chain(of_label) {
+            let Some(kind) = (if is_sla { key.kind.sla() } else { Some(key.kind) }) else { continue };
+            self.change_rollup(rows, RollupKey { kind, ..key }, |row| match is_subtracted {
+                true => row.quarter(quarter_of(at_ms)).subtract(&figures),
+                false => row.quarter(quarter_of(at_ms)).merge(&figures),
+            })?;
+        }
         Ok(())
     }
 
@@ -294,8 +358,7 @@ impl Shard {
     pub(crate) fn sweep(&mut self, rows: &dyn Rows, site: SiteId) -> Result<(), ApplyError> {
         let first_kept = hour_of(self.work.clock_ms).saturating_sub(ROLLUP_HOURS_KEPT);
         let mut old = BTreeSet::new();
-        use ReportKind::{Agent, Bot, Entry, Label, Site, Team};
-        for kind in [Site, Team, Agent, Label, Bot, Entry] {
+        for kind in ReportKind::ALL {
             let room = ROLLUP_SWEEP_MAX.saturating_sub(old.len());
             old.extend(self.oldest(rows, site, kind, first_kept, room)?);
         }

@@ -46,10 +46,12 @@ impl Session {
                 .or_else(|| check_text(text))
                 .or_else(|| (mentions.len() > MENTIONS_MAX).then_some(Rejection::ActInvalid)),
             Act::Label { label, on } => self.check_site(doer).or_else(|| self.check_label(label, *on)),
-            Act::React { seq, emoji, .. } => match self.check_sender_allowed(doer).or_else(|| check_emoji(emoji)) {
-                None => (!self.is_target(rows, id, *seq)?).then_some(Rejection::TargetInvalid),
-                refusal => refusal,
-            },
+            Act::React { seq, emoji, .. } => {
+                match self.check_sender_allowed(doer).or_else(|| check_emoji(emoji, doer.version)) {
+                    None => (!self.is_target(rows, id, *seq)?).then_some(Rejection::TargetInvalid),
+                    refusal => refusal,
+                }
+            }
             Act::Edit { seq, text } => match self.check_sender_allowed(doer).or_else(|| check_text(text)) {
                 None => self.check_own(rows, id, doer, *seq, EDIT_WITHIN_MS)?,
                 refusal => refusal,
@@ -59,6 +61,12 @@ impl Session {
                 refusal => refusal,
             },
             Act::Snooze { conversation, until_ms } => self.check_snooze(doer, *conversation, *until_ms),
+            // Supervisors and API keys wake the snoozed conversations of others in the name of the site.
+            Act::Reopen { conversation }
+                if doer.party == Party::System && doer.version >= 4 && self.is_snoozed(*conversation) =>
+            {
+                self.check_site(doer)
+            }
             Act::Reopen { conversation } => self.check_agent(doer).or_else(|| self.check_reopen(doer, *conversation)),
             Act::Rate { conversation, score, comment } => self.check_rating(doer, *conversation, *score, comment),
             Act::Attribute { whose, name, value } => {
@@ -86,7 +94,7 @@ impl Session {
     }
 
     /// Allows agents and systems of the session's site, whoever has the conversation.
-    fn check_site(&self, doer: Author) -> Option<Rejection> {
+    pub(crate) fn check_site(&self, doer: Author) -> Option<Rejection> {
         let is_of_site = doer.party != Party::Visitor && doer.site == Some(self.site);
         (!is_of_site).then_some(Rejection::NotYours)
     }
@@ -154,6 +162,10 @@ impl Session {
         Ok(is_late.then_some(Rejection::TooLate))
     }
 
+    fn is_snoozed(&self, conversation: u64) -> bool {
+        self.open.is_some_and(|open| open.number == conversation && open.snoozed.is_some())
+    }
+
     fn check_snooze(&self, doer: Author, conversation: u64, until_ms: u64) -> Option<Rejection> {
         let open = self.open.filter(|open| open.number == conversation);
         let is_time = doer.now_ms < until_ms && until_ms - doer.now_ms <= SNOOZE_MS_MAX;
@@ -192,7 +204,7 @@ impl Session {
         }
     }
 
-    fn check_attribute(&self, whose: Whose, name: &str, value: Option<&str>) -> Option<Rejection> {
+    pub(crate) fn check_attribute(&self, whose: Whose, name: &str, value: Option<&str>) -> Option<Rejection> {
         let is_text = |text: &str, bytes_max: usize| {
             !text.trim().is_empty() && text.len() <= bytes_max && !text.chars().any(char::is_control)
         };
@@ -213,7 +225,7 @@ impl Session {
         is_blocked.then_some(Rejection::Blocked)
     }
 
-    fn set_attribute(&mut self, whose: Whose, name: String, value: Option<String>) {
+    pub(crate) fn set_attribute(&mut self, whose: Whose, name: String, value: Option<String>) {
         let at = self.attributes.binary_search_by(|row| (row.whose, row.name.as_str()).cmp(&(whose, name.as_str())));
         match (at, value) {
             (Ok(at), Some(value)) => self.attributes[at].value = value,
@@ -252,6 +264,9 @@ impl Session {
             Act::Reopen { conversation } => {
                 if self.open.is_some_and(|open| open.snoozed.is_some()) {
                     self.wake(id, work, dues);
+                    if let (Party::Agent(agent), 4..) = (party, work.version) {
+                        self.give_back(id, work, agent);
+                    }
                 } else if let Party::Agent(agent) = party {
                     match conversation {
                         0 => self.begin(id, work, seq, Some(agent), &[]),
@@ -318,11 +333,11 @@ pub(crate) fn check_choices(choices: &[String]) -> Option<Rejection> {
     (!are_some || !choices.iter().all(is_choice)).then_some(Rejection::ActInvalid)
 }
 
-fn check_emoji(emoji: &str) -> Option<Rejection> {
-    let is_well_formed = (1..=EMOJI_BYTES_MAX).contains(&emoji.len())
+fn check_emoji(emoji: &str, version: u16) -> Option<Rejection> {
+    let bytes_max = if version >= 4 { EMOJI_BYTES_MAX } else { 32 };
+    let is_well_formed = (1..=bytes_max).contains(&emoji.len())
         && !emoji.chars().any(|char| char.is_control() || char.is_whitespace() || char.is_ascii());
     // Keycap emojis begin with an ASCII digit.
-    let is_keycap =
-        emoji.len() <= EMOJI_BYTES_MAX && emoji.ends_with('\u{20e3}') && !emoji.chars().any(char::is_control);
+    let is_keycap = emoji.len() <= bytes_max && emoji.ends_with('\u{20e3}') && !emoji.chars().any(char::is_control);
     (!is_well_formed && !is_keycap).then_some(Rejection::ActInvalid)
 }

@@ -45,6 +45,10 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
             device.len() + cid.len() + text.len() + files
         }
         EventBody::Act { device, cid, act, .. } => device.len() + cid.len() + act.text_bytes(),
+        EventBody::Private(private) => {
+            let files: usize = private.attachments.iter().map(attachment_bytes).sum();
+            size_of_val(&**private) + private.act.text_bytes() + files
+        }
         EventBody::Closed { reason, .. } => reason.len(),
         EventBody::BotRecord { record, .. } => {
             size_of_val(&**record) + record.entries.iter().map(String::len).sum::<usize>()

@@ -1,4 +1,4 @@
-//! Merges a visitor's anonymous session into their own one when they prove who they are.
+//! Merges a visitor's anonymous session into their own one when they prove who they are, or when a supervisor merges customers.
 //! Invariant: both sessions keep all their events and name each other. An open conversation continues in the visitor's own session.
 
 use crate::apply::{Shard, Work};
@@ -18,7 +18,14 @@ const DEVICE: &str = "merge";
 /// The reason for closing the conversation in the old session.
 const REASON: &str = "merged";
 /// The name of the attribute, and of the fact, with the visitor's e-mail address.
-const EMAIL: &str = "email";
+pub(crate) const EMAIL: &str = "email";
+
+/// Who says that two sessions belong to one person.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Merger {
+    Visitor,
+    Agent,
+}
 
 impl Shard {
     /// Moves the visitor with this token to the session `into`. Their open conversation is closed here, and a mail opens it there. Idempotent.
@@ -32,22 +39,34 @@ impl Shard {
         let version = self.work.version;
         let validate_send = |session: &Session| match session.merged_into {
             // The merge was done, but its answer was lost. The merge also revoked the token.
-            Some(known) if version >= 2 && known == into && session.tokens.is_empty() => Ok((None, 0)),
+            Some(known) if version >= 2 && known == into && session.tokens.is_empty() => Ok(0),
             _ if !session.tokens.contains(&token) => Err(Rejection::NotYours),
             // Sends the mail again, in case a failed cluster lost it.
-            Some(known) if known == into => Ok((None, session.log.head())),
+            Some(known) if known == into => Ok(session.log.head()),
             // A session with a proven identity is not merged into another one.
             _ if id == into || !session.proofs.is_empty() => Err(Rejection::NotYours),
             Some(_) => Err(Rejection::Changed),
-            None => Ok((session.open, session.log.head())),
+            None => Ok(session.log.head()),
         };
-        let open = match self.with_session(rows, id, validate_send)? {
-            None => return Ok(Reply::Rejected(Rejection::UnknownSession)),
-            Some(Err(refusal)) => return Ok(Reply::Rejected(refusal)),
-            Some(Ok((_, 0))) => return Ok(Reply::Done),
-            Some(Ok((open, _))) => open,
-        };
-        if open.is_some() {
+        match self.with_session(rows, id, validate_send)? {
+            None => Ok(Reply::Rejected(Rejection::UnknownSession)),
+            Some(Err(refusal)) => Ok(Reply::Rejected(refusal)),
+            Some(Ok(0)) => Ok(Reply::Done),
+            Some(Ok(_)) => self.move_into(rows, id, into, Merger::Visitor),
+        }
+    }
+
+    /// Closes the session, and mails what is known of the visitor to the session `into`.
+    pub(crate) fn move_into(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        into: SessionId,
+        by: Merger,
+    ) -> Result<Reply, ApplyError> {
+        let is_open = |session: &Session| session.open.is_some() && session.merged_into.is_none();
+        let is_open = self.with_session(rows, id, is_open)? == Some(true);
+        if is_open {
             self.close(rows, id, Party::System, REASON.to_owned())?;
         }
         let unsubscribed = self.emails.stand(rows, id)?.preferences.unsubscribed;
@@ -64,11 +83,11 @@ impl Shard {
             attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
             about: session.about.clone(),
             agent: session.last_agent,
-            is_open: open.is_some(),
+            is_open,
             blocked_ms: session.blocked_ms,
             unsubscribed,
         };
-        if work.version >= KEYS_SINCE {
+        if work.version >= KEYS_SINCE && by == Merger::Visitor {
             // At a shared computer, the address may be the previous user's.
             carried.attributes.retain(|(name, _)| name != EMAIL);
             carried.about.facts.retain(|(name, _)| name != EMAIL);
@@ -94,6 +113,13 @@ impl Shard {
         let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(()) };
         if session.site != site || session.merged.contains(&from) {
             return Ok(());
+        }
+        if session.merged_into == Some(from) && work.version >= KEYS_SINCE {
+            // Two customers were merged into each other at the same time. The lower id stays.
+            if from < id {
+                return Ok(());
+            }
+            session.change().merged_into = None;
         }
         let (unsubscribed, is_open) = (carried.unsubscribed, carried.is_open);
         session.change().take_over(id, work, (from, upto), carried);

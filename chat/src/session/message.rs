@@ -13,7 +13,7 @@ use crate::state::state_hash::Note;
 use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
-use proto::model::action::{Act, Whose};
+use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
 use proto::model::bot::Candidate;
 use proto::testing::mutants::Mutant;
@@ -42,8 +42,34 @@ pub(crate) enum SendContent {
         bots: Box<[Candidate]>,
     },
     Act(Act),
+    /// A note with files, or the edit or deletion of a note.
+    Private {
+        act: Act,
+        attachments: Vec<AttachmentId>,
+    },
     /// The visitor's node blocked the message.
     Barred,
+}
+
+/// An event's body, the act that remains to be done, and the bots that may take the conversation.
+type Accepted = (EventBody, Option<Act>, Box<[Candidate]>);
+
+impl SendContent {
+    /// The event of an accepted send. A blocked message has none.
+    fn into_event(self, sender: Sender, attachments: Vec<Attachment>) -> Option<Accepted> {
+        let Sender { from, device, n, cid, .. } = sender;
+        Some(match self {
+            Self::Message { text, reply_to, bots, .. } => {
+                (EventBody::Message { from, device, n, cid, text, reply_to, attachments }, None, bots)
+            }
+            Self::Act(act) => (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act), [].into()),
+            Self::Private { act, .. } => {
+                let private = PrivateAct { from, device, n, cid, act: act.clone(), attachments };
+                (EventBody::Private(Box::new(private)), Some(act), [].into())
+            }
+            Self::Barred => return None,
+        })
+    }
 }
 
 impl Shard {
@@ -74,6 +100,7 @@ impl Shard {
             Repeat::New => {}
         }
         let doer = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
+        let said = session.private_if_about_note(rows, id, doer, said)?;
         let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, doer, &said)? {
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),
@@ -98,19 +125,21 @@ impl Shard {
         }
         let dues = &mut self.dues;
         self.attachments.sent(rows, work, dues, (id, sent.seq), &attachments)?;
-        let (body, act, bots) = match said {
-            SendContent::Message { text, reply_to, bots, .. } => {
-                (EventBody::Message { from, device, n, cid, text, reply_to, attachments }, None, bots)
-            }
-            SendContent::Act(act) => (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act), [].into()),
-            SendContent::Barred => return Ok(Reply::Rejected(Rejection::Blocked)),
+        let Some((body, act, bots)) = said.into_event(Sender { from, site, device, n, cid }, attachments) else {
+            return Ok(Reply::Rejected(Rejection::Blocked));
         };
+        let is_private = matches!(body, EventBody::Private(_));
         let event = session.log.append(sent.ts_ms, body);
         assert_eq!(event.seq, sent.seq, "the answer is the event's place");
         work.event(session.site, id, event);
         match act {
             Some(act) => {
-                for gone in session.do_act(rows, id, work, dues, (from, sent.seq), act)? {
+                let files = match act {
+                    Act::Edit { seq, text } if is_private => session.rewrite_note(rows, id, seq, Some(text))?,
+                    Act::Recall { seq } if is_private => session.rewrite_note(rows, id, seq, None)?,
+                    act => session.do_act(rows, id, work, dues, (from, sent.seq), act)?,
+                };
+                for gone in files {
                     self.attachments.remove(rows, work, dues, &mut self.objects, (id, gone))?;
                 }
             }
@@ -197,6 +226,12 @@ fn validate_send(
     let (text, reply_to, ids) = match said {
         SendContent::Barred => return Ok(Err(Rejection::Blocked)),
         SendContent::Act(act) => return Ok(session.check_act(rows, id, doer, act)?.map_or(Ok(Vec::new()), Err)),
+        SendContent::Private { act, attachments: ids } => {
+            return Ok(match session.check_private(doer, act, !ids.is_empty()) {
+                Some(refusal) => Err(refusal),
+                None => attachments.named(rows, id, doer.party, ids)?.ok_or(Rejection::AttachmentInvalid),
+            });
+        }
         SendContent::Message { text, reply_to, attachments, .. } => (text, *reply_to, attachments),
     };
     // A message with files needs no text.

@@ -3,6 +3,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod bot;
+pub(crate) mod customer;
 pub(crate) mod dedup;
 pub(crate) mod erase;
 pub(crate) mod event_log;
@@ -11,6 +12,7 @@ pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod merge;
 pub(crate) mod message;
+pub(crate) mod notes;
 pub(crate) mod preconditions;
 pub(crate) mod proactive;
 pub(crate) mod snooze;

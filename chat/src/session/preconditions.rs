@@ -139,7 +139,11 @@ impl Shard {
                 EventBody::Queued { by: Party::Bot(_), .. } | EventBody::BotRecord { .. } => {}
                 EventBody::Queued { .. } => changes.push(Change::Queued),
                 EventBody::Act { act: Act::Snooze { .. }, .. } => changes.push(Change::Snoozed),
-                EventBody::Act { .. } | EventBody::Message { .. } | EventBody::Gone | EventBody::Erased { .. } => {}
+                EventBody::Act { .. }
+                | EventBody::Private(_)
+                | EventBody::Message { .. }
+                | EventBody::Gone
+                | EventBody::Erased { .. } => {}
             }
         }
         Ok((was_open, changes))
@@ -153,6 +157,10 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         EventBody::Message { from: Party::System, .. } => None,
         EventBody::Message { .. } | EventBody::Assigned { .. } | EventBody::Queued { .. } => Some(true),
         EventBody::Act { act: Act::Reopen { .. } | Act::Snooze { .. }, .. } => Some(true),
-        EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } => None,
+        EventBody::Act { .. }
+        | EventBody::Private(_)
+        | EventBody::Gone
+        | EventBody::Erased { .. }
+        | EventBody::BotRecord { .. } => None,
     }
 }

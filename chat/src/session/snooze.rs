@@ -58,6 +58,7 @@ impl Session {
     /// Reopens the last conversation with the event at `first_seq`.
     pub(crate) fn reopen(&mut self, id: SessionId, work: &mut Work, (number, first_seq): (u64, u64), agent: AgentId) {
         let part = self.last_part + 1;
+        let is_undo = self.is_undo(work, agent);
         self.count_reopened(work, agent);
         self.requeue_snoozed(
             id,
@@ -65,6 +66,18 @@ impl Session {
             OpenRow { number, first_seq, agent: None, waits_again: true, part, snoozed: None, team: None },
             agent,
         );
+        if is_undo {
+            self.give_back(id, work, agent);
+        }
+    }
+
+    /// Assigns a conversation that was just queued to the agent who undid its resolution or snooze. Another one may have taken its place
+    /// meanwhile, so this ignores their capacity.
+    pub(crate) fn give_back(&mut self, id: SessionId, work: &mut Work, agent: AgentId) {
+        let Some(open) = self.open else { return };
+        let (conversation, part) = (open.number, open.part + 1);
+        self.give(work, id, open, agent, part);
+        work.mail(Mail::Reassigned { site: self.site, session: id, conversation, part, agent });
     }
 
     /// What a conversation that comes back needs from the desk.

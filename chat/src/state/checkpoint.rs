@@ -18,11 +18,12 @@ impl Shard {
         self.writing = true;
         let mut out = Changes::new();
         self.inbox_index.save(&mut out);
-        let is_indexed = self.work.version >= index::VERSION;
+        self.contact_index.save(&mut out);
+        let version = self.work.version;
         self.sessions.begin_checkpoint(|id, session| {
             session.save(id, &mut out);
-            if is_indexed {
-                session.save_index(id, &mut out);
+            if version >= index::VERSION {
+                session.save_index(id, version, &mut out);
             }
         });
         self.agents.begin_checkpoint(|id, agent| agent.save(id, &mut out));
@@ -50,6 +51,9 @@ impl Shard {
             .begin_checkpoint(|id, row| out.push((keys::agent_time(id), row.as_ref().map(proto::codec::encode))));
         self.objects.begin_checkpoint(|key, row| out.push((keys::object(key), row.as_ref().map(proto::codec::encode))));
         self.emails.save(&mut out);
+        self.work
+            .slas
+            .begin_checkpoint(|site, row| out.push((keys::sla(site), row.as_ref().map(proto::codec::encode))));
         self.work.outbox.save(&mut out);
         self.work.feed.save(&mut out);
         let header = HeaderRow {
@@ -74,6 +78,7 @@ impl Shard {
         self.writing = false;
         self.sessions.end_checkpoint(written, |session| session.saved(written));
         self.inbox_index.saved(written);
+        self.contact_index.saved(written);
         self.agents.end_checkpoint(written, |_| ());
         self.desks.end_checkpoint(written, |desk| desk.saved(written));
         self.wants.end_checkpoint(written, |_| ());
@@ -89,6 +94,7 @@ impl Shard {
         self.agent_times.end_checkpoint(written, |_| ());
         self.objects.end_checkpoint(written, |_| ());
         self.emails.saved(written);
+        self.work.slas.end_checkpoint(written, |_| ());
         self.work.outbox.saved(written);
         self.work.feed.saved(written);
     }
@@ -176,6 +182,7 @@ impl Shard {
             + self.agent_times.dirty_bytes()
             + self.objects.dirty_bytes()
             + self.emails.dirty_bytes()
+            + self.work.slas.dirty_bytes()
             + self.work.outbox.dirty_bytes()
             + self.work.feed.dirty_bytes()
     }

@@ -152,6 +152,22 @@ pub(crate) fn talk(session: SessionId) -> Vec<u8> {
     key(b'c', &[&session.0.to_be_bytes()])
 }
 
+/// The mark of a visitor who left while waiting: `DepartureRow`.
+pub(crate) fn departure(session: SessionId) -> Vec<u8> {
+    key(b'v', &[&session.0.to_be_bytes()])
+}
+
+/// A site's SLA: `SlaRow`.
+pub(crate) fn sla(site: SiteId) -> Vec<u8> {
+    key(b's', &[&site.0.to_be_bytes()])
+}
+
+/// The prefix of all sites' SLAs.
+pub(crate) const SLAS: &[u8] = b"s";
+
+/// The prefix of the lists of all sites.
+pub(crate) const INBOXES: &[u8] = b"i";
+
 /// The bot of a session's open conversation: `BotRow`.
 pub(crate) fn bot(session: SessionId) -> Vec<u8> {
     key(b'd', &[&session.0.to_be_bytes()])
@@ -215,14 +231,22 @@ pub(crate) fn inbox_open_all(site: SiteId) -> Vec<u8> {
     key(b'i', &[&site.0.to_be_bytes(), &[0]])
 }
 
-/// A closed conversation in the lists of a site, the newest first: `InboxRow`.
-pub(crate) fn inbox_closed(site: SiteId, last_ms: u64, session: SessionId) -> Vec<u8> {
-    key(b'i', &[&site.0.to_be_bytes(), &[1], &(!last_ms).to_be_bytes(), &session.0.to_be_bytes()])
+/// The sections of a site's lists that are ordered by time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Dated {
+    Closed = 1,
+    /// Customers who never had a conversation. Version 4.
+    Contact = 2,
 }
 
-/// The prefix of a site's closed conversations.
-pub(crate) fn inbox_closed_all(site: SiteId) -> Vec<u8> {
-    key(b'i', &[&site.0.to_be_bytes(), &[1]])
+/// A session in such a section, the newest first: `InboxRow`.
+pub(crate) fn inbox_dated(site: SiteId, section: Dated, last_ms: u64, session: SessionId) -> Vec<u8> {
+    key(b'i', &[&site.0.to_be_bytes(), &[section as u8], &(!last_ms).to_be_bytes(), &session.0.to_be_bytes()])
+}
+
+/// The prefix of the section.
+pub(crate) fn inbox_dated_all(site: SiteId, section: Dated) -> Vec<u8> {
+    key(b'i', &[&site.0.to_be_bytes(), &[section as u8]])
 }
 
 /// A session: `SessionRow`.

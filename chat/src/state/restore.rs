@@ -356,6 +356,8 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Prompted { .. } => {}
         // Only a suggestion for the knowledge base is lost.
         Mail::Review { .. } => {}
+        // The session learns its team with the assignment.
+        Mail::Routed { .. } => {}
     }
 }
 

@@ -38,6 +38,8 @@ pub(crate) enum Note {
     Merge = 40,
     Archive = 34,
     Email = 145,
+    Sla = 210,
+    Departure = 211,
     #[cfg(feature = "next")]
     Tally = 240,
 }
@@ -131,7 +133,7 @@ impl Journal {
                 self.bytes.push(6);
                 self.number(*upto);
             }
-            EventBody::BotRecord { .. } => {
+            EventBody::BotRecord { .. } | EventBody::Private(_) => {
                 self.bytes.push(7);
                 self.text(&proto::codec::encode_bare(&event.body));
             }
@@ -197,7 +199,9 @@ impl Journal {
                 self.about_agent(15, *session, *seq, *agent);
                 self.number(u64::from(site.0));
             }
-            Mail::Merged { .. } | Mail::Prompted { .. } | Mail::Review { .. } => self.mail_of_visitors(mail),
+            Mail::Merged { .. } | Mail::Prompted { .. } | Mail::Review { .. } | Mail::Routed { .. } => {
+                self.mail_of_visitors(mail);
+            }
             Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Absent { .. } => {
                 self.mail_of_parts(mail);
             }
@@ -221,7 +225,7 @@ impl Journal {
                 self.text(trigger.as_bytes());
                 self.bytes.push(u8::from(*answered));
             }
-            Mail::Review { .. } => {
+            Mail::Review { .. } | Mail::Routed { .. } => {
                 self.bytes.push(19);
                 self.text(&proto::codec::encode_bare(mail));
             }

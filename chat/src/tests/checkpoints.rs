@@ -100,6 +100,8 @@ fn ending() -> impl Strategy<Value = Command> {
             let visitor = VisitorId(session.0);
             Command::Identify { session, site: SITE, visitor, token: [token; 32], proof: [proof; 32], until_ms }
         }),
+        2 => (session(), any::<bool>()).prop_map(|(session, has_left)| Command::VisitorLeft { session, has_left }),
+        1 => Just(super::reports_sla::set_sla(None)),
         1 => (session(), 0..6_u8).prop_map(|(session, token)| Command::Logout { session, token: [token; 32] }),
         2 => (session(), 0..6_u8, session())
             .prop_map(|(session, token, into)| Command::Merge { session, token: [token; 32], into }),

@@ -177,9 +177,14 @@ fn golden_text() -> String {
         ("version key", keys::VERSION.to_vec()),
         ("version", encode(&VersionRow { version: 300 })),
     ];
-    let lines = lines.into_iter().chain(attachment_lines()).chain(report_lines()).chain(archive_lines());
-    let lines = lines.chain(email_lines()).chain(reach_lines()).chain(version_2_lines()).chain(version_3_lines());
-    lines.chain(bot_lines()).map(|(name, bytes)| format!("{name}: {}\n", hex::encode(bytes))).collect()
+    lines.into_iter().chain(later_lines()).map(|(name, bytes)| format!("{name}: {}\n", hex::encode(bytes))).collect()
+}
+
+/// The rows of features and format versions that were added after the first ones, in the order of the golden file.
+fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
+    let features = attachment_lines().into_iter().chain(report_lines()).chain(archive_lines()).chain(email_lines());
+    let versions = features.chain(reach_lines()).chain(version_2_lines()).chain(version_3_lines());
+    versions.chain(bot_lines()).chain(super::reports_sla::golden_lines())
 }
 
 #[test]

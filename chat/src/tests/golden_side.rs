@@ -254,7 +254,7 @@ pub(super) fn version_2_lines() -> Vec<(&'static str, Vec<u8>)> {
         ("agent access key", keys::agent_access(AGENT)),
         ("agent access", encode(&access)),
         ("inbox open key", keys::inbox_open(SiteId(7), SESSION)),
-        ("inbox closed key", keys::inbox_closed(SiteId(7), 1_763_700_000_000, SESSION)),
+        ("inbox closed key", keys::inbox_dated(SiteId(7), keys::Dated::Closed, 1_763_700_000_000, SESSION)),
         ("inbox", encode(&inbox)),
     ]
 }

@@ -9,9 +9,10 @@ use proto::log::command::{Command, Party};
 use proto::model::action::{Act, Whose};
 use proto::peer::search::{SaidBy, Standing};
 
-const ALL: InboxFilter = InboxFilter {
+pub(super) const ALL: InboxFilter = InboxFilter {
     site: SITE,
     standings: Vec::new(),
+    contacts: false,
     agent: None,
     team: None,
     label: None,
@@ -27,7 +28,7 @@ fn filter(standings: &[Standing]) -> InboxFilter {
 }
 
 /// The whole list, read page by page.
-fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit: usize) -> Vec<u128> {
+pub(super) fn list(world: &World, filter: &InboxFilter, order: InboxOrder, limit: usize) -> Vec<u128> {
     let (mut found, mut after) = (Vec::new(), None::<InboxPosition>);
     loop {
         let page = world.shard.inbox(&world.rows, filter, order, after, limit).unwrap();
@@ -120,6 +121,46 @@ fn a_line_says_who_waits_since_when_and_the_last_words() {
     world.apply(close(7, Party::Agent(AgentId(1))));
     let closed = line(&world, 7).unwrap();
     assert_eq!((closed.state, closed.agent), (Standing::Closed, Some(AgentId(1))));
+}
+
+#[test]
+fn a_line_keeps_the_last_message_and_unread_count_behind_many_or_large_events() {
+    let mut world = world();
+    let long = "x".repeat(14_000);
+    talk(&mut world, 1, &["my parcel"]);
+    talk(&mut world, 2, &["a", &long, &long, &long]);
+    talk(&mut world, 3, &["hello"; 25]);
+    talk(&mut world, 4, &["hello"; 130]);
+    for n in 0..50 {
+        let act = Act::Label { label: "vip".into(), on: n % 2 == 0 };
+        let (session, site, from) = (SessionId(1), Some(SITE), Party::System);
+        world.apply(Command::Act { session, site, from, device: "d".into(), n: n + 1, cid: "l".into(), act });
+    }
+    for _ in 0..2 {
+        assert_eq!(line(&world, 1).unwrap().text, "my parcel");
+        assert_eq!([1, 2, 3, 4].map(|id| line(&world, id).unwrap().unread), [1, 4, 25, 100]);
+        world.chill();
+    }
+}
+
+#[test]
+fn visitors_are_found_by_their_form_fields_but_not_by_their_page() {
+    let mut world = world();
+    talk(&mut world, 1, &["hello"]);
+    let facts = [("order", "A-1001"), ("page", "/checkout"), ("phone", "+1 202 555 0147")];
+    let facts = facts.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    world.apply(Command::About {
+        session: SessionId(1),
+        about: proto::model::desk::About { facts, ..Default::default() },
+    });
+    world.chill();
+    for (word, found) in [("a-1001", 1), ("2025550147", 1), ("checkout", 0)] {
+        assert_eq!(
+            list(&world, &InboxFilter { who: vec![word.into()], ..ALL }, InboxOrder::Activity, 9).len(),
+            found,
+            "{word}"
+        );
+    }
 }
 
 #[test]

@@ -284,6 +284,7 @@ impl Cluster {
                     }
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
                     EventBody::BotRecord { .. } => panic!("there are no bots"),
+                    EventBody::Private(_) => panic!("there are no notes"),
                     EventBody::Closed { conversation, .. } => {
                         assert_eq!(*conversation, closed + 1);
                         (owner, closed, aside) = (None, *conversation, false);

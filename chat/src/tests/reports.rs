@@ -40,7 +40,7 @@ pub(crate) fn of_hours(world: &World, kind: ReportKind) -> Vec<ReportSum> {
 }
 
 /// The figures of a range of hours.
-fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64) -> Figures {
+pub(super) fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64) -> Figures {
     let (starts, from, end) = (vec![hours.start], hours.start, hours.end);
     let (id, now_ms) = (Some(id), world.now_ms);
     let ask = ReportRequest { site: SITE, kind, id, label: None, starts, end, from, now_ms };
@@ -48,7 +48,7 @@ fn between(world: &World, kind: ReportKind, hours: std::ops::Range<u32>, id: u64
     sums.pop().map(|sum| sum.figures).unwrap_or_default()
 }
 
-fn all(world: &World, kind: ReportKind, id: u64) -> Figures {
+pub(super) fn all(world: &World, kind: ReportKind, id: u64) -> Figures {
     between(world, kind, 0..10_000_000, id)
 }
 
@@ -74,7 +74,7 @@ fn facts(times: &Times) -> (u64, u64, u64) {
 
 impl World {
     /// Applies a command at this time, and delivers all mails at the same time.
-    fn at(&mut self, ms: u64, command: Command) -> Reply {
+    pub(super) fn at(&mut self, ms: u64, command: Command) -> Reply {
         let apply = |world: &mut World, command| world.shard.apply(&world.rows, ms, command).unwrap().reply;
         self.now_ms = ms;
         let reply = apply(self, command);

@@ -157,7 +157,7 @@ impl Told {
             }
             EventBody::Closed { .. } => self.closed(hand, now),
             EventBody::Act { from, act, .. } => self.act(hand, now, *from, act),
-            EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } => {}
+            EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } | EventBody::Private(_) => {}
         }
     }
 

@@ -3,8 +3,21 @@
 
 const SCHEMES: [&str; 4] = ["https://", "http://", "mailto:", "tel:"];
 
+/// The meaning of a backslash before punctuation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Backslash {
+    Escape,
+    /// For text that people type, where `C:\dir\*.txt` must stay as it is.
+    Literal,
+}
+
 /// Returns escaped HTML for use as the content of an element.
 pub fn to_html(markdown: &str) -> String {
+    to_html_with(markdown, Backslash::Escape)
+}
+
+/// Like [`to_html`], with a choice of what a backslash means.
+pub fn to_html_with(markdown: &str, backslash: Backslash) -> String {
     let mut html = String::with_capacity(markdown.len() + 16);
     for Block { kind, lines } in blocks(markdown) {
         let (open, separator, close) = match kind {
@@ -18,7 +31,7 @@ pub fn to_html(markdown: &str) -> String {
             html.push_str(if at > 0 { separator } else { "" });
             match kind {
                 Kind::Code => escape(line, &mut html),
-                _ => write_html(&spans(line, true), &mut html),
+                _ => write_html(&spans(line, true, backslash), &mut html),
             }
         }
         html.push_str(close);
@@ -28,6 +41,11 @@ pub fn to_html(markdown: &str) -> String {
 
 /// Returns the text without formatting. Lists keep their markers, and links become `text (url)`.
 pub fn to_plain(markdown: &str) -> String {
+    to_plain_with(markdown, Backslash::Escape)
+}
+
+/// Like [`to_plain`], with a choice of what a backslash means.
+pub fn to_plain_with(markdown: &str, backslash: Backslash) -> String {
     let mut text = String::with_capacity(markdown.len());
     for Block { kind, lines } in blocks(markdown) {
         for (at, line) in lines.into_iter().enumerate() {
@@ -41,7 +59,7 @@ pub fn to_plain(markdown: &str) -> String {
             }
             match kind {
                 Kind::Code => text.push_str(line),
-                _ => write_plain(&spans(line, true), &mut text),
+                _ => write_plain(&spans(line, true, backslash), &mut text),
             }
         }
     }
@@ -110,7 +128,7 @@ pub(crate) fn numbered_item(line: &str) -> Option<&str> {
     rest.strip_prefix(". ").filter(|_| (1..=9).contains(&(line.len() - rest.len())))
 }
 
-fn spans(line: &str, has_links: bool) -> Vec<Span<'_>> {
+fn spans(line: &str, has_links: bool, backslash: Backslash) -> Vec<Span<'_>> {
     let bytes = line.as_bytes();
     let mut spans = Vec::new();
     let mut open_bold = None;
@@ -122,6 +140,7 @@ fn spans(line: &str, has_links: bool) -> Vec<Span<'_>> {
         }
         let (before, rest) = line.split_at(at);
         let found = match bytes[at] {
+            b'\\' if backslash == Backslash::Literal => None,
             b'\\' => bytes.get(at + 1).filter(|it| it.is_ascii_punctuation()).map(|_| (Span::Text(&rest[1..2]), 2)),
             b'`' => Some(code(rest)),
             b'*' => {
@@ -145,7 +164,7 @@ fn spans(line: &str, has_links: bool) -> Vec<Span<'_>> {
             _ if !has_links => None,
             b'[' => link(rest).map(|(label, url, length)| match before.ends_with('!') {
                 true => (Span::Text(&rest[..length]), length),
-                false => (Span::Link { label: self::spans(label, false), url }, length),
+                false => (Span::Link { label: self::spans(label, false, backslash), url }, length),
             }),
             _ if before.ends_with(|c: char| c.is_ascii_alphanumeric()) => None,
             _ => bare_url(rest).map(|url| (Span::Link { label: vec![Span::Text(url)], url }, url.len())),

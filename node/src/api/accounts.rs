@@ -39,7 +39,7 @@ pub fn changed_by(caller: &Caller) -> ChangedBy {
     }
 }
 
-fn me(caller: &Caller) -> Result<AgentId, Problem> {
+pub(super) fn me(caller: &Caller) -> Result<AgentId, Problem> {
     match caller.who {
         Who::Agent { agent, .. } => Ok(agent),
         Who::Key { .. } => {
@@ -114,22 +114,37 @@ pub async fn set_password(
 ) -> Answer<LoggedIn> {
     let agent = me(&caller)?;
     let PasswordBody { old, new } = body.into_inner();
-    let address = crate::util::client_address::of(&request, &app.trusted_proxies);
+    if !check_password(&app, agent, &request, old).await? {
+        return Err(Problem::refused("old: the current password is incorrect"));
+    }
+    let name = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.name.clone()))?.unwrap_or_default();
+    let new = passwords::hash_new(&app, Queue::Site(caller.site), &name, new).await?;
+    change(&app, agent, ChangedBy::Agent(agent), AccountChange::Password(new)).await?;
+    log_in(&app, agent, &request).await
+}
+
+/// Whether this is the current password of an agent who is signed in.
+/// # Errors
+/// Too many attempts have failed, or too many checks are waiting.
+pub(super) async fn check_password(
+    app: &App,
+    agent: AgentId,
+    request: &HttpRequest,
+    password: String,
+) -> Result<bool, Problem> {
+    let address = crate::util::client_address::of(request, &app.trusted_proxies);
     let attempt = app.logins.admit(Account::LoggedIn(agent), address, Instant::now()).map_err(wait_for)?;
     let Some(turn) = app.logins.turn(attempt.queue()).await else {
         app.logins.undo(&attempt);
         return Err(busy());
     };
-    let stored = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
-    let is_right = turn.run(move || secrets::verify_password(&old, stored.as_deref())).await;
-    if !matches!(is_right, Some(Ok(true))) {
-        return Err(Problem::refused("old: the current password is incorrect"));
+    let stored = read_meta(app, |state| state.agents.get(&agent).map(|row| row.password.clone()))?;
+    let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
+    let is_right = matches!(checked, Some(Ok(true)));
+    if is_right {
+        app.logins.passed(&attempt, Instant::now());
     }
-    app.logins.passed(&attempt, Instant::now());
-    let name = read_meta(&app, |state| state.agents.get(&agent).map(|row| row.name.clone()))?.unwrap_or_default();
-    let new = passwords::hash_new(&app, Queue::Site(caller.site), &name, new).await?;
-    change(&app, agent, ChangedBy::Agent(agent), AccountChange::Password(new)).await?;
-    log_in(&app, agent, &request).await
+    Ok(is_right)
 }
 
 fn wait_for(wait: Duration) -> Problem {
@@ -290,7 +305,7 @@ pub async fn remove(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent>) 
     Ok(HttpResponse::NoContent().finish())
 }
 
-/// Removes an agent, with their display name, picture, and personal canned replies and views.
+/// Removes an agent, with their display name, picture, email address, and personal canned replies and views.
 /// # Errors
 /// The caller may not do this.
 pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<(), Problem> {
@@ -298,6 +313,7 @@ pub async fn remove_agent(app: &App, agent: AgentId, by: ChangedBy) -> Result<()
     let site = read_meta(app, |state| state.agents.get(&agent).map(|row| row.site))?.ok_or_else(unexpected)?;
     let deleted = async {
         remove_profile(app, site, agent).await?;
+        password_links::addresses::remove(app, site, agent).await?;
         resources::remove_of_agent(app, site, agent).await
     };
     // The removal must not depend on the shard of the desk. Leftovers are never shown, and the next write of a canned reply or view deletes those of its kind.

@@ -122,7 +122,7 @@ pub struct MadeAgent {
 /// # Errors
 /// The name or the password is not allowed.
 pub async fn make_agent(app: &App, queue: Queue, site: String, name: String, password: String) -> Answer<MadeAgent> {
-    let password = passwords::hash_new(app, queue, &name, password).await?;
+    let password = passwords::hash_for_site(app, queue, (&site, &name), password).await?;
     catch_up(app).await;
     // `Ann` means the agent who exists as `ann`. The command `AddAgent` knows exact names only.
     let known = read_meta(app, |state| {

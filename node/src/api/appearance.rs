@@ -1,6 +1,8 @@
-//! Shows and sets how a site looks to its visitors: name, colour, greeting, questions before the first message, and which pages may embed the
-//! widget.
+//! Shows and sets how a site looks to its visitors: name, color, logo, bubble, greeting, form, and which pages may embed the widget.
 //! Invariant: what is stored was checked, so pages and headers can use it as it is.
+
+mod form_fields;
+pub(super) mod logo;
 
 use crate::api::resources;
 use crate::app::App;
@@ -11,9 +13,12 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
-use proto::client::limits::FACT_NAME_BYTES_MAX;
+use cluster::node::{ClusterNode, UPGRADE_PENDING_TEXT};
+use form_fields::Field;
 use proto::ids::{SiteId, TeamId};
+use proto::log::command::Target;
 use proto::model::resources::ItemKind;
+use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
@@ -22,6 +27,10 @@ use utoipa::ToSchema;
 
 /// The name under which the appearance is stored.
 const ITEM: &str = "site";
+/// The logo's URL is stored separately, so that an upload and an edit cannot overwrite each other.
+const LOGO_ITEM: &str = "logo";
+/// The version that added the logo, the bubble's settings and custom fields. Older nodes would ignore an appearance with them, even its origins.
+const EXTENDED_SINCE: u16 = 4;
 /// Longest name, in bytes.
 const NAME_BYTES_MAX: usize = 128;
 /// Most languages of one text.
@@ -32,8 +41,9 @@ const LANGUAGE_BYTES_MAX: usize = 35;
 const TEXT_BYTES_MAX: usize = 500;
 /// Most topics in one language.
 const TOPICS_MAX: usize = 8;
-/// Most questions before the first message.
-const FIELDS_MAX: usize = 8;
+/// Longest label of the bubble, in bytes.
+const LABEL_BYTES_MAX: usize = 100;
+const OFFSET_PIXELS_MAX: u32 = 500;
 /// Longest address, in bytes.
 const URL_BYTES_MAX: usize = 1_024;
 /// Most pages, and most teams, that a site can list.
@@ -45,18 +55,6 @@ const LISTED_MAX: usize = 64;
 pub enum Corner {
     Left,
     Right,
-}
-
-/// A field of the form that visitors fill in before their first message.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = AppearanceField)]
-pub struct Field {
-    /// The field name: `name`, `email` or a custom name. The value is stored as a fact with this name.
-    #[schema(min_length = 1, max_length = 64, example = "email")]
-    pub name: String,
-    #[serde(default)]
-    pub required: bool,
 }
 
 /// The appearance of the site's widget. Omitted fields use the widget's defaults.
@@ -71,6 +69,23 @@ pub struct Appearance {
     pub color: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub corner: Option<Corner>,
+    /// The distance between the bubble and the side of the window, in CSS pixels.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(maximum = 500)]
+    pub offset_x: Option<u32>,
+    /// The distance between the bubble and the bottom of the window, in CSS pixels.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(maximum = 500)]
+    pub offset_y: Option<u32>,
+    /// The bubble's label by language. If empty, the bubble shows only an icon.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub label: BTreeMap<String, String>,
+    /// Set to true to hide the "Everdesk" line in the widget.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hide_branding: bool,
+    /// The public URL of the logo. It is ignored in requests: use `PUT /v1/appearance/logo`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub logo: Option<String>,
     /// The greeting by language, e.g. `en` or `zh-CN`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub greeting: BTreeMap<String, String>,
@@ -120,14 +135,15 @@ impl Appearance {
         if self.topics.len() > LANGUAGES_MAX || !self.topics.values().all(is_list) {
             return Err(wrong("topics", "must have at most 40 languages, each with up to 8 texts of 1 to 500 bytes"));
         }
-        let names: Vec<&str> = self.fields.iter().map(|field| field.name.as_str()).collect();
-        let is_double = |at: usize| names[..at].contains(&names[at]);
-        if names.len() > FIELDS_MAX || names.iter().any(|name| !is_line(name, FACT_NAME_BYTES_MAX)) {
-            return Err(wrong("fields", "must have at most 8 entries, each with a name of 1 to 64 bytes"));
+        if !is_line_by_language(&self.label, LABEL_BYTES_MAX) {
+            return Err(wrong("label", "must have at most 40 language tags, each with one line of 1 to 100 bytes"));
         }
-        if let Some(at) = (0..names.len()).find(|at| is_double(*at)) {
-            return Err(wrong("fields", &format!("{:?} appears more than once", names[at])));
+        for (field, offset) in [("offset_x", self.offset_x), ("offset_y", self.offset_y)] {
+            if offset.is_some_and(|pixels| pixels > OFFSET_PIXELS_MAX) {
+                return Err(wrong(field, "must be 0 to 500"));
+            }
         }
+        form_fields::check(&self.fields).map_err(|reason| wrong("fields", &reason))?;
         if self.privacy_url.as_ref().is_some_and(|url| !is_page(url)) {
             return Err(wrong("privacy_url", "must be a URL that starts with https:// or http://"));
         }
@@ -156,9 +172,15 @@ impl Appearance {
         self.origins.is_empty() || self.origins.iter().any(|allowed| covers(allowed, origin))
     }
 
-    /// The `ETag` of this appearance.
+    /// Whether it has settings that were added in `EXTENDED_SINCE`.
+    fn is_extended(&self) -> bool {
+        let has_offset = self.offset_x.is_some() || self.offset_y.is_some();
+        has_offset || self.hide_branding || !self.label.is_empty() || self.fields.iter().any(Field::is_extended)
+    }
+
+    /// The `ETag` of this appearance. It does not depend on the logo.
     fn tag(&self) -> String {
-        tag_of(&serde_json::to_vec(self).unwrap_or_default())
+        tag_of(&serde_json::to_vec(&Appearance { logo: None, ..self.clone() }).unwrap_or_default())
     }
 }
 
@@ -191,6 +213,10 @@ fn is_text(text: &str, bytes_max: usize) -> bool {
 
 fn is_line(text: &str, bytes_max: usize) -> bool {
     is_text(text, bytes_max) && !text.contains('\n')
+}
+
+fn is_line_by_language(texts: &BTreeMap<String, String>, bytes_max: usize) -> bool {
+    texts.len() <= LANGUAGES_MAX && texts.iter().all(|(tag, text)| is_language(tag) && is_line(text, bytes_max))
 }
 
 fn is_color(color: &str) -> bool {
@@ -238,8 +264,20 @@ pub async fn of_site(app: &App, site: SiteId) -> Result<Appearance, Problem> {
     if app.cluster.version() < ItemKind::Appearance.version() {
         return Ok(Appearance::default());
     }
-    let all: Vec<(String, Appearance)> = resources::all(app, site, ItemKind::Appearance).await?;
-    Ok(all.into_iter().find(|(name, _)| name == ITEM).map(|(_, appearance)| appearance).unwrap_or_default())
+    let mut all: BTreeMap<String, Appearance> =
+        resources::all(app, site, ItemKind::Appearance).await?.into_iter().collect();
+    let logo = all.remove(LOGO_ITEM).and_then(|item| item.logo);
+    Ok(Appearance { logo, ..all.remove(ITEM).unwrap_or_default() })
+}
+
+/// The name that the site's widget shows, for callers on the cluster's runtime. `None` if there is none or it cannot be read now.
+pub(super) async fn shown_name(node: &ClusterNode, site: SiteId) -> Option<String> {
+    let kind = Some(ItemKind::Appearance).filter(|kind| kind.version() <= node.version())?;
+    let shard = node.router.shard_of(Target::Desk(site));
+    let ShardReply::Resources(items) = node.router.call(shard, ShardCall::Resources { site, kind }).await else {
+        return None;
+    };
+    serde_json::from_str::<Appearance>(&items.iter().find(|item| item.name == ITEM)?.text).ok()?.name
 }
 
 fn told(appearance: &Appearance) -> HttpResponse {
@@ -257,13 +295,15 @@ pub async fn set(
     request: HttpRequest,
     Named(body): Named<Appearance>,
 ) -> Result<HttpResponse, Problem> {
-    let appearance = body.checked()?;
-    if request.headers().contains_key(header::IF_MATCH) {
-        check_unchanged(&request, &of_site(&app, site).await?.tag(), "the appearance")?;
+    let appearance = Appearance { logo: None, ..body }.checked()?;
+    if appearance.is_extended() && app.cluster.version() < EXTENDED_SINCE {
+        return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }
+    let before = of_site(&app, site).await?;
+    check_unchanged(&request, &before.tag(), "the appearance")?;
     resources::put(&app, site, ItemKind::Appearance, ITEM.to_owned(), Some(&appearance)).await?;
     app.hub.public_sites.forget(site);
-    Ok(told(&appearance))
+    Ok(told(&Appearance { logo: before.logo, ..appearance }))
 }
 
 #[cfg(test)]
@@ -290,6 +330,13 @@ mod tests {
             ("topics", json!({ "": ["x"] })),
             ("fields", json!([{ "name": "" }])),
             ("fields", json!([{ "name": "email" }, { "name": "email" }])),
+            ("fields", json!([{ "name": "a", "label": { "en": "two\nlines" } }])),
+            ("fields", json!([{ "name": "a", "type": "select" }])),
+            ("fields", json!([{ "name": "a", "type": "select", "options": [{ "value": "x" }, { "value": "x" }] }])),
+            ("fields", json!([{ "name": "a", "type": "phone", "options": [{ "value": "x" }] }])),
+            ("label", json!({ "en": long })),
+            ("label", json!({ "e n": "Help" })),
+            ("offset_y", json!(501)),
             ("privacy_url", json!("javascript:alert(1)")),
             ("origins", json!(["shop.example"])),
             ("origins", json!(["https://shop.example/page"])),
@@ -300,6 +347,23 @@ mod tests {
             assert!(told.starts_with(&format!("{field}: ")), "{field}: {told}");
         }
         assert!(checked(json!({ "colour": "#000000" })).is_err_and(|told| told.contains("colour")));
+    }
+
+    #[test]
+    fn only_new_settings_are_stored_in_a_form_that_older_nodes_reject() {
+        let old = json!({ "name": "Moss", "fields": [{ "name": "email", "required": true }] });
+        let appearance = checked(old.clone()).unwrap();
+        assert_eq!((appearance.is_extended(), json!(appearance)), (false, old));
+        for new in [
+            json!({ "offset_x": 0 }),
+            json!({ "offset_y": 80 }),
+            json!({ "label": { "en": "Help" } }),
+            json!({ "hide_branding": true }),
+            json!({ "fields": [{ "name": "a", "type": "text" }] }),
+            json!({ "fields": [{ "name": "a", "label": { "en": "A" } }] }),
+        ] {
+            assert!(checked(new.clone()).unwrap().is_extended(), "{new}");
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use super::access::Caller;
 use super::conversations::SessionPath;
 use crate::api::conversation_writes::{SessionWriter, WriteKind};
-use crate::api::resources;
+use crate::api::{customers, resources};
 use crate::app::App;
 use crate::calls::sessions::Conversation;
 use crate::http::extractors::Answer;
@@ -14,6 +14,7 @@ use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::text;
 use proto::client::limits::ATTRIBUTE_BYTES_MAX;
+use proto::ids::SiteId;
 use proto::model::action::{Act, Whose};
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
@@ -27,7 +28,7 @@ const OPTIONS_MAX: usize = 64;
 const TITLE_BYTES_MAX: usize = 128;
 /// Most attributes in one request.
 const SET_MAX: usize = 16;
-/// Attributes that only a proof of the visitor's identity sets.
+/// Attributes that a site cannot define: a proof of the visitor's identity sets them, and agents can correct the last two.
 pub const VERIFIED_NAMES: [&str; 3] = ["user", "name", "email"];
 
 /// Type of an attribute's value.
@@ -135,6 +136,43 @@ impl AttributeBody {
     }
 }
 
+/// A site's attribute definitions.
+pub(super) struct Definitions(BTreeMap<String, AttributeBody>);
+
+impl Definitions {
+    pub(super) async fn of(app: &App, site: SiteId) -> Result<Definitions, Problem> {
+        Ok(Definitions(resources::all(app, site, ItemKind::Attribute).await?.into_iter().collect()))
+    }
+
+    fn find(&self, whose: Whose, name: &str) -> Option<(&str, &AttributeBody)> {
+        let asked = item_name(whose, name);
+        let (key, attribute) = self.0.get_key_value(text::known(self.0.keys().map(String::as_str), &asked)?)?;
+        Some((key.split_once('/')?.1, attribute))
+    }
+
+    /// The attribute's name as it is defined, and the text under which the value is stored. Null gives no text.
+    pub(super) fn checked(&self, whose: Whose, name: &str, value: &Value) -> Result<(String, Option<String>), Problem> {
+        let refused = |name, why: &str| Problem::refused(format!("{}: {why}", item_name(whose, name)));
+        let (name, attribute) = self.find(whose, name).ok_or_else(|| refused(name, "no such attribute"))?;
+        let text = (!value.is_null()).then(|| attribute.text_of(value)).transpose();
+        Ok((name.to_owned(), text.map_err(|wants| refused(name, &format!("must be {wants}")))?))
+    }
+
+    /// Converts the text of a spreadsheet cell to the type of the visitor attribute, if it fits.
+    pub(super) fn typed(&self, name: &str, value: Value) -> Value {
+        let (Some((_, attribute)), Value::String(cell)) = (self.find(Whose::Visitor, name), &value) else {
+            return value;
+        };
+        let typed = match attribute.kind {
+            Kind::Number => cell.trim().parse().ok().map(Value::Number),
+            Kind::Boolean => cell.trim().to_lowercase().parse().ok().map(Value::Bool),
+            Kind::Choice => text::known(attribute.options.iter().map(String::as_str), cell.trim()).map(Value::from),
+            Kind::Text | Kind::Date => None,
+        };
+        typed.unwrap_or(value)
+    }
+}
+
 fn is_date(text: &str) -> bool {
     text.len() == 10 && text.parse::<jiff::civil::Date>().is_ok_and(|date| date.to_string() == text)
 }
@@ -201,21 +239,21 @@ pub async fn set_values(
     }
     // This comes first, so that a session of another site gets the answer "not found", whatever was sent.
     let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
-    let schema: Vec<(String, AttributeBody)> = resources::all(&app, caller.site, ItemKind::Attribute).await?;
-    let schema: BTreeMap<String, AttributeBody> = schema.into_iter().collect();
-    let mut acts = Vec::new();
+    let definitions = Definitions::of(&app, caller.site).await?;
+    let (mut acts, mut details) = (Vec::new(), Vec::new());
     for (whose, name, value) in given {
-        let asked = item_name(whose, &name);
-        let key = text::known(schema.keys().map(String::as_str), &asked).unwrap_or(&asked).to_owned();
-        let attribute = schema.get(&key).ok_or_else(|| Problem::refused(format!("{key}: no such attribute")))?;
-        let name = key.split_once('/').map_or(name, |(_, name)| name.to_owned());
-        let text = match value {
-            Value::Null => None,
-            value => {
-                Some(attribute.text_of(&value).map_err(|wants| Problem::refused(format!("{key}: must be {wants}")))?)
-            }
-        };
-        acts.push((key, Act::Attribute { whose, name, value: text }));
+        if whose == Whose::Visitor
+            && customers::DETAILS.contains(&name.as_str())
+            && definitions.find(whose, &name).is_none()
+        {
+            details.push(customers::checked_detail(&name, &value)?);
+            continue;
+        }
+        let (name, value) = definitions.checked(whose, &name, &value)?;
+        acts.push((item_name(whose, &name), Act::Attribute { whose, name, value }));
+    }
+    if !details.is_empty() {
+        customers::change_details(&app, &caller, deeds.view.session, details).await?;
     }
     for (key, act) in acts {
         let what = WriteKind::Act(act);

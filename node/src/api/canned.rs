@@ -19,10 +19,14 @@ use proto::ids::{AgentId, TeamId};
 use proto::log::command::AgentRole;
 use proto::model::resources::ItemKind;
 use serde::{Deserialize, Serialize};
+use unicode_segmentation::UnicodeSegmentation;
 use utoipa::{IntoParams, ToSchema};
 
 /// Longest text, in bytes.
 const TEXT_BYTES_MAX: usize = 8 << 10;
+
+/// Longest shortcut, in bytes.
+const SHORTCUT_BYTES_MAX: usize = 64;
 
 /// The stored form.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,9 +95,22 @@ fn agent_of(caller: &Caller) -> Option<AgentId> {
     }
 }
 
+/// The one rule for shortcuts. Letters can have combining marks, which Hindi, Thai and decomposed accents need.
+fn checked_shortcut(shortcut: &str) -> Result<&str, Problem> {
+    let is_allowed = |letter: &str| letter.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.'));
+    // A few letters form one grapheme with whatever follows them, even a slash.
+    let is_separator = |c: char| c.is_whitespace() || c.is_ascii() && !is_allowed(c.encode_utf8(&mut [0; 4]));
+    let is_valid = shortcut.len() <= SHORTCUT_BYTES_MAX
+        && shortcut.graphemes(true).all(is_allowed)
+        && !shortcut.contains(is_separator)
+        && !shortcut.chars().all(|c| c == '.');
+    let detail = "the shortcut must be 1 to 64 bytes of letters, digits or -_. and cannot consist only of dots";
+    if is_valid { Ok(shortcut) } else { Err(Problem::refused(detail).of_kind("invalid-shortcut")) }
+}
+
 /// The name under which a reply is stored, if the caller may change it.
 fn name_for(caller: &Caller, shortcut: &str, team: Option<TeamId>, mine: bool) -> Result<String, Problem> {
-    let shortcut = resources::checked_name(shortcut)?;
+    let shortcut = checked_shortcut(shortcut)?;
     match (mine, team, agent_of(caller)) {
         (true, Some(_), _) => Err(Problem::bad_request("specify either team or mine, not both")),
         (true, None, None) => Err(Problem::refused("API keys cannot have personal canned replies")),
@@ -217,26 +234,39 @@ pub async fn filled(
 /// # Errors
 /// This node has no replica of the meta group yet.
 pub fn fill(app: &App, caller: &Caller, view: &SessionView, text: &str) -> Result<String, Problem> {
-    let (site, agent) = read_meta(app, |state| {
-        let login = |agent: AgentId| state.agents.get(&agent).map(|row| row.name.as_str());
-        let agent = agent_of(caller).and_then(|agent| state.display_name(agent).or_else(|| login(agent)));
-        (state.sites.get(&caller.site).map(|row| row.name.clone()), agent.map(str::to_owned))
+    let (site, display_name, username) = read_meta(app, |state| {
+        let display_name = agent_of(caller).and_then(|agent| state.display_name(agent)).map(str::to_owned);
+        let username = agent_of(caller).and_then(|agent| state.agents.get(&agent)).map(|row| row.name.clone());
+        (state.sites.get(&caller.site).map(|row| row.name.clone()), display_name, username)
     })?;
     let value = |name: &str| match name {
         "site" => site.clone(),
-        "agent.name" => agent.clone(),
+        "agent.name" => display_name.clone(),
         _ => {
             let fact = name.strip_prefix("visitor.")?;
             let known = view.facts.iter().find(|known| known.name == fact).map(|known| known.value.clone());
             view.attributes.visitor.get(fact).cloned().or(known)
         }
     };
-    Ok(variables::fill(text, value))
+    Ok(variables::fill_or(text, value, |name| username.clone().filter(|_| name == "agent.name")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shortcuts_take_letters_of_any_script_with_their_marks() {
+        for valid in ["退货", "नमस्ते", "ไม่", "cafe\u{301}", "a.b-c_1"] {
+            assert_eq!(checked_shortcut(valid).ok(), Some(valid));
+        }
+        for invalid in ["", "..", "a b", "a/b", "\u{d4e}/", "🙂", &"退".repeat(22)] {
+            assert!(
+                checked_shortcut(invalid).is_err_and(|problem| problem.kind.ends_with("invalid-shortcut")),
+                "{invalid}"
+            );
+        }
+    }
 
     #[test]
     fn members_get_the_reply_of_their_team_before_that_for_everybody() {

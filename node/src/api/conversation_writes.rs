@@ -4,6 +4,8 @@
 use super::access::{Caller, Who};
 use super::conversations::{SessionPath, call_session, done, own};
 use super::labels;
+use super::send_body::NoteBody;
+pub use super::send_body::{SendBody, WriteKind};
 use crate::app::App;
 use crate::calls::conversation_actions::{self, Actor, Recipient};
 use crate::calls::meta::read_meta;
@@ -16,7 +18,7 @@ use crate::util::secrets::{self, mint_plain_token};
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_PENDING_TEXT;
-use proto::ids::{AgentId, AttachmentId, SessionId, TeamId};
+use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party};
 use proto::model::action::Act;
 use proto::peer::{ShardCall, ShardReply};
@@ -34,98 +36,6 @@ const FIRST_BY_AGENT_SINCE: u16 = 3;
 /// The device name of this API's sends.
 const DEVICE: &str = "rest";
 
-/// Send exactly one of a message, a private note, a label or another action.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SendBody {
-    /// Text of the message, up to 16 KiB.
-    #[schema(max_length = 16384)]
-    pub text: Option<String>,
-    /// The sequence number (`seq`) of the message that you are replying to.
-    pub reply_to: Option<u64>,
-    /// The IDs of files that you uploaded to this session. You can send them with or without text.
-    #[serde(default)]
-    #[schema(value_type = Vec<String>, max_items = 8)]
-    pub attachments: Vec<AttachmentId>,
-    /// Up to 6 quick replies for the visitor to choose from, each up to 200 bytes. Requires an API key and `text`. The
-    /// visitor's choice arrives as a message with `reply_to`.
-    #[serde(default)]
-    #[schema(max_items = 6, example = json!(["Yes", "No"]))]
-    pub choices: Vec<String>,
-    pub note: Option<NoteBody>,
-    pub label: Option<LabelBody>,
-    pub edit: Option<EditBody>,
-    pub recall: Option<OfSeq>,
-    pub react: Option<ReactBody>,
-    pub snooze: Option<SnoozeBody>,
-    pub reopen: Option<ReopenBody>,
-}
-
-/// A private note, visible only to agents.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct NoteBody {
-    #[schema(min_length = 1, max_length = 16384)]
-    pub text: String,
-    /// The agents to notify about the note.
-    #[serde(default)]
-    #[schema(value_type = Vec<String>, max_items = 16)]
-    pub mentions: Vec<AgentId>,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct LabelBody {
-    #[schema(min_length = 1, max_length = 64)]
-    pub label: String,
-    #[serde(default = "is_on")]
-    pub on: bool,
-}
-
-fn is_on() -> bool {
-    true
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct EditBody {
-    pub of: u64,
-    #[schema(min_length = 1, max_length = 16384)]
-    pub text: String,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct OfSeq {
-    pub of: u64,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ReactBody {
-    pub of: u64,
-    #[schema(min_length = 1, max_length = 32)]
-    pub emoji: String,
-    #[serde(default = "is_on")]
-    pub on: bool,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct SnoozeBody {
-    pub conversation: u64,
-    /// When the snooze ends, in milliseconds since 1970.
-    pub until: u64,
-}
-
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub struct ReopenBody {
-    /// The number of the latest conversation. Use 0 to start the first conversation with a visitor who has never had
-    /// one.
-    pub conversation: u64,
-}
-
 /// The position of the new event in its session.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct SentView {
@@ -134,62 +44,6 @@ pub struct SentView {
     pub ts: u64,
     /// Whether this request is a duplicate of one that was already stored.
     pub dup: bool,
-}
-
-/// A message, or another act.
-pub enum WriteKind {
-    Text { text: String, reply_to: Option<u64>, attachments: Vec<AttachmentId> },
-    Act(Act),
-}
-
-impl WriteKind {
-    /// A name for the content, so that different contents under one key are different writes. It is the same in every build.
-    pub fn name(&self) -> String {
-        let hash = match self {
-            WriteKind::Text { text, reply_to, attachments } => {
-                let files: String = attachments.iter().map(|id| format!(" {id}")).collect();
-                secrets::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
-            }
-            WriteKind::Act(act) => secrets::hash_token(&hex::encode(proto::codec::encode_bare(act))),
-        };
-        hex::encode(hash)
-    }
-}
-
-impl SendBody {
-    fn what(self) -> Result<WriteKind, Problem> {
-        let SendBody { text, reply_to, attachments, choices, note, label, edit, recall, react, snooze, reopen } = self;
-        if !choices.is_empty() {
-            let beside = [note.is_some(), label.is_some(), edit.is_some(), recall.is_some(), react.is_some()];
-            let is_alone = !beside.contains(&true) && snooze.is_none() && reopen.is_none();
-            return match text.filter(|_| is_alone && reply_to.is_none() && attachments.is_empty()) {
-                Some(text) => Ok(WriteKind::Act(Act::Ask { text, choices })),
-                None => Err(Problem::bad_request("choices can be sent only with text")),
-            };
-        }
-        let has_text = text.is_some() || !attachments.is_empty();
-        let mut all: Vec<WriteKind> = Vec::new();
-        all.extend(has_text.then(|| WriteKind::Text { text: text.unwrap_or_default(), reply_to, attachments }));
-        all.extend(note.map(|NoteBody { text, mentions }| WriteKind::Act(Act::Note { text, mentions })));
-        all.extend(label.map(|LabelBody { label, on }| WriteKind::Act(Act::Label { label, on })));
-        all.extend(edit.map(|EditBody { of, text }| WriteKind::Act(Act::Edit { seq: of, text })));
-        all.extend(recall.map(|OfSeq { of }| WriteKind::Act(Act::Recall { seq: of })));
-        all.extend(react.map(|ReactBody { of, emoji, on }| WriteKind::Act(Act::React { seq: of, emoji, on })));
-        all.extend(
-            snooze.map(|SnoozeBody { conversation, until }| {
-                WriteKind::Act(Act::Snooze { conversation, until_ms: until })
-            }),
-        );
-        all.extend(reopen.map(|ReopenBody { conversation }| WriteKind::Act(Act::Reopen { conversation })));
-        let is_one = all.len() == 1 && (has_text || reply_to.is_none());
-        match all.pop().filter(|_| is_one) {
-            Some(what) => Ok(what),
-            None => Err(Problem::bad_request(
-                "send exactly one of text, note, label, edit, recall, react, snooze, reopen; \
-                    attachments and reply_to are allowed only in a message",
-            )),
-        }
-    }
 }
 
 /// What a caller does in one session under one key. Each part is done once, however often the whole is repeated.
@@ -202,6 +56,8 @@ pub struct SessionWriter<'a> {
     said: Option<u64>,
     /// Who has the conversation after the change.
     becomes: Option<Holder>,
+    /// Whether a transfer may exceed the agent's capacity.
+    may_overfill: bool,
 }
 
 impl<'a> SessionWriter<'a> {
@@ -218,7 +74,7 @@ impl<'a> SessionWriter<'a> {
         let drawn = || mint_plain_token("").map_err(|_| Problem::fault("failed to generate random bytes"));
         let key = key.map_or_else(|| drawn().map(|token| token.expose().to_owned()), Ok)?;
         let view = own(app, caller.site, session).await?;
-        Ok(SessionWriter { app, caller, key, view, said: None, becomes: None })
+        Ok(SessionWriter { app, caller, key, view, said: None, becomes: None, may_overfill: false })
     }
 
     /// The session after the change. If it cannot be read, returns it as it was before, because the change itself is done.
@@ -260,6 +116,13 @@ impl<'a> SessionWriter<'a> {
             WriteKind::Text { text, reply_to, attachments } => {
                 Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
             }
+            WriteKind::NoteWithFiles(NoteBody { text, attachments, mentions }) => {
+                let site = self.caller.site;
+                Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments }
+            }
+            WriteKind::Act(act @ Act::Reopen { .. }) if self.wakes_for_colleague() => {
+                Command::Act { session, site: Some(self.caller.site), from: Party::System, device, n, cid, act }
+            }
             WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
         };
         match call_session(self.app, session, ShardCall::Propose(command)).await? {
@@ -271,6 +134,12 @@ impl<'a> SessionWriter<'a> {
             }
             _ => Err(crate::calls::meta::unexpected()),
         }
+    }
+
+    /// Whether the caller may wake the conversation although a colleague has snoozed it.
+    fn wakes_for_colleague(&self) -> bool {
+        let is_own = self.view.last_agent.map(Party::Agent) == Some(self.caller.party());
+        self.view.snoozed_until_ms.is_some() && !is_own && self.caller.role() >= AgentRole::Supervisor
     }
 
     fn is_own(&self) -> bool {
@@ -326,7 +195,8 @@ impl<'a> SessionWriter<'a> {
             self.write_event("note", WriteKind::Act(Act::Note { text, mentions: Vec::new() })).await?;
         }
         let agent = if let Party::Agent(agent) = self.caller.party() { Some(agent) } else { None };
-        let (actor, seen) = (Actor { site, agent, may_all, may_overfill: false }, self.seen().max(self.view.head));
+        let (actor, seen) =
+            (Actor { site, agent, may_all, may_overfill: self.may_overfill }, self.seen().max(self.view.head));
         let (node, hub) = (self.app.cluster.clone(), self.app.hub.clone());
         let given = self.app.on_raft(async move {
             conversation_actions::transfer((&node, &hub), actor, session, recipient, seen).await
@@ -422,6 +292,9 @@ pub struct TransferBody {
     /// A private note for the receiving agent. It is added before the transfer.
     #[schema(max_length = 16384)]
     pub note: Option<String>,
+    /// Assign the conversation even if the agent is at capacity. Requires the supervisor role.
+    #[serde(default)]
+    pub force: bool,
 }
 
 /// Agents give away their own conversations; supervisors and keys also those of others.
@@ -432,8 +305,12 @@ pub async fn transfer(
     request: HttpRequest,
     Named(body): Named<TransferBody>,
 ) -> Answer<Conversation> {
-    let TransferBody { agent, team, note } = body;
+    let TransferBody { agent, team, note, force } = body;
     let mut deeds = SessionWriter::begin(&app, &caller, &path.session, &request).await?;
+    if force && caller.role() < AgentRole::Supervisor {
+        return Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, "force: requires the supervisor role"));
+    }
+    deeds.may_overfill = force;
     deeds.transfer_to(agent, team, note).await?;
     Ok(Json(deeds.end().await))
 }

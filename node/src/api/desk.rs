@@ -136,12 +136,20 @@ pub struct SeatView {
     #[schema(value_type = String, example = "a17")]
     pub agent: AgentId,
     pub state: State,
+    /// False if the agent has just lost their connection or their node. They get no conversations until they reconnect.
+    #[serde(default = "is_reachable")]
+    pub reachable: bool,
     /// The number of conversations assigned or offered to the agent.
     pub open: u32,
     /// How many of those are pending offers.
     pub offered: usize,
     #[serde(flatten)]
     pub rules: Seat,
+}
+
+/// The default for the answers of older nodes.
+fn is_reachable() -> bool {
+    true
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -240,6 +248,7 @@ pub async fn inspect(node: &ClusterNode, site: SiteId) -> Result<DeskView, Probl
     let seat = |seat: chat::SeatView| SeatView {
         agent: seat.agent,
         state: seat.state.into(),
+        reachable: seat.state != SeatState::Unreachable,
         open: seat.open,
         offered: seat.offered,
         rules: Seat::of(seat.rules),

@@ -16,7 +16,7 @@ use crate::http::tenant::Tenant;
 use crate::shard_calls::inbox::{Counts, InboxPart, InboxRequest, LINES_MAX, Lines, Place, Sort, earlier};
 use actix_web::web::{Data, Json, Query};
 use jiff::tz::TimeZone;
-use proto::client::InboxLine;
+use proto::client::{InboxLine, SlaCounts, SlaState};
 use proto::ids::{AgentId, SessionId, ShardId, TeamId};
 use serde::de::IntoDeserializer;
 use serde::{Deserialize, Serialize};
@@ -59,10 +59,13 @@ pub struct InboxQuery {
     /// Return only conversations last active before this time. Accepts the same formats as `from`.
     #[param(value_type = Option<u64>, nullable = false)]
     to: Option<QueryTime>,
-    /// Filter by visitor. Each word must appear in the visitor's name, email address or attributes. Partial words
-    /// match.
+    /// Filter by visitor. Each word must appear in the visitor's name, email address, attributes or form fields.
+    /// Partial words match.
     #[param(max_length = 128, nullable = false)]
     who: Option<String>,
+    /// Filter by SLA: `at_risk` for conversations past their warning time, including breached ones, or `breached`.
+    #[param(inline, nullable = false)]
+    sla: Option<SlaState>,
     /// The sort order: `last` (default) for most recent activity first, or `wait` for longest wait for a reply first.
     #[param(inline, nullable = false)]
     sort: Option<Sort>,
@@ -97,7 +100,8 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
         rating: ratings(query.rating_min, query.rating_max)?,
         from_ms: query.from.map(|from| from.ms(&TimeZone::UTC)),
         to_ms: query.to.map(|to| to.ms(&TimeZone::UTC)),
-        who: words(query.who.as_deref())?,
+        who: words("who", query.who.as_deref())?,
+        sla: query.sla,
         sort: query.sort.unwrap_or_default(),
         after: id_of("after", query.after.as_deref())?,
         limit: query.limit.unwrap_or(LINES_DEFAULT),
@@ -108,15 +112,15 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<InboxQuery>
     let found: Vec<InboxPart> = ask_leaders(&app, || Ask::Inbox(asked.clone())).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let has_closed = asked.states.is_empty() || asked.states.contains(&SessionState::Closed);
-    let total = (!has_closed).then(|| found.iter().map(|found| found.open).sum());
+    let total = (!has_closed || asked.sla.is_some()).then(|| found.iter().map(|found| found.open).sum());
     let (lines, next) = merge(found, asked.limit);
     Ok(Json(InboxView { lines, next, total, partial }))
 }
 
 /// Merges the pages of all nodes into one.
-fn merge(found: Vec<InboxPart>, limit: usize) -> (Vec<InboxLine>, Option<Place>) {
+pub(super) fn merge<Line>(found: Vec<InboxPart<Line>>, limit: usize) -> (Vec<Line>, Option<Place>) {
     let mut next = found.iter().fold(None, |next, found| earlier(next, found.next));
-    let mut lines: Vec<(Place, InboxLine)> = found.into_iter().flat_map(|found| found.lines).collect();
+    let mut lines: Vec<(Place, Line)> = found.into_iter().flat_map(|found| found.lines).collect();
     lines.retain(|(place, _)| next.is_none_or(|next| *place <= next));
     lines.sort_by_key(|(place, _)| *place);
     if lines.len() > limit {
@@ -126,10 +130,11 @@ fn merge(found: Vec<InboxPart>, limit: usize) -> (Vec<InboxLine>, Option<Place>)
     (lines.into_iter().map(|(_, line)| line).collect(), next)
 }
 
-fn words(text: Option<&str>) -> Result<Vec<String>, Problem> {
+/// The words of the search text in the parameter `name`.
+pub(super) fn words(name: &str, text: Option<&str>) -> Result<Vec<String>, Problem> {
     let text = text.unwrap_or_default();
     if text.len() > WHO_BYTES_MAX {
-        return Err(Problem::bad_request("who must be at most 128 bytes"));
+        return Err(Problem::bad_request(format!("{name} must be at most 128 bytes")));
     }
     Ok(text.split_whitespace().map(str::to_lowercase).collect())
 }
@@ -161,13 +166,18 @@ pub struct LinesView {
     pub partial: bool,
 }
 
-pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
+/// Reads the parameter `sessions`.
+pub(super) fn session_ids(text: &str) -> Result<Vec<SessionId>, Problem> {
     let wrong = |_| Problem::bad_request("sessions must be a comma-separated list of session IDs");
-    let sessions: Vec<SessionId> =
-        query.sessions.split(',').map(str::parse).collect::<Result<_, _>>().map_err(wrong)?;
+    let sessions: Vec<SessionId> = text.split(',').map(str::parse).collect::<Result<_, _>>().map_err(wrong)?;
     if sessions.len() > SESSIONS_MAX {
         return Err(Problem::bad_request("sessions must have at most 100 IDs"));
     }
+    Ok(sessions)
+}
+
+pub async fn lines(app: Data<App>, Tenant(site): Tenant, query: Query<LinesQuery>) -> Answer<LinesView> {
+    let sessions = session_ids(&query.sessions)?;
     let found: Vec<Lines> = ask_leaders(&app, || Ask::InboxLines { site, sessions: sessions.clone() }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let mut known: BTreeMap<SessionId, InboxLine> =
@@ -183,6 +193,7 @@ pub struct InboxCounts {
     pub snoozed: u64,
     /// Conversations that bots are handling.
     pub bot: u64,
+    pub sla: SlaCounts,
     /// Counts for each agent who has conversations, sorted by ID.
     pub agents: Vec<AgentCount>,
     /// Counts for each team that has conversations, sorted by ID.
@@ -211,6 +222,7 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
     let found: Vec<Counts> = ask_leaders(&app, || Ask::InboxCounts { site }).await?;
     let partial = is_partial(&app, found.iter().flat_map(|found| &found.shards));
     let (mut counts, mut agents, mut teams) = (InboxCounts::default(), BTreeMap::new(), BTreeMap::new());
+    counts.sla = found.iter().map(|found| found.sla).sum();
     for found in found.into_iter().flat_map(|found| found.counts) {
         let of_agent = found.agent.map(|agent| agents.entry(agent).or_insert((0, 0)));
         let of_team = found.team.map(|team| teams.entry(team).or_insert((0, 0)));
@@ -242,7 +254,10 @@ pub async fn counts(app: Data<App>, Tenant(site): Tenant) -> Answer<InboxCounts>
 /// Asks all nodes. Nodes that do not answer are left out.
 /// # Errors
 /// No node answers.
-async fn ask_leaders<T: serde::de::DeserializeOwned>(app: &App, ask: impl Fn() -> Ask) -> Result<Vec<T>, Problem> {
+pub(super) async fn ask_leaders<T: serde::de::DeserializeOwned>(
+    app: &App,
+    ask: impl Fn() -> Ask,
+) -> Result<Vec<T>, Problem> {
     let found: Vec<T> = ask_all(app, ask).await.into_iter().map(|(_, found)| found).collect();
     if found.is_empty() {
         return Err(Problem::unavailable("the inbox is temporarily unavailable: try again"));
@@ -251,7 +266,7 @@ async fn ask_leaders<T: serde::de::DeserializeOwned>(app: &App, ask: impl Fn() -
 }
 
 /// Whether a shard is missing in the answers.
-fn is_partial<'a>(app: &App, shards: impl Iterator<Item = &'a ShardId>) -> bool {
+pub(super) fn is_partial<'a>(app: &App, shards: impl Iterator<Item = &'a ShardId>) -> bool {
     let shards: std::collections::BTreeSet<&ShardId> = shards.collect();
     shards.len() < app.cluster.shards as usize
 }
@@ -289,6 +304,8 @@ mod tests {
             score: None,
             comment: None,
             snoozed_until_ms: None,
+            sla: None,
+            left_ms: None,
         };
         let lines = times.iter().map(|ms| (place(*ms), line(ms))).collect();
         InboxPart { shards: Vec::new(), lines, next: next.map(place), open: 0 }

@@ -66,7 +66,8 @@ pub async fn invite(
 
 /// Whether the visitor has a page open, at any node that answers.
 async fn is_on_site(app: &App, site: SiteId, session: SessionId) -> bool {
-    let asked = OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1 };
+    let asked =
+        OnlineRequest { site, after: session.0.checked_sub(1).map(SessionId), limit: 1, sessions: vec![session] };
     let found: Vec<(NodeId, OnlineResponse)> = ask_all(app, || Ask::Online(asked.clone())).await;
     found.iter().any(|(_, found)| found.begins_with(session))
 }

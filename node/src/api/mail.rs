@@ -4,16 +4,16 @@
 use super::Caller;
 use super::appearance::check_unchanged;
 use super::conversations::{SessionPath, call_session, own};
+use super::password_links::addresses::approve_base_url;
 use crate::app::App;
 use crate::audit;
 use crate::calls::meta::{catch_up, propose};
 use crate::calls::sessions::known;
 use crate::calls::shards::call_shard;
-use crate::email::{self, Site, address, site_of};
+use crate::email::{self, address, site_of};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
-use crate::site::site_clock::SiteClock;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::{Data, Json, Path, ReqData};
 use actix_web::{HttpRequest, HttpResponse};
@@ -73,7 +73,7 @@ pub struct MailBody {
     #[serde(default)]
     #[schema(max_length = 254)]
     pub sender: Option<String>,
-    /// The public URL of this service, e.g. `https://chat.example.com`. Required for missed-message emails.
+    /// The public URL of this service, e.g. `https://chat.example.com`. Required for missed-message emails and password links.
     #[serde(default)]
     #[schema(max_length = 254)]
     pub base_url: Option<String>,
@@ -128,11 +128,12 @@ pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Result<HttpResponse, 
 /// Changes the settings. With `If-Match`, only if they still have that `ETag`.
 pub async fn set(
     app: Data<App>,
-    Tenant(site): Tenant,
+    caller: ReqData<Caller>,
     request: HttpRequest,
     body: Json<MailBody>,
 ) -> Result<HttpResponse, Problem> {
-    let body = body.into_inner();
+    let (site, body) = (caller.site, body.into_inner());
+    let sets_url = body.base_url.is_some();
     let before = rules_of(&app, site)?;
     check_unchanged(&request, &tag_of(&before), "the settings")?;
     let mut rules = before.clone();
@@ -157,6 +158,9 @@ pub async fn set(
     }
     propose(&app, MetaCommand::ConfigureSite { site, change: SiteChange::Email { rules } }).await?;
     catch_up(&app).await;
+    if sets_url {
+        approve_base_url(&app, &caller).await?;
+    }
     to_response(&app, site)
 }
 
@@ -222,10 +226,8 @@ pub async fn test(app: Data<App>, Tenant(site): Tenant, body: Json<TestBody>) ->
     let (name, rules) = site_of(&app, site)?;
     let mut id = [0; 16];
     getrandom::fill(&mut id).map_err(|_| Problem::fault("failed to generate random bytes"))?;
-    // A test has no times.
-    let clock = SiteClock::default();
-    let site = Site { id: site, name: &name, rules: &rules, clock: &clock, replies_to: None };
-    let message = email::test(mailer.from(), &site, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
+    let message =
+        email::test(mailer.from(), (site, &name), &rules, to, u128::from_be_bytes(id)).map_err(Problem::fault)?;
     let why = match tokio::time::timeout(TEST_TIMEOUT, mailer.send(message, None, false)).await {
         Ok(sent) => sent.err().map(|failed| failed.why),
         Err(_) => Some("the SMTP server has not responded yet; the email may still be delivered".to_owned()),

@@ -2,7 +2,7 @@
 
 use super::Caller;
 use super::conversations::{call_session, own};
-use super::transcript::clock_of;
+use super::transcript::{Reader, clock_and_names, fact, visitor_name};
 use crate::app::App;
 use crate::attachments::is_form;
 use crate::calls::sessions::SessionView;
@@ -110,7 +110,10 @@ async fn sent_text(app: &App, view: &SessionView) -> Result<SentText, Error> {
             Ok(ShardReply::History { events, .. }) => events,
             _ => Vec::new(),
         };
-    let ((name, rules), clock) = (email::site_of(app, view.site)?, clock_of(app, view.site).await);
-    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, replies_to: None };
-    Ok(email::sent_text(app.mailer.as_ref().map(|mailer| mailer.from()), &site, session, &events))
+    let ((name, rules), (clock, names)) =
+        (email::site_of(app, view.site)?, clock_and_names(app, view.site, &events).await);
+    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
+    let reader = Reader::new(fact(view, "language"), fact(view, "timezone"), rules.language);
+    let from = app.mailer.as_ref().map(|mailer| mailer.from());
+    Ok(email::sent_text(from, &site, (session, &events), (&reader, visitor_name(view))))
 }

@@ -44,6 +44,9 @@ pub struct PushBody {
     /// The browser's endpoint URL at its push service.
     #[schema(max_length = 2048, format = "uri")]
     endpoint: String,
+    /// Ignored. It is accepted because the browser's `toJSON()` includes it.
+    #[serde(rename = "expirationTime", default)]
+    _expiration_time: Option<f64>,
     #[schema(inline)]
     keys: PushKeys,
 }
@@ -87,7 +90,7 @@ pub async fn show(app: Data<App>, caller: ReqData<Caller>) -> Answer<PushView> {
 pub async fn set(app: Data<App>, caller: ReqData<Caller>, body: Json<PushBody>) -> Answer<PushView> {
     let (agent, generation, login) = login_of(&app, &caller)?;
     let (site, node) = (caller.site, app.cluster.clone());
-    let PushBody { endpoint, keys: PushKeys { p256dh, auth } } = body.into_inner();
+    let PushBody { endpoint, keys: PushKeys { p256dh, auth }, .. } = body.into_inner();
     let url = endpoint.parse::<Url>().ok().filter(|_| endpoint.len() <= ENDPOINT_BYTES_MAX);
     let url = url.ok_or_else(|| Problem::refused("endpoint: must be the URL provided by the browser"))?;
     let name = read_meta(&app, |state| state.sites.get(&site).map(|row| row.name.clone()))?.unwrap_or_default();

@@ -29,6 +29,15 @@ pub struct OnlineRequest {
     pub site: SiteId,
     pub after: Option<SessionId>,
     pub limit: usize,
+    /// Only these visitors; empty: all.
+    #[serde(default)]
+    pub sessions: Vec<SessionId>,
+}
+
+impl OnlineRequest {
+    fn wants(&self, session: SessionId) -> bool {
+        self.sessions.is_empty() || self.sessions.contains(&session)
+    }
 }
 
 /// The visitors that one node knows.
@@ -77,7 +86,7 @@ pub struct Online {
 pub struct OnlineView {
     /// The visitors, sorted by session ID.
     pub visitors: Vec<Online>,
-    /// The total number of online visitors. A visitor connected to two nodes is counted twice.
+    /// The total number of matching visitors. A visitor connected to two nodes is counted twice.
     pub count: u64,
     /// Pass this as `after` to get the next page. Null on the last page.
     #[schema(value_type = Option<String>)]
@@ -94,6 +103,9 @@ pub struct OnlineQuery {
     after: Option<String>,
     #[param(minimum = 1, maximum = 1000, nullable = false)]
     limit: Option<usize>,
+    /// Return only these visitors: a comma-separated list of up to 100 session IDs.
+    #[param(pattern = "^[0-9a-f]{32}(,[0-9a-f]{32}){0,99}$", nullable = false)]
+    sessions: Option<String>,
 }
 
 pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery>) -> Answer<OnlineView> {
@@ -102,14 +114,16 @@ pub async fn list(app: Data<App>, Tenant(site): Tenant, query: Query<OnlineQuery
         return Err(Problem::bad_request("limit must be 1 to 1000"));
     }
     let after = crate::http::paging::id_of("after", query.after.as_deref())?;
-    let asked = OnlineRequest { site, after, limit: limit + 1 };
+    let sessions = query.sessions.as_deref().map(super::inbox::session_ids).transpose()?.unwrap_or_default();
+    let asked = OnlineRequest { site, after, limit: limit + 1, sessions };
     let nodes = app.cluster.with_meta(|state| state.members().count()).unwrap_or(0);
     let found: Vec<(NodeId, OnlineResponse)> = ask_all(&app, || Ask::Online(asked.clone())).await;
     let (mut all, mut count) = (BTreeMap::new(), 0);
     let partial = found.len() < nodes;
     for (_, found) in found {
         count += found.count;
-        for online in found.visitors {
+        // Nodes of earlier versions ignore the filter.
+        for online in found.visitors.into_iter().filter(|online| asked.wants(online.session)) {
             add(&mut all, online);
         }
     }
@@ -149,7 +163,7 @@ pub fn local_blocked(node: &ClusterNode, mut sessions: Vec<SessionId>) -> Vec<Se
 pub fn on_this_node(local: &Local, ask: &OnlineRequest) -> OnlineResponse {
     let mut all = BTreeMap::new();
     local.hub.each_socket(|socket| {
-        if let Some(online) = of_socket(socket, ask.site) {
+        if let Some(online) = of_socket(socket, ask) {
             add(&mut all, online);
         }
     });
@@ -173,13 +187,13 @@ fn add(all: &mut BTreeMap<SessionId, Online>, online: Online) {
     }
 }
 
-fn of_socket(socket: &Socket, of: SiteId) -> Option<Online> {
+fn of_socket(socket: &Socket, ask: &OnlineRequest) -> Option<Online> {
     let (who, visit) = socket.with(|state| (state.who, state.visit.as_deref().cloned()));
     let Some(Who::Visitor { session, visitor, site, is_identified, .. }) = who.filter(|_| !socket.with(|s| s.closed))
     else {
         return None;
     };
-    if site != of {
+    if site != ask.site || !ask.wants(session) {
         return None;
     }
     let client = socket.user_agent.as_deref().and_then(|text| Parser::new().parse(text));

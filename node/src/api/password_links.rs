@@ -3,6 +3,10 @@
 //!
 //! A link is `invite.STAMP.SECRET`. The stamp is a hash of the account's state and the creator's credential. The meta group stores the hash of the
 //! whole link, so nobody can change the stamp, and nodes can check it in every format version.
+//! An emailed link is `invite.STAMP-ADDRESS.SECRET`, with a hash of the address. It works only while the account has that address.
+
+pub(super) mod addresses;
+pub(crate) mod emails;
 
 use super::access::Caller;
 use super::accounts::{LoggedIn, log_in_after_password, of_site};
@@ -19,6 +23,7 @@ use crate::util::secrets;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
+use addresses::{AddressBook, StoredAddress};
 use cluster::meta::{AgentRow, MetaState};
 use cluster::shard::now_ms;
 use proto::ids::{AgentId, SiteId};
@@ -56,7 +61,7 @@ enum Creator {
     Agent(AgentId, u32),
     /// The hash of an operator's token, or of the stored admin password.
     Operator(TokenHash),
-    /// A node's own credential, which other nodes do not know.
+    /// A node's own credential, which other nodes do not know. Also used for a reset that goes to the agent's confirmed address.
     Node,
 }
 
@@ -69,6 +74,11 @@ pub async fn make_link(app: Data<App>, caller: ReqData<Caller>, of: Path<OfAgent
 /// # Errors
 /// The caller may not do this for that agent.
 pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Result<MadeLink, Problem> {
+    let creator = creator_of(app, agent, credential).await?;
+    store_link(app, agent, creator, LINK_MS, None).await
+}
+
+async fn creator_of(app: &App, agent: AgentId, credential: Credential) -> Result<(Creator, ChangedBy), Problem> {
     catch_up(app).await;
     let founder_token = read_meta(app, |state| state.cluster.as_ref().map(|row| row.admin_token))?;
     let local_token = *app.local_token.lock();
@@ -87,9 +97,21 @@ pub async fn new_link(app: &App, agent: AgentId, credential: Credential) -> Resu
     if read_meta(app, |state| state.accounts.get(&agent).is_some_and(|account| account.suspended))? {
         return Err(Problem::refused("the agent is suspended: lift the suspension first"));
     }
-    let kind = format!("{LINK_KIND}.{}", read_meta(app, |state| stamp(state, agent, creator))?);
+    Ok((creator, by))
+}
+
+/// Creates a link and replaces the agent's earlier one. `address`: the stamp of the address that it is emailed to.
+async fn store_link(
+    app: &App,
+    agent: AgentId,
+    (creator, by): (Creator, ChangedBy),
+    valid_ms: u64,
+    address: Option<&str>,
+) -> Result<MadeLink, Problem> {
+    let address = address.map(|stamp| format!("-{stamp}")).unwrap_or_default();
+    let kind = format!("{LINK_KIND}.{}{address}", read_meta(app, |state| stamp(state, agent, creator))?);
     let link = secrets::mint_plain_token(&kind).map_err(|_| Problem::fault("failed to generate random bytes"))?;
-    let until_ms = now_ms() + LINK_MS;
+    let until_ms = now_ms() + valid_ms;
     let change = AccountChange::Link { link: link.hash(), until_ms };
     propose(app, MetaCommand::ChangeAccount { agent, by, change }).await?;
     Ok(MadeLink { link: link.expose().to_owned(), until_ms })
@@ -128,44 +150,60 @@ pub struct LinkBody {
 pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Answer<LoggedIn> {
     let LinkBody { link, password } = body.into_inner();
     // Hashing takes much time and memory, so it is done only for a valid link. The link can end while the hash waits for its turn.
-    let (site, name) = check(&app, &link).await?;
+    let (site, name, _) = check(&app, &link).await?;
     let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
-    check(&app, &link).await?;
+    let (_, _, mailed_to) = check(&app, &link).await?;
     let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
     let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected()) };
     let address = audit::address_text(crate::util::client_address::of(&request, &app.trusted_proxies));
     tracing::info!(%agent, %address, "a password was set using a link");
+    if let Some(stored) = mailed_to
+        && let Err(problem) = addresses::confirm(&app, site, agent, stored).await
+    {
+        tracing::warn!(%agent, reason = problem.detail, "failed to confirm an agent's email address");
+    }
     let known = read_meta(&app, |state| state.active_agent(agent).map(|row| (agent, row.site, row.role)))?;
     let known = known.ok_or_else(|| Problem::not_found("no such agent"))?;
     log_in_after_password(&app, known, &request, LINK_PATH).await
 }
 
-/// Checks a link against the newest state of the meta group, and returns its site.
-async fn check(app: &App, link: &str) -> Result<(SiteId, String), Problem> {
+/// Checks a link against the newest state of the meta group, and returns its site, the username, and the address that it was emailed to.
+async fn check(app: &App, link: &str) -> Result<(SiteId, String, Option<StoredAddress>), Problem> {
     let node = app.cluster.clone();
     if app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
     }
-    read_meta(app, |state| account_of(state, now_ms(), link).map(|row| (row.site, row.name.clone())))?.ok_or_else(
-        || Problem::refused("this link has already been used, has expired or was revoked: ask for a new one"),
-    )
+    let ended = || Problem::refused("this link has already been used, has expired or was revoked: ask for a new one");
+    let account = read_meta(app, |state| {
+        account_of(state, now_ms(), link).map(|(agent, row)| (agent, row.site, row.name.clone()))
+    })?;
+    let (agent, site, name) = account.ok_or_else(ended)?;
+    let Some((_, Some(address))) = stamps_of(link) else { return Ok((site, name, None)) };
+    let stored = AddressBook::read(app, site).await?.addresses.remove(&agent);
+    Ok((site, name, Some(stored.filter(|stored| stored.stamp() == address).ok_or_else(ended)?)))
+}
+
+/// The stamps of the account and of the address. `None` for a link from an older build.
+fn stamps_of(link: &str) -> Option<(&str, Option<&str>)> {
+    let [_, stamps, _] = link.split('.').collect::<Vec<_>>()[..] else { return None };
+    Some(stamps.split_once('-').map_or((stamps, None), |(account, address)| (account, Some(address))))
 }
 
 /// The account whose password this link can set.
-fn account_of<'a>(state: &'a MetaState, now_ms: u64, link: &str) -> Option<&'a AgentRow> {
+fn account_of<'a>(state: &'a MetaState, now_ms: u64, link: &str) -> Option<(AgentId, &'a AgentRow)> {
     let agent = state.agent_of_link(now_ms, &secrets::hash_token(link))?;
     let row = state.active_agent(agent)?;
-    let is_valid = match link.split('.').collect::<Vec<_>>()[..] {
-        [_, given, _] => creators(state, now_ms, row).any(|creator| stamp(state, agent, creator) == given),
+    let is_valid = match stamps_of(link) {
+        Some((given, _)) => creators(state, now_ms, row).any(|creator| stamp(state, agent, creator) == given),
         // An older build created this link, so its creator is unknown. It could be any admin who has lost access, and it could predate a promotion.
-        _ => {
+        None => {
             let is_admin = |agent: &AgentId| state.agents[agent].role >= AgentRole::Admin;
             let admins_active =
                 state.agents_of(row.site).filter(is_admin).all(|admin| state.active_agent(admin).is_some());
             admins_active && (row.role < AgentRole::Admin || row.password.is_empty())
         }
     };
-    is_valid.then_some(row)
+    is_valid.then_some((agent, row))
 }
 
 /// All credentials that could create a link for this account now.

@@ -3,10 +3,10 @@
 
 use super::access::{Caller, Who};
 use crate::app::App;
-use crate::attachments::{PORTRAIT_UPLOAD_BYTES_MAX, Sender, extract_file, portrait};
+use crate::attachments::{Sender, portrait, read_picture};
 use crate::calls::meta::{catch_up, propose, read_meta};
 use crate::calls::shards::call_shard;
-use crate::http::extractors::{Answer, read_body};
+use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use actix_web::HttpRequest;
@@ -21,11 +21,7 @@ use proto::model::resources::ItemKind;
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use std::time::Duration;
 use utoipa::ToSchema;
-
-/// Longest time for uploading a picture.
-const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// An agent's public profile.
 #[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
@@ -149,15 +145,8 @@ async fn store_picture(
     }
     let site = caller.site;
     let mut room = app.uploads.begin(Sender::Agent { credential: caller.hash })?;
-    let too_large = || {
-        let detail = format!("the picture must be at most {PORTRAIT_UPLOAD_BYTES_MAX} bytes: upload a smaller one");
-        Problem::new(StatusCode::PAYLOAD_TOO_LARGE, detail)
-    };
-    let reading = tokio::time::timeout(UPLOAD_TIMEOUT, read_body(request, body, PORTRAIT_UPLOAD_BYTES_MAX, |_| Ok(())));
-    let late = |_| Problem::bad_request(format!("the picture upload timed out after {} s", UPLOAD_TIMEOUT.as_secs()));
-    let bytes = reading.await.map_err(late)??.ok_or_else(too_large)?;
-    let (_, bytes) = extract_file(request, bytes).await?;
-    let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes.into()).await?) };
+    let bytes = read_picture(request, body).await?;
+    let picture = if bytes.is_empty() { None } else { Some(portrait(&mut room, site, bytes).await?) };
     let number = picture.as_deref().map(number_of);
     let text = picture.map(|bytes| Base64::encode_string(&bytes));
     // A new picture is stored before its address is published. An old one is deleted after its address was removed.

@@ -1,5 +1,9 @@
 //! Formats a report as JSON and as a table for other programs (CSV). Invariant: both hold the same figures, and no cell of a table is a formula.
 
+use super::desk::ChannelName;
+use super::report_sheet::{self, BYTE_ORDER_MARK, escape_formula, is_figure};
+use crate::http::problem::Problem;
+use proto::client::SlaTarget;
 use proto::ids::{AgentId, ShardId, TeamId};
 use proto::peer::report::{Figures, ReportKind, Times};
 use serde::Serialize;
@@ -18,7 +22,7 @@ pub struct ReportView {
     /// The shards whose data is missing.
     #[schema(value_type = Vec<String>)]
     pub missing: Vec<ShardId>,
-    /// The rows, sorted by time, then by team, agent or label.
+    /// The rows, sorted by time, then by team, agent, label or channel.
     pub rows: Vec<RowView>,
 }
 
@@ -38,10 +42,14 @@ pub struct RowView {
     pub name: Option<String>,
     /// The label. If there are too many labels to count separately, a row with an empty label sums up the rest.
     pub label: Option<String>,
+    #[schema(inline)]
+    pub channel: Option<ChannelName>,
     pub opened: u64,
     pub reopened: u64,
     pub closed: u64,
     pub abandoned: u64,
+    /// Visitors who left the page while waiting in the queue; null in reports by agent, label or channel.
+    pub left: Option<u64>,
     pub unanswered: u64,
     pub assigned: u64,
     pub transferred: u64,
@@ -54,8 +62,33 @@ pub struct RowView {
     pub wait: TimesView,
     pub abandonment: TimesView,
     pub csat: CsatView,
-    /// How long agents were online, busy and away; null in reports by team or label.
+    /// How long agents were online, busy and away; null in reports by team, label or channel.
     pub presence: Option<PresenceView>,
+    /// Met and breached response time targets; null in reports by label or channel.
+    pub sla: Option<SlaView>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SlaView {
+    pub first_response: SlaTargetView,
+    pub next_response: SlaTargetView,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct SlaTargetView {
+    pub met: u64,
+    /// Includes conversations that are overdue now.
+    pub breached: u64,
+    /// Null if both counts are 0.
+    pub met_percent: Option<f64>,
+}
+
+impl SlaTargetView {
+    fn of(figures: &mut Figures, target: SlaTarget) -> SlaTargetView {
+        let (&mut met, &mut breached) = figures.sla_mut(target);
+        let met_percent = (met + breached > 0).then(|| (met as f64 / (met + breached) as f64 * 1_000.0).round() / 10.0);
+        SlaTargetView { met, breached, met_percent }
+    }
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -139,10 +172,12 @@ impl RowView {
             agent: None,
             name: None,
             label: None,
+            channel: None,
             opened: figures.opened,
             reopened: figures.reopened,
             closed: figures.closed,
             abandoned: figures.abandoned,
+            left: None,
             unanswered: figures.unanswered,
             assigned: figures.assigned,
             transferred: figures.transferred,
@@ -160,7 +195,17 @@ impl RowView {
             abandonment: TimesView::of(&figures.abandonment),
             csat: CsatView::of(&figures.scores),
             presence,
+            sla: None,
         }
+    }
+
+    /// Adds the figures of the SLA kind that belongs to `kind`.
+    pub fn set_sla(&mut self, kind: ReportKind, mut figures: Figures) {
+        self.left = (kind != ReportKind::Agent).then_some(figures.abandoned);
+        self.sla = Some(SlaView {
+            first_response: SlaTargetView::of(&mut figures, SlaTarget::FirstResponse),
+            next_response: SlaTargetView::of(&mut figures, SlaTarget::NextResponse),
+        });
     }
 
     /// All cells of the row, in the order of the columns, each with the name of its column.
@@ -213,45 +258,28 @@ impl RowView {
         cell("away_ms", presence.map(|known| known.away.to_string()));
         cell("load_ms", presence.map(|known| known.load.to_string()));
         cell("load_max", presence.and_then(|known| known.load_max).map(|max| max.to_string()));
+        // The columns of other reports stay as they were released.
+        cells.extend(self.channel.map(|channel| ("channel".to_owned(), channel.channel().name().to_owned())));
         cells
     }
 }
 
-/// Changes a text so that no spreadsheet takes it for a formula.
-/// Source: OWASP, CSV injection.
-fn escape_formula(text: &str) -> String {
-    let is_formula = text.starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠', '\t', '\r', '\n']);
-    if is_formula { format!("'{text}") } else { text.to_owned() }
-}
-
-/// Tells Excel that a table is UTF-8. Without it, Excel reads the code page of the machine, and `退款` becomes `é€€æ¬¾`.
-const BYTE_ORDER_MARK: &str = "\u{feff}";
-
 /// The columns with texts that people chose.
 const TEXTS: [&str; 2] = ["name", "label"];
-
-/// Whether a spreadsheet would read a text as a number or a date, such as the labels `007` and `1/2`.
-fn is_figure(text: &str) -> bool {
-    let is_part = |c: char| c.is_ascii_digit() || " .,:/-+%eE".contains(c);
-    text.starts_with(|c: char| c.is_ascii_digit()) && text.chars().all(is_part)
-}
 
 /// The rows as CSV (RFC 4180). The first line holds the names of the columns. `for_excel`: begin with a byte order mark, and keep texts that look
 /// like figures as texts.
 /// # Errors
 /// The table cannot be written.
-pub fn csv_of(view: &ReportView, for_excel: bool) -> Result<Vec<u8>, csv::Error> {
-    let mark = if for_excel { BYTE_ORDER_MARK } else { "" };
-    let mut out = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(mark.as_bytes().to_vec());
-    let names = RowView::new(0, 0, None, ReportKind::Site, &Figures::default()).cells();
-    out.write_record(names.iter().map(|(name, _)| name))?;
-    for row in &view.rows {
-        out.write_record(row.cells().into_iter().map(|(name, value)| {
-            let is_changed = for_excel && TEXTS.contains(&&*name) && is_figure(&value);
-            if is_changed { format!("'{value}") } else { value }
-        }))?;
-    }
-    out.into_inner().map_err(|error| error.into_error().into())
+pub fn csv_of(view: &ReportView, for_excel: bool) -> Result<Vec<u8>, Problem> {
+    let empty = RowView::new(0, 0, None, ReportKind::Site, &Figures::default());
+    let names = view.rows.first().unwrap_or(&empty).cells().into_iter().map(|(name, _)| name).collect();
+    let cell = |(name, value): (String, String)| {
+        let is_changed = for_excel && TEXTS.contains(&&*name) && is_figure(&value);
+        if is_changed { format!("'{value}") } else { value }
+    };
+    let rows = view.rows.iter().map(|row| row.cells().into_iter().map(cell).collect());
+    report_sheet::lines(if for_excel { BYTE_ORDER_MARK } else { "" }, std::iter::once(names).chain(rows))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Divides the time of a report into days and hours of a time zone.
 //! Invariant: a period begins and ends where figures are told apart.
 
-use super::reports::By;
+use super::report_query::By;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan};

@@ -47,7 +47,7 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
     check_link(&app, &request, &link).await?;
     // Keyboards of phones put a blank behind a word, and no name has one.
     let (site, name) = (checked("site", &site)?, checked("name", &name)?);
-    let password = passwords::hash_new(&app, Queue::Operators, &name, password).await?;
+    let password = passwords::hash_for_site(&app, Queue::Operators, (&site, &name), password).await?;
     let claim = Claim::of(&app, link).await?;
     let created = create_owner(&app, &link, site, name, password).await;
     claim.end(&app, created.is_ok()).await;

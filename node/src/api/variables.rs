@@ -6,6 +6,11 @@ const NAME_BYTES_MAX: usize = 256;
 
 /// Replaces the variables of a text. One without a value becomes its fallback, or nothing.
 pub fn fill(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
+    fill_or(text, value, |_| None)
+}
+
+/// Like [`fill`]. A variable with neither a value nor a fallback becomes its `default`.
+pub fn fill_or(text: &str, value: impl Fn(&str) -> Option<String>, default: impl Fn(&str) -> Option<String>) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(start) = rest.find("{{") {
@@ -19,6 +24,7 @@ pub fn fill(text: &str, value: impl Fn(&str) -> Option<String>) -> String {
         let (name, fallback) = after[..len].split_once('|').unwrap_or((&after[..len], ""));
         match value(name.trim()).filter(|value| !value.is_empty()) {
             Some(value) => out.push_str(&value),
+            None if fallback.trim().is_empty() => out.extend(default(name.trim())),
             None => out.push_str(fallback.trim()),
         }
         rest = &after[len + 2..];
@@ -39,6 +45,12 @@ mod tests {
             "agent.name" => Some("ann".into()),
             _ => None,
         }
+    }
+
+    #[test]
+    fn a_fallback_comes_before_the_default() {
+        let filled = fill_or("{{agent.name|our team}}, {{agent.name}}", |_| None, |_| Some("ann".into()));
+        assert_eq!(filled, "our team, ann");
     }
 
     #[test]

@@ -21,6 +21,7 @@ use proto::ids::{SessionId, SiteId, VisitorId};
 use proto::log::command::{Command, MetaCommand, Party, Target};
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use utoipa::ToSchema;
 
 /// Most visitors in one request.
@@ -88,6 +89,20 @@ async fn view_of(app: &App, site: SiteId, visitor: &str) -> Result<SessionView, 
     if view.site == site { Ok(view) } else { Err(Problem::not_found("no such visitor")) }
 }
 
+/// The sessions that were merged into this one, directly or through others. Each comes before the one that it was merged into.
+async fn earlier_sessions(app: &App, view: &SessionView) -> Result<Vec<SessionView>, Problem> {
+    let (mut found, mut pending, mut seen) = (Vec::new(), view.merged.clone(), BTreeSet::from([view.session]));
+    while let Some(session) = pending.pop() {
+        if seen.insert(session) {
+            let earlier = of(app, session).await?;
+            pending.extend(&earlier.merged);
+            found.push(earlier);
+        }
+    }
+    found.reverse();
+    Ok(found)
+}
+
 /// Everything that is stored about a visitor.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct Export {
@@ -126,10 +141,7 @@ pub async fn export(
     let wrong = || Problem::bad_request("after: must be the `next` value of an export");
     let place = query.after.as_deref().map_or(Ok((0, 0)), |text| parse_cursor(text).ok_or_else(wrong));
     let (mut number, mut after) = place?;
-    let mut views = Vec::new();
-    for session in &view.merged {
-        views.push(of(&app, *session).await?);
-    }
+    let mut views = earlier_sessions(&app, &view).await?;
     views.push(view);
     let mut events: Vec<client::Event<'static>> = Vec::new();
     while let Some(Conversation { session, visitor, head, .. }) = views.get(number).map(|view| &view.shown)
@@ -163,7 +175,7 @@ pub async fn end_logins(
     if app.cluster.version() < 2 {
         return Err(Problem::conflict(UPGRADE_PENDING_TEXT));
     }
-    for session in view.merged.iter().copied().chain([view.session]) {
+    for session in earlier_sessions(&app, &view).await?.iter().chain([&view]).map(|view| view.session) {
         call_session(&app, session, ShardCall::Propose(Command::EndVisitorLogins { session })).await?;
     }
     Ok(HttpResponse::NoContent().finish())
@@ -211,20 +223,20 @@ pub async fn erase_many(app: Data<App>, caller: ReqData<Caller>, body: Json<Eras
     Ok(Json(told))
 }
 
-/// Erases the sessions that a visitor had before they proved who they are, then their current one.
+/// Erases the sessions that were merged into the visitor's, then their current one.
 /// # Errors
 /// A shard has no leader. Whoever repeats it erases the rest.
 pub async fn forget_all(app: &App, view: &SessionView) -> Result<(), Problem> {
     // This is recorded first, so that a later restore of a backup does not bring them back.
-    let sessions = view.merged.iter().copied().chain([view.session]).collect();
+    let earlier = earlier_sessions(app, view).await?;
+    let sessions = earlier.iter().chain([view]).map(|view| view.session).collect();
     match propose(app, MetaCommand::NoteErased { sessions }).await {
         // A cluster of the version before cannot record it. The erasure does not wait for the upgrade.
         Err(problem) if problem.status != 422 => return Err(problem),
         Ok(_) | Err(_) => {}
     }
-    for session in &view.merged {
-        let earlier = of(app, *session).await?;
-        forget(app, *session, earlier.head).await?;
+    for earlier in &earlier {
+        forget(app, earlier.session, earlier.head).await?;
     }
     forget(app, view.session, view.head).await
 }

@@ -37,9 +37,23 @@ fn signed(secret: UrlSecret, path: &str, now_ms: u64) -> String {
 
 /// The signed download address for an email. It is the same for a whole day, so that an email that is sent again has the same text.
 pub fn for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> String {
+    signed_for_email(attachment.secret, &path(session, attachment.id, false, Variant::Whole), now_ms)
+}
+
+/// The same for an image's preview. `None` for other files.
+pub fn preview_for_email(session: SessionId, attachment: &Attachment, now_ms: u64) -> Option<String> {
+    let path = path(session, attachment.id, true, preview_variant(attachment));
+    attachment.is_image().then(|| signed_for_email(attachment.secret, &path, now_ms))
+}
+
+/// An image without a thumbnail is small enough to be its own.
+pub(super) fn preview_variant(image: &Attachment) -> Variant {
+    if image.thumbnail > 0 { Variant::Thumbnail } else { Variant::Whole }
+}
+
+fn signed_for_email(secret: UrlSecret, path: &str, now_ms: u64) -> String {
     let day_s = 24 * HOUR_S;
-    let until_s = (now_ms / 1_000 / day_s + 1 + EMAIL_DAYS) * day_s;
-    signed_until(attachment.secret, &path(session, attachment.id, false, Variant::Whole), until_s)
+    signed_until(secret, path, (now_ms / 1_000 / day_s + 1 + EMAIL_DAYS) * day_s)
 }
 
 fn signed_until(secret: UrlSecret, path: &str, until_s: u64) -> String {
@@ -58,20 +72,18 @@ pub fn is_valid(secret: UrlSecret, path: &str, (until_s, text): (u64, &str), now
 
 /// An attachment in the form that clients get, with addresses that are valid from now on.
 pub fn for_client(session: SessionId, attachment: &Attachment, now_ms: u64) -> client::Attachment<'_> {
-    let Attachment { id, name, media, bytes, width, height, thumbnail, secret } = attachment;
+    let Attachment { id, name, media, bytes, width, height, secret, .. } = attachment;
     let is_image = attachment.is_image();
     let at = |variant| signed(*secret, &path(session, *id, is_image, variant), now_ms);
-    // An image without a thumbnail is small enough to be its own.
-    let small = if *thumbnail > 0 { Variant::Thumbnail } else { Variant::Whole };
     client::Attachment {
         id: *id,
         name: Cow::Borrowed(name),
-        media: Cow::Borrowed(media),
+        media: Cow::Borrowed(super::media::playable(media).unwrap_or(media)),
         bytes: *bytes,
         width: is_image.then_some(*width),
         height: is_image.then_some(*height),
         url: Cow::Owned(at(Variant::Whole)),
-        thumbnail: is_image.then(|| Cow::Owned(at(small))),
+        thumbnail: is_image.then(|| Cow::Owned(at(preview_variant(attachment)))),
     }
 }
 

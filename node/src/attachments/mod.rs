@@ -1,10 +1,11 @@
 //! Takes in and serves the files that are attached to messages. The session's shard stores them.
-//! Invariant: only images that were re-encoded here may be shown by a browser. Every other file can only be downloaded.
+//! Invariant: only images that were re-encoded here may be shown by a browser. Audio and video may be played. Every other file can only be downloaded.
 
 /// From the upload to the session's shard.
 mod admission;
 mod color;
 mod form;
+mod media;
 mod name;
 mod picture;
 mod portrait;
@@ -14,12 +15,14 @@ mod upload;
 
 /// From the shard to the reader.
 mod address;
+mod range;
 mod serve;
 
-pub use address::{for_client, for_email};
+pub use address::{for_client, for_email, preview_for_email};
 pub use admission::{Sender, Uploads};
-pub use form::{extract_file, is_form};
-pub use portrait::{UPLOAD_BYTES_MAX as PORTRAIT_UPLOAD_BYTES_MAX, portrait};
+pub use form::is_form;
+pub use portrait::{logo, portrait, read_picture};
+pub use serve::read_preview;
 pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, of_channel};
 
 use crate::api::conversations::done;
@@ -72,8 +75,9 @@ pub fn open_routes() -> Vec<Route<Open>> {
             "attachments file",
             "Download a file",
             || web::get().to(serve::file),
-            &["application/octet-stream"],
-        ),
+            &["application/octet-stream", "audio/*", "video/*"],
+        )
+        .refuses(&[400, 401, 403, 404, 416, 503]),
     ]
 }
 

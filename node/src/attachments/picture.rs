@@ -2,9 +2,12 @@
 //! Invariant: a re-encoded image contains only pixels: no location, no camera, no second file hidden in it. No file makes this node use more
 //! memory than the limits here.
 
-use super::{color, name, shrink, strip_gps};
+use super::{color, media, name, shrink, strip_gps};
 use image::codecs::gif::{GifDecoder, GifEncoder, Repeat};
 use image::codecs::jpeg::JpegEncoder;
+use image::codecs::png::PngDecoder;
+use image::codecs::webp::WebPDecoder;
+use image::metadata::Orientation;
 use image::{AnimationDecoder, DynamicImage, ExtendedColorType, ImageDecoder, ImageFormat, ImageReader, Limits};
 use proto::client::limits::ATTACHMENT_BYTES_MAX;
 use std::io::Cursor;
@@ -19,7 +22,7 @@ const PIXELS_MAX: u64 = 32_000_000;
 const SIDE_PIXELS_MAX: u32 = 16_384;
 /// Memory that a decoder may use, in bytes.
 const DECODER_BYTES_MAX: u64 = 192 << 20;
-/// Frames of an animation. Of one with more frames, only the first is kept.
+/// Frames of an animation. One with more frames is stored as a file.
 const FRAMES_MAX: usize = 300;
 /// Largest width and height of a thumbnail, in pixels.
 const THUMBNAIL_PIXELS_MAX: u32 = 320;
@@ -77,7 +80,7 @@ fn sniff_media_type(bytes: &[u8]) -> &'static str {
         Err(error) => error.valid_up_to() + 4 > start.len() && bytes.len() > start.len(),
     };
     if !is_text || start.contains(&0) {
-        return infer::get(bytes).map_or(OCTETS, |kind| kind.mime_type());
+        return media::detect(bytes).or_else(|| Some(infer::get(bytes)?.mime_type())).unwrap_or(OCTETS);
     }
     let text = String::from_utf8_lossy(start).to_ascii_lowercase();
     let has = |mark: &str| text.contains(mark);
@@ -85,7 +88,11 @@ fn sniff_media_type(bytes: &[u8]) -> &'static str {
         () if has("<svg") => "image/svg+xml",
         () if has("<!doctype html") || has("<html") || has("<script") || has("<body") => "text/html",
         () if text.trim_start_matches('\u{feff}').trim_start().starts_with("<?xml") => "text/xml",
-        () => infer::get(bytes).map_or("text/plain", |kind| kind.mime_type()),
+        // A text can begin like a recording, for example with `ID3`.
+        () => infer::get(bytes)
+            .map(|kind| kind.mime_type())
+            .filter(|kind| media::playable(kind).is_none())
+            .unwrap_or("text/plain"),
     }
 }
 
@@ -120,11 +127,13 @@ pub(super) fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
     if u64::from(width) * u64::from(height) > DECODED_PIXELS_MAX || decoder.total_bytes() > DECODER_BYTES_MAX {
         return None;
     }
-    let orientation = decoder.orientation().ok()?;
+    // Some programs put JPEG's prefix before the Exif data of a WebP, too.
+    let exif = decoder.exif_metadata().ok()?.unwrap_or_default();
+    let orientation = Orientation::from_exif_chunk(exif.strip_prefix(b"Exif\0\0").unwrap_or(&exif));
     let profile = decoder.icc_profile().ok().flatten();
     // First of all, because the next steps need a second copy of the image.
     let mut image = shrink::fit(DynamicImage::from_decoder(decoder).ok()?, PIXELS_MAX, SIDE_PIXELS_MAX);
-    image.apply_orientation(orientation);
+    image.apply_orientation(orientation.unwrap_or(Orientation::NoTransforms));
     if let Some(profile) = profile {
         color::to_srgb(&mut image, &profile);
     }
@@ -133,10 +142,13 @@ pub(super) fn decoded(bytes: &[u8]) -> Option<(DynamicImage, ImageFormat)> {
 
 fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
     let (mut image, form) = decoded(bytes)?;
-    let moving = if form == ImageFormat::Gif { moving(bytes, image.width(), image.height()) } else { None };
-    let (kept, ending, media) = match moving {
-        Some(frames) => (frames, "gif", "image/gif"),
-        None => loop {
+    let (kept, ending, media) = match is_animated(bytes, form) {
+        true => match moving(bytes, form, image.width(), image.height()) {
+            Some(frames) => (frames, "gif", "image/gif"),
+            // A still would lose the content of a recording.
+            None => return Some(as_file(name.to_owned(), bytes.to_vec())),
+        },
+        false => loop {
             let encoded = encode_still(&image, form)?;
             if encoded.0.len() <= ATTACHMENT_BYTES_MAX {
                 break encoded;
@@ -163,7 +175,7 @@ fn encode_still(image: &DynamicImage, form: ImageFormat) -> Option<Encoded> {
     Some((jpeg(image, JPEG_QUALITY)?, "jpg", "image/jpeg"))
 }
 
-fn png(image: &DynamicImage) -> Option<Vec<u8>> {
+pub(super) fn png(image: &DynamicImage) -> Option<Vec<u8>> {
     let mut out = Cursor::new(Vec::new());
     // 16 bits per colour are only useful for printing.
     let image = match image {
@@ -200,10 +212,25 @@ fn thumbnail(image: &DynamicImage, media: &str) -> Option<Vec<u8>> {
     if thumbnail_media(media) == "image/png" { png(&small) } else { jpeg(&small, THUMBNAIL_QUALITY) }
 }
 
-/// Re-encodes an animation frame by frame, so that only one is in memory. `None`: it has one frame, or is too large.
-fn moving(bytes: &[u8], width: u32, height: u32) -> Option<Vec<u8>> {
+fn is_animated(bytes: &[u8], form: ImageFormat) -> bool {
+    let is_animated = match form {
+        ImageFormat::Gif => gif_decoder(bytes).map(|gif| gif.into_frames().nth(1).is_some_and(|frame| frame.is_ok())),
+        ImageFormat::WebP => WebPDecoder::new(Cursor::new(bytes)).ok().map(|webp| webp.has_animation()),
+        ImageFormat::Png => PngDecoder::with_limits(Cursor::new(bytes), limits()).and_then(|png| png.is_apng()).ok(),
+        _ => None,
+    };
+    is_animated.unwrap_or(false)
+}
+
+fn gif_decoder(bytes: &[u8]) -> Option<GifDecoder<Cursor<&[u8]>>> {
     let mut decoder = GifDecoder::new(Cursor::new(bytes)).ok()?;
     decoder.set_limits(limits()).ok()?;
+    Some(decoder)
+}
+
+/// Re-encodes an animation frame by frame, so that only one is in memory. `None`: it is not a GIF, or is too large.
+fn moving(bytes: &[u8], form: ImageFormat, width: u32, height: u32) -> Option<Vec<u8>> {
+    let decoder = (form == ImageFormat::Gif).then(|| gif_decoder(bytes)).flatten()?;
     if decoder.dimensions() != (width, height) {
         // The image was made smaller, and its frames would not fit.
         return None;
@@ -222,7 +249,7 @@ fn moving(bytes: &[u8], width: u32, height: u32) -> Option<Vec<u8>> {
             encoder.encode_frame(frame.ok()?).ok()?;
         }
     }
-    (count > 1 && out.len() <= ATTACHMENT_BYTES_MAX).then_some(out)
+    (out.len() <= ATTACHMENT_BYTES_MAX).then_some(out)
 }
 
 #[cfg(test)]

@@ -136,9 +136,27 @@ fn what_moves_goes_on_moving_within_limits() {
     assert_eq!((kept.media.as_str(), kept.width, kept.height), ("image/gif", 400, 300));
     let frames = GifDecoder::new(Cursor::new(&kept.bytes)).unwrap().into_frames().count();
     assert_eq!((frames, decoded(&kept.thumbnail).width()), (5, 320));
-    // Of an animation with too many frames, the first is kept.
-    let kept = reencode("a.gif".into(), animated(8, 8, FRAMES_MAX + 1));
-    assert_eq!((kept.media.as_str(), kept.name.as_str()), ("image/png", "a.png"));
+}
+
+#[test]
+fn an_animation_over_the_limits_is_kept_as_a_file() {
+    let sent = animated(8, 8, FRAMES_MAX + 1);
+    let kept = reencode("recording.gif".into(), sent.clone());
+    assert_eq!((kept.media.as_str(), kept.name.as_str(), kept.width), ("image/gif", "recording.gif", 0));
+    assert_eq!(kept.bytes, sent);
+}
+
+#[test]
+fn a_webp_is_turned_upright_with_or_without_the_exif_prefix() {
+    for prefix in [&b""[..], b"Exif\0\0"] {
+        let tiff = b"MM\0\x2a\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";
+        let mut sent = Vec::new();
+        let mut encoder = image::codecs::webp::WebPEncoder::new_lossless(&mut sent);
+        encoder.set_exif_metadata([prefix, tiff].concat()).unwrap();
+        encoder.write_image(halves(64, 32).as_bytes(), 64, 32, ExtendedColorType::Rgb8).unwrap();
+        let kept = reencode("a.webp".into(), sent);
+        assert_eq!((kept.width, kept.height), (32, 64), "{prefix:?}");
+    }
 }
 
 /// A PNG of a few bytes that claims to have this size.
@@ -191,6 +209,8 @@ fn the_type_is_what_the_bytes_say() {
         (&b"%PDF-1.7 ..."[..], "application/pdf"),
         (b"PK\x03\x04..............................", "application/zip"),
         (b"just words", "text/plain"),
+        (b"ID3 tags explained", "text/plain"),
+        (b"RIFF\x24\0\0\0WAVEfmt \x10\0\0\0", "audio/wav"),
         ("grüße".as_bytes(), "text/plain"),
         (b"<!DOCTYPE html><p>x", "text/html"),
         (b"  <HTML><script>x</script>", "text/html"),

@@ -1,22 +1,23 @@
 //! Serves attachments to browsers and API clients.
-//! Invariant: nothing is said about an attachment before a token or a signature was checked. A file that was not re-encoded is never shown,
-//! only downloaded.
+//! Invariant: nothing is said about an attachment before a token or a signature was checked. A file that was not re-encoded is never shown as a
+//! document: it is downloaded or played.
 
-use super::{address, bearer, find_attachment, name, picture, unauthorized, unknown};
+use super::range::{self, Requested};
+use super::{address, bearer, find_attachment, media, name, picture, unauthorized, unknown};
 use crate::api::{Access, Scope, caller_of};
 use crate::app::App;
 use crate::archive::ArchiveError;
 use crate::auth::visitor_login;
 use crate::calls::shards::call_shard;
 use crate::http::problem::Problem;
-use actix_web::http::header;
+use actix_web::http::{StatusCode, header};
 use actix_web::web::{Bytes, Data, Path, Query};
-use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder};
+use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, ResponseError};
 use futures_util::stream;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{AgentRole, Party, SecretBytes, Target};
 use proto::model::archive::{FILE_PART_BYTES, FileObject};
-use proto::model::attachment::{AttachmentState, CHUNK_BYTES_MAX, Variant};
+use proto::model::attachment::{Attachment, AttachmentState, CHUNK_BYTES_MAX, Variant};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -108,12 +109,52 @@ async fn serve(
     }
     let mut response = HttpResponse::Ok();
     head(&mut response, &wanted, &state);
-    let mut reader = Reader { app, wanted, bytes, at: 0, object: None };
+    let range = match range::requested(request.headers(), bytes) {
+        Requested::Whole => 0..bytes,
+        Requested::Part(range) => {
+            response.status(StatusCode::PARTIAL_CONTENT);
+            response.insert_header((header::CONTENT_RANGE, format!("bytes {}-{}/{bytes}", range.start, range.end - 1)));
+            range
+        }
+        Requested::PastTheEnd => return Ok(past_the_end(bytes)),
+    };
+    let mut reader = Reader { app, wanted, end: range.end, at: range.start, object: None };
     reader.object = reader.object_of(state);
     // Read the first part before the response begins, because the archive may not be available.
     let first = reader.next().await?;
     metrics::counter!("chat_attachments_read_total").increment(1);
-    Ok(response.no_chunking(bytes).streaming(parts(first, reader)))
+    Ok(response.no_chunking(range.end - range.start).streaming(parts(first, reader)))
+}
+
+fn past_the_end(bytes: u64) -> HttpResponse {
+    let detail = format!("the range must start within the file, which has {bytes} bytes");
+    let mut response = Problem::new(StatusCode::RANGE_NOT_SATISFIABLE, detail).error_response();
+    let size = header::HeaderValue::from_str(&format!("bytes */{bytes}")).expect("the text is ASCII");
+    response.headers_mut().insert(header::CONTENT_RANGE, size);
+    response
+}
+
+/// Reads an image's preview and its media type, for a caller who may read the session. `None`: it is too large or cannot be read now.
+pub async fn read_preview<'a>(
+    app: &Data<App>,
+    session: SessionId,
+    image: &'a Attachment,
+    bytes_max: u64,
+) -> Option<(&'a str, Vec<u8>)> {
+    let variant = address::preview_variant(image);
+    let (media, end) = match variant {
+        Variant::Whole => (image.media.as_str(), image.bytes),
+        Variant::Thumbnail => (picture::thumbnail_media(&image.media), u64::from(image.thumbnail)),
+    };
+    if end > bytes_max {
+        return None;
+    }
+    let wanted = AttachmentRequest { session, id: image.id, as_image: true, variant };
+    let (mut reader, mut bytes) = (Reader { app: app.clone(), wanted, end, at: 0, object: None }, Vec::new());
+    while reader.at < end {
+        bytes.extend_from_slice(&reader.next().await.ok()?);
+    }
+    Some((media, bytes))
 }
 
 /// Returns the attachment if the caller may read it.
@@ -141,7 +182,7 @@ async fn authorize(
     let caller = caller_of(app, token).await?;
     if !Access::new(AgentRole::Viewer, Scope::ReadConversations).allows(&caller.who) {
         let detail = "this API key is missing the required scope conversations:read";
-        return Err(Problem::new(actix_web::http::StatusCode::FORBIDDEN, detail));
+        return Err(Problem::new(StatusCode::FORBIDDEN, detail));
     }
     find_attachment(app, *session, *id, None).await?.filter(|state| state.site == caller.site).ok_or_else(unknown)
 }
@@ -154,11 +195,15 @@ fn head(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &
             let is_small = wanted.variant == Variant::Thumbnail;
             ("inline", if is_small { picture::thumbnail_media(media) } else { media }, "cross-origin")
         }
-        // Always the same type: with its own, a browser might show the file.
-        false => ("attachment", "application/octet-stream", "same-origin"),
+        // Players ignore the disposition. Other files all get one type: with its own, a browser might show the file.
+        false => match media::playable(&state.attachment.media) {
+            Some(media) => ("attachment", media, "cross-origin"),
+            None => ("attachment", "application/octet-stream", "same-origin"),
+        },
     };
     response
         .insert_header((header::CONTENT_TYPE, media))
+        .insert_header((header::ACCEPT_RANGES, "bytes"))
         .insert_header((header::CONTENT_DISPOSITION, name::disposition(how, &state.attachment.name)))
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .insert_header((header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"))
@@ -173,7 +218,7 @@ fn head(response: &mut HttpResponseBuilder, wanted: &AttachmentRequest, state: &
 fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Bytes, actix_web::Error>> {
     stream::try_unfold((Some(first), reader), async |(first, mut reader)| match first {
         Some(first) => Ok(Some((first, (None, reader)))),
-        None if reader.at == reader.bytes => Ok(None),
+        None if reader.at == reader.end => Ok(None),
         None => Ok::<_, actix_web::Error>(Some((reader.next().await?, (None, reader)))),
     })
 }
@@ -182,7 +227,7 @@ fn parts(first: Bytes, reader: Reader) -> impl stream::Stream<Item = Result<Byte
 struct Reader {
     app: Data<App>,
     wanted: AttachmentRequest,
-    bytes: u64,
+    end: u64,
     at: u64,
     /// The archive object with the bytes, if they are no longer in the shard.
     object: Option<FileObject>,
@@ -195,7 +240,7 @@ impl Reader {
 
     /// Reads the next bytes. Do not call this after the end.
     async fn next(&mut self) -> Result<Bytes, Problem> {
-        let bytes = match &self.object {
+        let mut bytes = match &self.object {
             Some(object) => self.part(object.clone()).await?,
             None => match self.piece().await? {
                 Some(bytes) => bytes,
@@ -210,6 +255,7 @@ impl Reader {
                 }
             },
         };
+        bytes.truncate(usize::try_from(self.end - self.at).unwrap_or(usize::MAX));
         if bytes.is_empty() {
             return Err(unknown());
         }
@@ -244,7 +290,7 @@ impl Reader {
         }
     }
 
-    /// Reads from the shard. `None`: the file is no longer there.
+    /// Reads from the shard: the rest of the chunk that contains the next byte. `None`: the file is no longer there.
     async fn piece(&self) -> Result<Option<Bytes>, Problem> {
         let AttachmentRequest { session, id, variant, .. } = self.wanted;
         let number = (self.at / CHUNK_BYTES_MAX as u64) as u32;
@@ -252,7 +298,11 @@ impl Reader {
         let call = ShardCall::AttachmentChunk { session, attachment: id, variant, number };
         for _ in 0..TRIES_MAX {
             match call_shard(&self.app, shard, call.clone()).await {
-                ShardReply::AttachmentChunk(SecretBytes(bytes)) => return Ok(Some(Bytes::from(bytes))),
+                ShardReply::AttachmentChunk(SecretBytes(bytes)) => {
+                    let skipped = (self.at % CHUNK_BYTES_MAX as u64) as usize;
+                    let start = skipped.min(bytes.len());
+                    return Ok(Some(Bytes::from(bytes).slice(start..)));
+                }
                 ShardReply::Refused(_) => return Ok(None),
                 _ => tokio::time::sleep(super::upload::PAUSE).await,
             }

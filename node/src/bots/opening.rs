@@ -46,10 +46,19 @@ impl Opening {
         let desk = site.base().map(|_| site.desk.lock().clone());
         let candidates: Box<[Candidate]> = all.iter().filter_map(|bot| bot.candidate(desk.as_ref())).collect();
         bots.offered.lock().extend(candidates.iter().map(|candidate| (site.id, candidate.terms.bot)));
-        let bots = candidates;
         let Command::Send { device, n, cid, text, reply_to, attachments, .. } = command.clone() else { return None };
         // This message may be a duplicate or be refused, so the next one checks again.
         self.open_until = None;
-        (!bots.is_empty()).then(|| Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots })
+        let has_bots = !candidates.is_empty();
+        has_bots.then(|| Command::SendOpening {
+            session,
+            device,
+            n,
+            cid,
+            text,
+            reply_to,
+            attachments,
+            bots: candidates,
+        })
     }
 }

@@ -101,6 +101,12 @@ pub enum Ask {
         sessions: Vec<SessionId>,
     },
     InboxChanges(ChangesRequest),
+    /// A part of a site's list of customers.
+    Customers(InboxRequest),
+    Customer {
+        site: SiteId,
+        session: SessionId,
+    },
     /// The visitors of a site who have a page open.
     Online(OnlineRequest),
     /// Those of these sessions whose visitor is blocked, in the shards that the node leads.
@@ -120,6 +126,15 @@ pub enum Ask {
     /// Whether a visitor has a page open at this node.
     Present {
         session: SessionId,
+    },
+    /// Those of these sessions whose visitor has a page open at this node.
+    PresentAmong {
+        sessions: Vec<SessionId>,
+    },
+    /// The times of these sessions' last conversations, in the shards that the node leads.
+    ConversationTimes {
+        site: SiteId,
+        sessions: Vec<SessionId>,
     },
     /// The agents who allow notices, at the desks that the node leads.
     NoticesWanted,

@@ -27,7 +27,7 @@ pub struct Actor {
     pub agent: Option<AgentId>,
     /// May change the conversations of others, too: supervisors, keys and operators.
     pub may_all: bool,
-    /// May give a conversation to an agent without room: operators.
+    /// May give a conversation to an agent without room: operators, and supervisors who ask for it.
     pub may_overfill: bool,
 }
 
@@ -229,7 +229,7 @@ fn is_refusal(reply: &ShardReply) -> bool {
 /// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed, reopened or closed.
 fn stays_in_part(body: &EventBody) -> bool {
     match body {
-        EventBody::Message { .. } | EventBody::BotRecord { .. } => true,
+        EventBody::Message { .. } | EventBody::BotRecord { .. } | EventBody::Private(_) => true,
         EventBody::Act { act, .. } => !matches!(act, Act::Snooze { .. } | Act::Reopen { .. }),
         EventBody::Assigned { .. }
         | EventBody::Closed { .. }

@@ -163,10 +163,10 @@ pub struct Conversation {
     pub blocked_until_ms: Option<u64>,
     /// Whether the visitor's identity is verified.
     pub identified: bool,
-    /// The visitor's sessions from before they were verified, oldest first.
+    /// The sessions that were merged into this one, oldest first.
     #[schema(value_type = Vec<String>)]
     pub merged: Vec<SessionId>,
-    /// The session that this one was merged into when the visitor was verified.
+    /// The session that this one was merged into, by identity verification or by a supervisor.
     #[schema(value_type = Option<String>)]
     pub merged_into: Option<SessionId>,
     /// All events up to this number were erased.

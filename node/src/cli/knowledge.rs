@@ -41,16 +41,14 @@ pub struct ImportArgs {
 
 pub fn main(command: KnowledgeCommand) -> anyhow::Result<()> {
     match command {
-        KnowledgeCommand::Import(args) => {
-            tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(import(args))
-        }
+        KnowledgeCommand::Import(args) => import(args),
         KnowledgeCommand::Train(args) => matcher::cli::train(args),
         KnowledgeCommand::Try(args) => matcher::cli::try_model(args),
         KnowledgeCommand::InstallEncoder(args) => encoder::cli::install(args),
     }
 }
 
-async fn import(ImportArgs { file, url, api_key, bot, dry_run }: ImportArgs) -> anyhow::Result<()> {
+fn import(ImportArgs { file, url, api_key, bot, dry_run }: ImportArgs) -> anyhow::Result<()> {
     let (mut bytes, bytes_max) = (Vec::new(), knowledge::FILE_BYTES_MAX as u64);
     let read = std::fs::File::open(&file).and_then(|file| file.take(bytes_max + 1).read_to_end(&mut bytes));
     if read.with_context(|| format!("cannot read {}", file.display()))? as u64 > bytes_max {
@@ -62,11 +60,10 @@ async fn import(ImportArgs { file, url, api_key, bot, dry_run }: ImportArgs) -> 
         .append_pair("file", &file.file_name().unwrap_or_default().to_string_lossy())
         .append_pair("dry_run", &dry_run.to_string())
         .extend_pairs(bot.map(|bot| ("bot", bot)));
-    // Another part of the program may have installed it already.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let request = reqwest::Client::new().put(url).bearer_auth(api_key.trim()).timeout(IMPORT_WITHIN).body(bytes);
-    let response = request.send().await.context("cannot reach the node: check --url")?;
-    let (status, body) = (response.status(), response.bytes().await?);
+    let request = super::call::http_agent(Some(IMPORT_WITHIN)).put(url.as_str());
+    let request = request.header("authorization", format!("Bearer {}", api_key.trim()));
+    let mut response = request.send(&bytes).context("cannot reach the node: check --url")?;
+    let (status, body) = (response.status(), response.body_mut().read_to_vec()?);
     let body: Value = serde_json::from_slice(&body).context("the response is not JSON: check --url")?;
     if !status.is_success() {
         bail!("{}", body["detail"].as_str().unwrap_or(status.as_str()));

@@ -9,6 +9,7 @@ use crate::health::tcp_watch;
 use crate::util::tcp_connection::Ends;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
 use actix_http::ws::Codec;
+use actix_web::http::header::{self, HeaderValue};
 use actix_web::web::{Bytes, Data, Payload};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use actix_web_actors::ws::{self, CloseReason, Message, ProtocolError, WebsocketContext};
@@ -45,7 +46,10 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
         Ok(response) => response,
         Err(error) => {
             let message = format!("invalid WebSocket handshake: {error}");
-            return Ok(crate::gateway::refuse_with(ErrorInfo::new(ErrorCode::BadRequest, message)));
+            let mut refusal = crate::gateway::refuse_with(ErrorInfo::new(ErrorCode::BadRequest, message));
+            // Source: RFC 6455, section 4.4.
+            refusal.headers_mut().insert(header::SEC_WEBSOCKET_VERSION, HeaderValue::from_static("13"));
+            return Ok(refusal);
         }
     };
     let socket = match admit(&request, &app) {
@@ -69,7 +73,7 @@ pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket
     if app.draining.load(Ordering::Acquire) {
         return Err(ErrorInfo::new(ErrorCode::Unavailable, "this node is draining: connect to another node"));
     }
-    let header = request.headers().get(actix_web::http::header::USER_AGENT).and_then(|value| value.to_str().ok());
+    let header = request.headers().get(header::USER_AGENT).and_then(|value| value.to_str().ok());
     let user_agent = header.map(|text| text.chars().take(USER_AGENT_CHARS_MAX).collect());
     let address = crate::util::client_address::of(request, &app.trusted_proxies);
     let socket = Socket::new(app.hub.clone(), address, user_agent, app.geo.place(address));

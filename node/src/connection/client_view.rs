@@ -36,6 +36,10 @@ pub fn client_event(
         EventBody::Act { from, cid, act, .. } => {
             EventKind::Act { from: client_party(*from, visitor), act: act.clone(), cid: some(cid).map(Cow::Owned) }
         }
+        EventBody::Private(private) => {
+            let cid = some(&private.cid).map(Cow::Owned);
+            EventKind::Act { from: client_party(private.from, visitor), act: private.act.clone(), cid }
+        }
         EventBody::Assigned { agent, .. } => EventKind::Assigned { agent: *agent, name: None },
         EventBody::Closed { by, reason, .. } => {
             let reason = some(reason).filter(|_| for_agents).map(Cow::Owned);
@@ -51,7 +55,11 @@ pub fn client_event(
         }
     };
     let bot = if kind == EventKind::Hidden { None } else { bot_of(&event.body) };
-    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot }
+    let note_files = match &event.body {
+        EventBody::Private(private) if for_agents => client_attachments(session, &private.attachments),
+        _ => Vec::new(),
+    };
+    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files }
 }
 
 fn bot_of(body: &EventBody) -> Option<Box<Bot>> {

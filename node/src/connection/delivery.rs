@@ -171,7 +171,11 @@ impl Subscription {
             EventBody::Act { act: Act::Reopen { .. }, .. } => {
                 self.set_state(seq, ConversationState::Waits { told: None })
             }
-            EventBody::Act { .. } | EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } => {}
+            EventBody::Act { .. }
+            | EventBody::Private(_)
+            | EventBody::Gone
+            | EventBody::Erased { .. }
+            | EventBody::BotRecord { .. } => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),
             EventBody::Queued { .. } => self.set_state(seq, ConversationState::Waits { told: None }),

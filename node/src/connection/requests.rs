@@ -327,10 +327,10 @@ fn history(socket: &Arc<Socket>, who: Who, id: u64, ask: History) {
     };
     let (session, hub) = (ask.session, socket.hub.clone());
     let call = ShardCall::History { session, page, limit, site };
-    if let Who::Visitor { session: own, .. } = who
+    if let Who::Visitor { session: own, is_identified, .. } = who
         && own != session
     {
-        return earlier_history(socket, id, own, session, call);
+        return earlier_history(socket, id, is_identified.then_some(own), session, call);
     }
     if let Who::Visitor { visitor, .. } = who {
         return ask_shard(socket, who, id, session, call, move |reply| {
@@ -360,14 +360,14 @@ fn history_page(
     Reply::History(HistoryPage { session, events, head: *head })
 }
 
-/// History of a session that the visitor had before they identified themselves. They may still read it.
-fn earlier_history(socket: &Arc<Socket>, id: u64, own: SessionId, earlier: SessionId, call: ShardCall) {
+/// History of a session that was merged into `own`. That is `None` for an unverified visitor, who may only have claimed to be that customer.
+fn earlier_history(socket: &Arc<Socket>, id: u64, own: Option<SessionId>, earlier: SessionId, call: ShardCall) {
     let hub = socket.hub.clone();
     ask_target(socket, id, Target::Session(earlier), move |router, shard| async move {
         let node = hub.node().ok_or(ShardReply::Unknown)?;
         let leader = node.leader_of(shard).ok_or(ShardReply::Unknown)?;
         let asked: Option<SessionView> = ask_node(&node, leader, &Ask::Session { session: earlier }).await;
-        let view = asked.filter(|view| view.merged_into == Some(own));
+        let view = asked.filter(|view| own.is_some() && view.merged_into == own);
         let view = view.ok_or(ShardReply::Refused(Refused::NotYours))?;
         match router.call(shard, call).await {
             page @ ShardReply::History { .. } => Ok(history_page(&hub, earlier, view.visitor, &page, false)),

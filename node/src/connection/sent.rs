@@ -29,14 +29,15 @@ impl Sent {
     }
 
     /// The event that this send created, for the other sockets of this node.
-    /// `None` for a message with attachments and for a label: only the leader knows their details and how the conversation spells it.
+    /// `None` if only the leader knows it: the details of attachments, how the conversation spells a label, and whether an edit or a recall
+    /// is of a note and therefore private.
     pub fn body(&self) -> Option<EventBody> {
         let ShardCall::Propose(command) = self.call.as_ref() else { return None };
         match command.clone() {
             Command::Send { from, device, n, cid, text, reply_to, attachments, .. } if attachments.is_empty() => {
                 Some(EventBody::Message { from, device, n, cid, text, reply_to, attachments: Vec::new() })
             }
-            Command::Act { act: Act::Label { .. }, .. } => None,
+            Command::Act { act: Act::Label { .. } | Act::Edit { .. } | Act::Recall { .. }, .. } => None,
             Command::Act { from, device, n, cid, act, .. } => Some(EventBody::Act { from, device, n, cid, act }),
             _ => None,
         }

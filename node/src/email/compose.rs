@@ -1,8 +1,9 @@
 //! Writes the headers, the plain text and the HTML of emails.
-//! Invariant: whatever people wrote appears as plain text. No name can add a header, and writing the same email again gives the same result.
+//! Invariant: what people wrote adds no markup beyond the Markdown subset. No name can add a header, and writing the same email again gives the same result.
 
-use super::texts::{self, Texts, language_of};
-use crate::api::transcript::{Line, Transcript, escaped, lines};
+use super::texts;
+use crate::api::transcript::{Line, Reader, ShownNames, Transcript, document, escaped, lines};
+use crate::attachments::{for_email, preview_for_email};
 use crate::site::site_clock::SiteClock;
 use channels::email::reply_address::{self, day_of};
 use channels::email::{SentText, address, one_line};
@@ -11,7 +12,7 @@ use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
 use proto::ids::{SessionId, SiteId};
-use proto::log::command::{Event, EventBody, Party};
+use proto::log::command::{Event, Party};
 use proto::model::action::Whose;
 use proto::model::email::{Email, EmailKind, EmailLanguage, EmailRules};
 
@@ -59,14 +60,8 @@ impl Facts {
         self.attribute("email").and_then(address).or_else(|| self.fact("email").and_then(address))
     }
 
-    /// The names of a message's files, each with a download link if the site has a public URL.
-    fn files(&self, site: &Site<'_>, session: SessionId, seq: u64) -> Vec<(String, Option<String>)> {
-        let event = self.events.binary_search_by_key(&seq, |event| event.seq).map(|at| &self.events[at].body);
-        let Ok(EventBody::Message { attachments, .. }) = event else { return Vec::new() };
-        let base = Some(site.rules.base_url.trim_end_matches('/')).filter(|base| !base.is_empty());
-        let url =
-            |file| base.map(|base| format!("{base}{}", crate::attachments::for_email(session, file, self.now_ms)));
-        attachments.iter().map(|file| (file_label(&file.name), url(file))).collect()
+    fn reader(&self, site: &Site<'_>) -> Reader {
+        Reader::new(self.fact("language"), self.fact("timezone"), site.rules.language)
     }
 
     /// The address to which `visitor` can reply, if the site takes replies.
@@ -85,33 +80,48 @@ pub struct Site<'a> {
     pub name: &'a str,
     pub rules: &'a EmailRules,
     pub clock: &'a SiteClock,
+    pub names: &'a ShownNames,
     /// The address to which visitors answer, without a signature. `None`: answers do not reach the conversation.
     pub replies_to: Option<&'a Address>,
 }
 
 impl Site<'_> {
+    /// The name in subjects, and of agents who have no display name.
     pub fn sender(&self) -> String {
-        one_line(if self.rules.sender.is_empty() { self.name } else { &self.rules.sender })
+        let chosen = Some(self.rules.sender.as_str()).filter(|sender| !sender.is_empty());
+        one_line(chosen.or(self.names.site.as_deref()).unwrap_or(self.name))
     }
 
-    /// The sender's name in mail programs. All sites use the same address, so a chosen name is followed by the site's own name.
     fn sender_name(&self) -> String {
-        let (chosen, own) = (self.sender(), one_line(self.name));
-        if chosen.to_lowercase() == own.to_lowercase() {
-            return chosen;
-        }
-        format!("{} ({own})", chosen.chars().take(SENDER_CHARS_MAX).collect::<String>())
+        sender_name(self.name, &self.sender())
+    }
+
+    /// The messages among the events, under the names that a visitor sees.
+    fn lines(&self, events: &[Event], reader: &Reader, visitor: Option<&str>) -> Vec<Line> {
+        let mut lines = lines(events, false, names(&self.sender(), reader.texts.visitor));
+        self.names.apply(&mut lines, &one_line(visitor.unwrap_or(reader.texts.visitor)));
+        lines
+    }
+}
+
+/// The sender's name in mail programs. All sites use the same address, so a chosen name is followed by the site's own name.
+pub(super) fn sender_name(site: &str, chosen: &str) -> String {
+    let (chosen, own) = (one_line(chosen), one_line(site));
+    match chosen.to_lowercase() {
+        folded if folded.is_empty() => own,
+        folded if folded == own.to_lowercase() => chosen,
+        _ => format!("{} ({own})", chosen.chars().take(SENDER_CHARS_MAX).collect::<String>()),
     }
 }
 
 /// The parts of an email.
-struct Parts {
-    to: Mailbox,
-    reply_to: Option<Address>,
-    subject: String,
-    text: String,
-    html: String,
-    unsubscribe: Option<String>,
+pub(super) struct Parts {
+    pub to: Mailbox,
+    pub reply_to: Option<Address>,
+    pub subject: String,
+    pub text: String,
+    pub html: String,
+    pub unsubscribe: Option<String>,
 }
 
 /// Writes an email. `None`: it is no longer needed, or there is no address.
@@ -134,15 +144,21 @@ pub fn write(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> O
 /// An email that tests whether emails arrive.
 /// # Errors
 /// The email cannot be written.
-pub fn test(from: &Address, site: &Site<'_>, to: Address, id: u128) -> Result<Message, String> {
-    let (subject, text) = texts::of_test(site.rules.language);
-    let (subject, html) = (format!("{subject}: {}", one_line(site.name)), page("en", &paragraph(text)));
+pub fn test(
+    from: &Address,
+    (site, name): (SiteId, &str),
+    rules: &EmailRules,
+    to: Address,
+    id: u128,
+) -> Result<Message, String> {
+    let (subject, text) = texts::of_test(rules.language);
+    let (subject, html) = (format!("{subject}: {}", one_line(name)), page("en", &paragraph(text)));
     let to = Mailbox::new(None, to);
     let parts = Parts { to, reply_to: None, subject, text: format!("{text}\n"), html, unsubscribe: None };
-    message(from, &site.sender_name(), &format!("{}.{id:032x}.test", site.id), parts)
+    message(from, &sender_name(name, &rules.sender), &format!("{site}.{id:032x}.test"), parts)
 }
 
-fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Message, String> {
+pub(super) fn message(from: &Address, sender: &str, id: &str, parts: Parts) -> Result<Message, String> {
     let Parts { to, reply_to, subject, text, html, unsubscribe } = parts;
     let header = |name: &'static str, value: String| HeaderValue::new(HeaderName::new_from_ascii_str(name), value);
     let mut builder = Message::builder()
@@ -186,51 +202,78 @@ fn file_label(name: &str) -> String {
     format!("[{}]", one_line(name))
 }
 
-/// Everything that an email about these events can contain, in any language, so that it can be recognised in a reply.
-pub fn sent_text(from: Option<&Address>, site: &Site<'_>, session: SessionId, events: &[Event]) -> SentText {
+/// Everything that an email about these events can contain, so that it can be recognized in a reply.
+pub fn sent_text(
+    from: Option<&Address>,
+    site: &Site<'_>,
+    (session, events): (SessionId, &[Event]),
+    (reader, visitor): (&Reader, Option<&str>),
+) -> SentText {
     let (name, mut paragraphs, mut subjects) = (site.sender(), texts::EARLIER.map(str::to_owned).to_vec(), Vec::new());
-    for texts in [EmailLanguage::English, EmailLanguage::Chinese].map(texts::of) {
+    for texts in texts::ALL {
         subjects.extend([texts.missed, texts.transcript].map(|start| format!("{start} {name}")));
         paragraphs.extend([texts.missed_about, texts.answer, texts.unsubscribe, texts.cut].map(str::to_owned));
-        paragraphs.extend(lines(events, false, names(&name, texts.visitor)).iter().map(|line| {
-            let (time, body) = (site.clock.written(&line.at, texts.time_form), plain_text(line, texts));
-            let files: String = line.files.iter().map(|name| file_label(name)).collect();
-            format!("{} {time}\n{body}\n{files}", line.author())
-        }));
+    }
+    let mut add = |line: &Line, reader: &Reader, body: Option<String>| {
+        let files: String = line.files.iter().map(|name| file_label(name)).collect();
+        let (time, body) = (reader.time(line, site.clock), body.unwrap_or_else(|| reader.texts.taken_back.to_owned()));
+        paragraphs.push(format!("{} {time}\n{body}\n{files}", line.name));
+    };
+    site.lines(events, reader, visitor).iter().for_each(|line| add(line, reader, line.plain_text()));
+    // Earlier releases used two languages, the site's name and clock, and agents' texts as they were typed.
+    for reader in [EmailLanguage::English, EmailLanguage::Chinese].map(|language| Reader::new(None, None, language)) {
+        for line in lines(events, false, names(&name, reader.texts.visitor)) {
+            add(&line, &reader, if line.bot.is_some() { line.plain_text() } else { line.text.clone() });
+        }
     }
     let address = from.map(|from| from.to_string().to_ascii_lowercase()).unwrap_or_default();
     SentText { address, name, session: session.to_string(), paragraphs, subjects }
 }
 
-fn plain_text(line: &Line, texts: &Texts) -> String {
-    let text = line.text.as_deref().unwrap_or(texts.taken_back);
-    if line.bot.is_some() { knowledge::markdown::to_plain(text) } else { text.to_owned() }
-}
-
-fn paragraph(text: &str) -> String {
+pub(super) fn paragraph(text: &str) -> String {
     format!("<p dir=\"auto\" style=\"white-space:pre-wrap\">{}</p>\n", escaped(text))
 }
 
-fn link(about: &str, url: &str) -> String {
+pub(super) fn link(about: &str, url: &str) -> String {
     let url = escaped(url);
     format!("<p>{} <a href=\"{url}\">{url}</a></p>\n", escaped(about))
 }
 
 /// A whole HTML page. `body` must be escaped already.
 pub fn page(lang: &str, body: &str) -> String {
-    format!(
-        "<!doctype html>\n<html lang=\"{lang}\"><head><meta charset=\"utf-8\"></head>\n<body>\n{body}</body></html>\n"
-    )
+    document(lang, "", body)
+}
+
+/// A message's files as plain text and as HTML. They have links and previews if the site has a public URL.
+fn render_files(line: &Line, site: &Site<'_>, session: SessionId, now_ms: u64) -> (String, String) {
+    let base = site.rules.base_url.trim_end_matches('/');
+    let (mut text, mut html) = (String::new(), String::new());
+    for file in &line.attachments {
+        let label = file_label(&file.name);
+        if base.is_empty() {
+            text.push_str(&format!("{label}\n"));
+            html.push_str(&paragraph(&label));
+            continue;
+        }
+        if let Some(preview) = preview_for_email(session, file, now_ms) {
+            let source = escaped(&format!("{base}{preview}"));
+            html.push_str(&format!("<p><img src=\"{source}\" alt=\"\" style=\"max-width:100%\"></p>\n"));
+        }
+        let url = format!("{base}{}", for_email(session, file, now_ms));
+        text.push_str(&format!("{label} {url}\n"));
+        html.push_str(&link(&label, &url));
+    }
+    (text, html)
 }
 
 /// The messages as plain text and as HTML, newest last. If there are too many, the oldest are left out.
-fn render_messages(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
-    let files = |line: &Line| facts.files(site, email.session, line.seq);
+fn render_messages(lines: &[Line], reader: &Reader, site: &Site<'_>, email: &Email, facts: &Facts) -> (String, String) {
+    let texts = reader.texts;
+    let files = |line: &Line| render_files(line, site, email.session, facts.now_ms);
     let mut room = CHARS_MAX;
     let mut kept = 0;
     for line in lines.iter().rev().take(MESSAGES_MAX) {
-        let links: usize = files(line).iter().map(|(name, url)| name.len() + url.as_ref().map_or(0, String::len)).sum();
-        let chars = links + line.text.as_deref().map_or(0, |text| text.chars().count());
+        let chars = files(line).0.len() + line.text.as_deref().map_or(0, |text| text.chars().count());
         if chars > room {
             break;
         }
@@ -243,32 +286,26 @@ fn render_messages(lines: &[Line], texts: &Texts, site: &Site<'_>, email: &Email
         html.push_str(&paragraph(texts.cut));
     }
     for line in &lines[lines.len() - kept..] {
-        let body = &plain_text(line, texts);
-        let time = site.clock.written(&line.at, texts.time_form);
-        text.push_str(&format!("{}, {time}\n{body}\n", line.author()));
-        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(line.author()), escaped(&time)));
-        html.push_str(&line.markdown_html().unwrap_or_else(|| paragraph(body)));
-        for (name, url) in files(line) {
-            text.push_str(&url.as_ref().map_or_else(|| format!("{name}\n"), |url| format!("{name} {url}\n")));
-            html.push_str(&url.map_or_else(|| paragraph(&name), |url| link(&name, &url)));
-        }
-        text.push('\n');
+        let body = line.plain_text().unwrap_or_else(|| texts.taken_back.to_owned());
+        let (time, (files_text, files_html)) = (reader.time(line, site.clock), files(line));
+        text.push_str(&format!("{}, {time}\n{body}\n{files_text}\n", line.name));
+        html.push_str(&format!("<p><b dir=\"auto\">{}</b> {}</p>\n", escaped(&line.name), escaped(&time)));
+        html.push_str(&line.markdown_html().unwrap_or_else(|| paragraph(&body)));
+        html.push_str(&files_html);
     }
     (text, html)
 }
 
 /// The messages of one side among the events of an email, without recalled ones.
-fn messages(email: &Email, facts: &Facts, of_agents: bool, name: impl Fn(Party) -> String) -> Vec<Line> {
-    let is_theirs = |event: &&Event| match event.body.sent_by() {
-        Some((Party::Agent(_) | Party::Bot(_), _, _)) => of_agents,
-        Some((Party::Visitor, _, _)) => !of_agents,
-        _ => false,
+fn messages(site: &Site<'_>, email: &Email, facts: &Facts, reader: &Reader, of_agents: bool) -> Vec<Line> {
+    let is_theirs = |line: &Line| match line.party {
+        Party::Agent(_) | Party::Bot(_) => of_agents,
+        Party::Visitor => !of_agents,
+        Party::System => false,
     };
-    let seqs: Vec<u64> = facts.events.iter().filter(is_theirs).map(|event| event.seq).collect();
-    let wanted = |line: &Line| {
-        (email.first..=email.upto).contains(&line.seq) && seqs.binary_search(&line.seq).is_ok() && line.text.is_some()
-    };
-    lines(&facts.events, false, name).into_iter().filter(wanted).collect()
+    let mut lines = site.lines(&facts.events, reader, facts.name());
+    lines.retain(|line| (email.first..=email.upto).contains(&line.seq) && is_theirs(line) && line.text.is_some());
+    lines
 }
 
 /// Writes an email that asks the receiver to confirm the address. This is needed when only the visitor's page reported the address,
@@ -276,7 +313,7 @@ fn messages(email: &Email, facts: &Facts, of_agents: bool, name: impl Fn(Party) 
 /// `None`: the address is proved already, or there is nothing to send.
 pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Result<Message, String>> {
     let missed = missed(site, email, facts).filter(|_| !facts.is_verified())?;
-    let texts = texts::of(language_of(facts.fact("language"), site.rules.language));
+    let texts = facts.reader(site).texts;
     let address = missed.to.email.to_string();
     let key = facts.key.as_ref()?;
     let last_day = matches!(key, EmailKey::Signing(_)).then(|| day_of(facts.now_ms).saturating_add(CONFIRM_DAYS));
@@ -293,9 +330,9 @@ pub fn ask(from: &Address, site: &Site<'_>, email: &Email, facts: &Facts) -> Opt
 
 fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let to = Mailbox::new(None, facts.address()?);
-    let texts = texts::of(language_of(facts.fact("language"), site.rules.language));
-    let sender = site.sender();
-    let mut messages = messages(email, facts, true, |_| sender.clone());
+    let (reader, sender) = (facts.reader(site), site.sender());
+    let texts = reader.texts;
+    let mut messages = messages(site, email, facts, &reader, true);
     messages.retain(|line| line.seq > facts.read);
     if messages.is_empty() {
         return None;
@@ -308,7 +345,7 @@ fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
         Some(_) => (format!("{}\n\n", texts.answer), paragraph(texts.answer)),
         None => (String::new(), String::new()),
     };
-    let (said_text, said_html) = render_messages(&messages, texts, site, email, facts);
+    let (said_text, said_html) = render_messages(&messages, &reader, site, email, facts);
     let text = format!("{}\n\n{said_text}{answer_text}{} {unsubscribe}\n", texts.missed_about, texts.unsubscribe);
     let stop_html = link(texts.unsubscribe, &unsubscribe);
     let body = format!("{}{said_html}{answer_html}{stop_html}", paragraph(texts.missed_about));
@@ -319,37 +356,33 @@ fn missed(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
 
 fn form(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let to = Mailbox::new(None, address(&site.rules.forms_to)?);
-    let texts = texts::of(site.rules.language);
+    let reader = Reader::new(None, None, site.rules.language);
+    let (texts, [subject, about, details]) = (reader.texts, texts::of_form(site.rules.language));
     let name = one_line(facts.name().unwrap_or(texts.visitor));
-    let messages = messages(email, facts, false, |_| name.clone());
+    let messages = messages(site, email, facts, &reader, false);
     if messages.is_empty() {
         return None;
     }
-    let (said_text, said_html) = render_messages(&messages, texts, site, email, facts);
+    let (said_text, said_html) = render_messages(&messages, &reader, site, email, facts);
     let own = facts.attributes.iter().map(|(_, name, value)| (name, value));
     let known = own.chain(facts.facts.iter().map(|(name, value)| (name, value)));
     let known: Vec<String> = known.map(|(name, value)| format!("{}: {}", one_line(name), one_line(value))).collect();
     let known = known.join("\n");
-    let text = format!("{}\n\n{said_text}{}\n{known}\n\n{}\n", texts.form_about, texts.known, email.session);
-    let body = format!(
-        "{}{said_html}{}{}{}",
-        paragraph(texts.form_about),
-        paragraph(texts.known),
-        paragraph(&known),
-        paragraph(&email.session.to_string())
-    );
-    let subject = format!("{} {name}", texts.form);
+    let text = format!("{about}\n\n{said_text}{details}\n{known}\n\n{}\n", email.session);
+    let session = paragraph(&email.session.to_string());
+    let body = [paragraph(about), said_html, paragraph(details), paragraph(&known), session].concat();
+    let subject = format!("{subject} {name}");
     Some(Parts { to, reply_to: facts.address(), subject, text, html: page(texts.lang, &body), unsubscribe: None })
 }
 
 fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     let given = address(&email.to);
     let to = Mailbox::new(None, given.or_else(|| facts.address().filter(|_| email.to.is_empty()))?);
-    let texts = texts::of(language_of(facts.fact("language"), site.rules.language));
-    let sender = site.sender();
-    let all = lines(&facts.events, false, names(&sender, texts.visitor));
+    let (reader, sender) = (facts.reader(site), site.sender());
+    let texts = reader.texts;
+    let all = site.lines(&facts.events, &reader, facts.name());
     let whole: Vec<Line> = all.into_iter().filter(|line| line.seq <= email.upto).collect();
-    let (text, body) = render_messages(&whole, texts, site, email, facts);
+    let (text, body) = render_messages(&whole, &reader, site, email, facts);
     let subject = format!("{} {sender}", texts.transcript);
     // Anybody else who gets a transcript must not be able to write as the visitor.
     let own = facts.address().filter(|own| to.email.to_string().eq_ignore_ascii_case(own.as_ref()));
@@ -357,16 +390,20 @@ fn transcript(site: &Site<'_>, email: &Email, facts: &Facts) -> Option<Parts> {
     Some(Parts { to, reply_to, subject, text, html: page(texts.lang, &body), unsubscribe: None })
 }
 
-/// The names that a visitor sees: agents appear under the site's name.
+/// The default names of authors: agents appear under the site's name.
 fn names<'a>(sender: &'a str, visitor: &'a str) -> impl Fn(Party) -> String + 'a {
     move |party| if party == Party::Visitor { visitor.to_owned() } else { sender.to_owned() }
 }
 
 /// A transcript as the visitor may read it.
-pub fn of_visitor(site: &Site<'_>, session: SessionId, events: &[Event], cut: bool) -> Transcript {
-    let sender = site.sender();
-    let texts = texts::of(site.rules.language);
-    Transcript { site: sender.clone(), session, cut, lines: lines(events, false, names(&sender, texts.visitor)) }
+pub fn of_visitor(
+    site: &Site<'_>,
+    (session, events): (SessionId, &[Event]),
+    cut: bool,
+    (reader, visitor): (&Reader, Option<&str>),
+) -> Transcript {
+    let name = site.names.site.clone().unwrap_or_else(|| site.sender());
+    Transcript { site: site.sender(), name, session, cut, lines: site.lines(events, reader, visitor) }
 }
 
 #[cfg(test)]

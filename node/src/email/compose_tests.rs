@@ -3,7 +3,7 @@
 use super::*;
 use mail_parser::MessageParser;
 use proto::ids::AgentId;
-use proto::log::command::SecretBytes;
+use proto::log::command::{EventBody, SecretBytes};
 use proto::model::email::EmailStage;
 
 const SESSION: SessionId = SessionId(0xabc);
@@ -81,7 +81,9 @@ fn facts(events: Vec<Event>) -> Facts {
 fn written(kind: EmailKind, site_name: &str, rules: &EmailRules, facts: &Facts) -> Vec<u8> {
     let clock = SiteClock::in_zone("Asia/Shanghai");
     let replies_to: Option<Address> = "reply@shop.example".parse().ok();
-    let site = Site { id: SiteId(7), name: site_name, rules, clock: &clock, replies_to: replies_to.as_ref() };
+    let names = ShownNames { site: None, agents: [(AgentId(5), "Fern".to_owned())].into() };
+    let site =
+        Site { id: SiteId(7), name: site_name, rules, clock: &clock, names: &names, replies_to: replies_to.as_ref() };
     write(&from(), &site, &email(kind), facts).expect("somebody needs it").expect("it can be written").formatted()
 }
 
@@ -171,7 +173,8 @@ fn a_missed_message_says_what_was_missed_in_the_visitors_language_and_how_to_sto
     known.read = 4;
     let (rules, name) = (rules(), "shop");
     let clock = SiteClock::default();
-    let site = Site { id: SiteId(7), name, rules: &rules, clock: &clock, replies_to: None };
+    let site =
+        Site { id: SiteId(7), name, rules: &rules, clock: &clock, names: &ShownNames::default(), replies_to: None };
     assert!(write(&from(), &site, &email(EmailKind::Missed), &known).is_none());
 }
 
@@ -197,11 +200,30 @@ fn a_visitor_gets_no_notes_and_reads_the_site_where_an_agent_wrote() {
     let events = [said(1, Party::Visitor, "hello"), note, said(3, AGENT, "good day")];
     let rules = EmailRules { sender: "The shop".into(), ..rules() };
     let clock = SiteClock::default();
-    let site = Site { id: SiteId(7), name: "shop", rules: &rules, clock: &clock, replies_to: None };
-    let transcript = of_visitor(&site, SESSION, &events, false);
+    let site = Site {
+        id: SiteId(7),
+        name: "shop",
+        rules: &rules,
+        clock: &clock,
+        names: &ShownNames::default(),
+        replies_to: None,
+    };
+    let reader = Reader::new(None, None, rules.language);
+    let transcript = of_visitor(&site, (SESSION, &events), false, (&reader, None));
     let from: Vec<&str> = transcript.lines.iter().map(|line| line.from.as_str()).collect();
     assert_eq!(from, ["Visitor", "The shop"]);
-    assert!(!transcript.html(&clock).contains("difficult"));
+}
+
+#[test]
+fn missed_email_uses_shown_names_markdown_and_the_visitors_language_and_zone() {
+    let mut known = facts(vec![said(1, Party::Agent(AgentId(5)), "**Tuesday**"), said(2, AGENT, "or later")]);
+    known.facts.extend([("language".into(), "ja-JP".into()), ("timezone".into(), "Asia/Tokyo".into())]);
+    let bytes = written(EmailKind::Missed, "shop", &rules(), &known);
+    let parsed = MessageParser::default().parse(&bytes).unwrap();
+    let (text, html) = (parsed.body_text(0).unwrap().replace('\r', ""), parsed.body_html(0).unwrap());
+    assert_eq!(parsed.subject(), Some("新着メッセージ： shop"));
+    assert!(text.contains("Fern, 2026年11月23日 17:00\nTuesday\n\nshop, 2026年"), "{text}");
+    assert!(html.contains("<strong>Tuesday</strong>") && html.contains("lang=\"ja\""), "{html}");
 }
 
 #[test]

@@ -6,6 +6,7 @@ use super::in_flight::InFlight;
 use super::presence;
 use super::refusals::Fault;
 use super::sender::{Mailer, SendError};
+use crate::api::transcript::ShownNames;
 use crate::push::Hub;
 use crate::site::site_clock::SiteClock;
 use crate::util::circuit_breaker::State;
@@ -372,10 +373,11 @@ impl EmailWorker {
         // The shards of version 1 cannot check the signature of an answer.
         let replies_to =
             mailer.replies_to(name).filter(|_| self.node.version() >= CONFIRMATION_SINCE && view.merged_into.is_none());
-        let site = Site { id: email.site, name, rules, clock: &clock, replies_to };
         let Ok(facts) = self.facts(email, &view, stand.key) else {
             return told(failed(email, "what was said cannot be read now".to_owned()));
         };
+        let names = ShownNames::read(&self.node, email.site, ShownNames::authors(&facts.events)).await;
+        let site = Site { id: email.site, name, rules, clock: &clock, names: &names, replies_to };
         // Builds of version 1 do not know the state `Asked`.
         let is_asking = is_missed && self.node.version() >= CONFIRMATION_SINCE;
         let asks = if is_asking { compose::ask(mailer.from(), &site, email, &facts) } else { None };

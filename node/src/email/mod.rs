@@ -8,7 +8,8 @@ mod in_flight;
 
 /// The contents of emails.
 mod compose;
-mod texts;
+mod link_email;
+pub(crate) mod texts;
 
 /// Answers of visitors.
 mod inbound_slots;
@@ -27,6 +28,7 @@ mod visitors;
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
 pub use inbound_slots::InboundSlots;
+pub use link_email::{LinkEmail, LinkPurpose};
 pub use presence::on_this_node;
 pub use sender::{Mailer, SmtpSettings};
 pub use visitors::{Downloads, TranscriptRange, address_of, configure, open_routes, order, site_of};

@@ -91,7 +91,12 @@ impl Mailer {
         let (Some(url), Some(from)) = (&settings.smtp_url, &settings.mail_from) else { return Ok(None) };
         let from = super::address(from).ok_or("--mail-from must be a valid email address")?;
         let password = match &settings.smtp_password_file {
-            Some(file) => Some(secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))?),
+            Some(file) => match secret_of_file(file).map_err(|error| format!("--smtp-password-file: {error}"))? {
+                empty if empty.trim().is_empty() => {
+                    return Err(format!("--smtp-password-file: {} is empty: put the password in it", file.display()));
+                }
+                password => Some(password),
+            },
             None => std::env::var(PASSWORD_VARIABLE).ok().map(|text| text.trim_end_matches(['\r', '\n']).to_owned()),
         };
         if let Some(hint) = password.as_deref().and_then(password_hint) {
@@ -263,6 +268,19 @@ mod tests {
             let error = mailer(url, 1).err().unwrap_or_default();
             assert!(error.contains(part) && !error.contains("secret"), "{url}: {error}");
         }
+    }
+
+    #[tokio::test]
+    async fn an_empty_password_file_is_refused() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "\r\n").unwrap();
+        let settings = SmtpSettings {
+            smtp_url: Some("smtp://ada@mail.example".into()),
+            smtp_password_file: Some(file.path().into()),
+            mail_from: Some("chat@example.com".into()),
+            ..SmtpSettings::default()
+        };
+        assert!(Mailer::new(&settings, &Handle::current()).is_err_and(|error| error.contains("is empty")));
     }
 
     #[tokio::test]

@@ -1,7 +1,9 @@
-//! The fixed texts of emails in all languages. Invariant: each text exists in each language.
+//! The fixed texts of emails and transcripts in all languages. Invariant: each text exists in each language.
 
-use crate::api::transcript::TIME_FORM;
+mod translations;
+
 use proto::model::email::EmailLanguage;
+use translations::{ARABIC, FRENCH, GERMAN, JAPANESE, KOREAN, PORTUGUESE, RUSSIAN, SPANISH, TRADITIONAL_CHINESE};
 
 /// The texts of one language.
 pub struct Texts {
@@ -18,10 +20,6 @@ pub struct Texts {
     pub unsubscribe: &'static str,
     pub unsubscribed: &'static str,
     pub unsubscribe_ask: &'static str,
-    /// Subject of an email with messages left outside business hours. The visitor's name follows.
-    pub form: &'static str,
-    pub form_about: &'static str,
-    pub known: &'static str,
     /// Subject of a transcript. The site's name follows.
     pub transcript: &'static str,
     pub visitor: &'static str,
@@ -49,12 +47,9 @@ const ENGLISH: Texts = Texts {
     unsubscribe: "Unsubscribe from emails about missed messages:",
     unsubscribed: "You have been unsubscribed from emails about missed messages.",
     unsubscribe_ask: "Unsubscribe from emails about missed messages",
-    form: "Message from",
-    form_about: "A visitor left a message outside business hours:",
-    known: "Visitor details:",
     transcript: "Transcript:",
     visitor: "Visitor",
-    time_form: TIME_FORM,
+    time_form: "%-d %B %Y, %H:%M",
     cut: "Some messages are not shown.",
     taken_back: "(unsent)",
 };
@@ -70,15 +65,26 @@ const CHINESE: Texts = Texts {
     unsubscribe: "不再接收未读消息邮件：",
     unsubscribed: "您将不再收到未读消息邮件。",
     unsubscribe_ask: "不再接收未读消息邮件",
-    form: "访客留言：",
-    form_about: "访客在非工作时间留言：",
-    known: "访客信息：",
     transcript: "聊天记录：",
     visitor: "访客",
     time_form: "%Y年%-m月%-d日 %H:%M",
     cut: "还有更多内容未显示。",
     taken_back: "（已撤回）",
 };
+
+pub const ALL: [&Texts; 11] = [
+    &ENGLISH,
+    &CHINESE,
+    &TRADITIONAL_CHINESE,
+    &JAPANESE,
+    &KOREAN,
+    &SPANISH,
+    &PORTUGUESE,
+    &FRENCH,
+    &GERMAN,
+    &RUSSIAN,
+    &ARABIC,
+];
 
 pub fn of(language: EmailLanguage) -> &'static Texts {
     match language {
@@ -95,12 +101,24 @@ pub fn of_test(language: EmailLanguage) -> (&'static str, &'static str) {
     }
 }
 
-/// The language that the visitor's page reported, or else the site's.
-pub fn language_of(fact: Option<&str>, site: EmailLanguage) -> EmailLanguage {
-    match fact.map(str::to_ascii_lowercase) {
-        None => site,
-        Some(fact) if fact == "zh" || fact.starts_with("zh-") || fact.starts_with("zh_") => EmailLanguage::Chinese,
-        Some(_) => EmailLanguage::English,
+/// For an email with messages left outside business hours: the start of its subject, its first line, and the heading of the visitor's details.
+pub fn of_form(language: EmailLanguage) -> [&'static str; 3] {
+    match language {
+        EmailLanguage::English => {
+            ["Message from", "A visitor left a message outside business hours:", "Visitor details:"]
+        }
+        EmailLanguage::Chinese => ["访客留言：", "访客在非工作时间留言：", "访客信息："],
+    }
+}
+
+/// The texts for a reader's language tag: English if there is no translation, and the site's language if there is no tag.
+pub fn for_reader(tag: Option<&str>, site: EmailLanguage) -> &'static Texts {
+    let Some(tag) = tag.map(str::to_ascii_lowercase) else { return of(site) };
+    let mut parts = tag.split(['-', '_']);
+    match (parts.next(), parts.next()) {
+        // A script comes before a region, so `zh-Hans-HK` is Simplified Chinese.
+        (Some("zh"), Some("hant" | "tw" | "hk" | "mo")) => &TRADITIONAL_CHINESE,
+        (language, _) => ALL.into_iter().find(|texts| Some(texts.lang) == language).unwrap_or(&ENGLISH),
     }
 }
 
@@ -110,16 +128,11 @@ mod tests {
 
     #[test]
     fn a_visitors_language_comes_before_the_sites() {
-        use EmailLanguage::{Chinese, English};
-        for (fact, site, expected) in [
-            (None, Chinese, Chinese),
-            (None, English, English),
-            (Some("zh-CN"), English, Chinese),
-            (Some("ZH"), English, Chinese),
-            (Some("en-US"), Chinese, English),
-            (Some("zhx"), Chinese, English),
-        ] {
-            assert_eq!(language_of(fact, site), expected, "{fact:?}");
+        assert_eq!(for_reader(None, EmailLanguage::Chinese).lang, "zh");
+        let variants = [("zh-CN", "zh"), ("ZH", "zh"), ("zh-Hans-HK", "zh"), ("zh_HK", "zh-TW"), ("zh-Hant", "zh-TW")];
+        let others = [("en-US", "en"), ("pt-BR", "pt"), ("zhx", "en"), ("", "en")];
+        for (tag, lang) in variants.into_iter().chain(others).chain(ALL.map(|texts| (texts.lang, texts.lang))) {
+            assert_eq!(for_reader(Some(tag), EmailLanguage::Chinese).lang, lang, "{tag}");
         }
     }
 }

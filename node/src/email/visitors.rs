@@ -1,16 +1,20 @@
 //! Answers requests of visitors about emails: reading or emailing their transcript, unsubscribing, and confirming an address.
 //! Invariant: the caller has the visitor's token, or the secret from an email to this visitor.
 
+use super::address;
 use super::compose::{self, Site, page};
-use super::{address, texts};
+use super::texts::{self, Texts};
 use crate::api::conversations::{call_session, done};
-use crate::api::transcript::{Format, answer, clock_of, conversation, escaped, newest};
+use crate::api::transcript::{
+    Format, Reader, answer, clock_and_names, conversation, escaped, fact, newest, visitor_name,
+};
 use crate::app::App;
 use crate::attachments::{bearer, find_attachment, only};
 use crate::auth::visitor_login;
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::{SessionView, of};
 use crate::calls::shards::call_shard;
+use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::registry::register_public;
 use crate::http::route::{Open, Route};
@@ -28,7 +32,7 @@ use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::email::{EmailChange, EmailLanguage, EmailRules};
 use proto::peer::{Refused, ShardCall, ShardReply};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::time::Instant;
 use tokio::sync::Semaphore;
@@ -78,6 +82,15 @@ pub fn open_routes() -> Vec<Route<Open>> {
         .query::<TranscriptQuery>()
         .sends(&["text/html", "application/json"])
         .refuses(&[400, 401, 403, 404, 429, 503]),
+        Route::get(
+            "/v1/visitors/transcript/status",
+            Open::Visitors,
+            "visitors transcript-status",
+            "Check whether the transcript can be emailed to the visitor",
+            || web::get().to(transcript_status),
+        )
+        .answers::<TranscriptStatus>(200)
+        .refuses(&[401, 404, 503]),
         Route::post(
             "/v1/visitors/transcript/mail",
             Open::Visitors,
@@ -139,6 +152,12 @@ struct TranscriptQuery {
     /// The transcript format. Default: `html`, a printable page.
     #[param(inline, nullable = false)]
     format: Option<Format>,
+    /// The language of the page, such as `de` or `zh-TW`. Default: the visitor's `language` fact.
+    #[param(nullable = false)]
+    language: Option<String>,
+    /// The time zone of the page, such as `Europe/Berlin`. Default: the visitor's `timezone` fact.
+    #[param(nullable = false)]
+    zone: Option<String>,
 }
 
 /// `GET /v1/visitors/transcript`: returns the visitor's transcript.
@@ -158,9 +177,25 @@ async fn transcript(
     check_open(&app, view.site)?;
     let (events, cut) = newest(&app, &view).await?;
     let (name, rules) = site_of(&app, view.site)?;
-    let clock = clock_of(&app, view.site).await;
-    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, replies_to: None };
-    Ok(answer(&compose::of_visitor(&site, session, &events, cut), &clock, query.format.unwrap_or(Format::Html)))
+    let (clock, names) = clock_and_names(&app, view.site, &events).await;
+    let site = Site { id: view.site, name: &name, rules: &rules, clock: &clock, names: &names, replies_to: None };
+    let language = query.language.as_deref().or_else(|| fact(&view, "language"));
+    let reader = Reader::new(language, query.zone.as_deref().or_else(|| fact(&view, "timezone")), rules.language);
+    let transcript = compose::of_visitor(&site, (session, &events), cut, (&reader, visitor_name(&view)));
+    Ok(answer(&app, &transcript, (&reader, &clock), query.format).await)
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+struct TranscriptStatus {
+    /// Whether the site sends email and the visitor has a verified address.
+    can_email: bool,
+}
+
+/// `GET /v1/visitors/transcript/status`
+async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
+    let view = of(&app, visitor(&app, &request).await?).await?;
+    let can_send = app.mailer.is_some() && site_of(&app, view.site)?.1.on;
+    Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
 }
 
 /// A site's name and email settings.
@@ -199,9 +234,7 @@ async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBo
     if view.blocked_until_ms.is_some_and(|until_ms| now_ms() < until_ms) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "this visitor is blocked"));
     }
-    // An address that only the page reported is not used, because nobody has checked it.
-    let known = view.attributes.visitor.get("email").and_then(|text| address(text));
-    let to = known.ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
+    let to = verified_address(&view).ok_or_else(|| Problem::conflict("the visitor has no email address on file"))?;
     order(&app, &view, Some(to.to_string()), TranscriptRange::of(conversation, whole), true).await?;
     Ok(HttpResponse::Accepted().finish())
 }
@@ -229,8 +262,12 @@ impl TranscriptRange {
 
 /// The visitor's address. One that agents or the site have set is used before one that the page reported.
 pub fn address_of(view: &SessionView) -> Option<Address> {
-    let attribute = view.attributes.visitor.get("email").and_then(|text| address(text));
-    attribute.or_else(|| view.facts.iter().find(|fact| fact.name == "email").and_then(|fact| address(&fact.value)))
+    verified_address(view).or_else(|| fact(view, "email").and_then(address))
+}
+
+/// The visitor's address, unless only the page reported it.
+fn verified_address(view: &SessionView) -> Option<Address> {
+    view.attributes.visitor.get("email").and_then(|text| address(text))
 }
 
 /// Orders a transcript by email, to the address `to` or to the visitor's. The order is stored in the shard.
@@ -303,9 +340,15 @@ impl LinkQuery {
     }
 }
 
-/// An HTML page that may load nothing and may not be shown in a frame.
-fn html_response(status: StatusCode, body: &str) -> HttpResponse {
-    HttpResponse::build(status)
+/// A page in the browser's language, or in English and Chinese if it sends none. It may load nothing and may not be shown in a frame.
+fn localized_page(request: &HttpRequest, content: impl Fn(&Texts) -> String) -> HttpResponse {
+    let accepted = request.headers().get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
+    let languages = match accepted.and_then(|list| list.split([',', ';']).next()) {
+        Some(tag) => vec![texts::for_reader(Some(tag.trim()), EmailLanguage::English)],
+        None => vec![texts::of(EmailLanguage::English), texts::of(EmailLanguage::Chinese)],
+    };
+    let body: String = languages.iter().map(|texts| content(texts)).collect();
+    HttpResponse::Ok()
         .content_type("text/html; charset=utf-8")
         .insert_header((
             header::CONTENT_SECURITY_POLICY,
@@ -313,24 +356,21 @@ fn html_response(status: StatusCode, body: &str) -> HttpResponse {
         ))
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .insert_header((header::REFERRER_POLICY, "no-referrer"))
-        .body(body.to_owned())
+        .body(page(languages[0].lang, &body))
 }
 
-/// The text in both languages, because the reader's language is not known.
-fn in_both_languages(tell: impl Fn(&texts::Texts) -> String) -> String {
-    [EmailLanguage::English, EmailLanguage::Chinese].map(|language| tell(texts::of(language))).concat()
+fn button(label: &str) -> String {
+    format!("<form method=\"post\"><p><button>{}</button></p></form>\n", escaped(label))
 }
 
 /// `GET /v1/unsubscribe/{session}`: a page with a button. Programs that open the links in emails before people do must change nothing.
-async fn unsubscribe_page() -> HttpResponse {
-    let button = |texts: &texts::Texts| format!("<p><button>{}</button></p>", escaped(texts.unsubscribe_ask));
-    html_response(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both_languages(button))))
+async fn unsubscribe_page(request: HttpRequest) -> HttpResponse {
+    localized_page(&request, |texts| button(texts.unsubscribe_ask))
 }
 
 /// `GET /v1/confirm/{session}`: a page with a button, for the same reason.
-async fn confirm_page() -> HttpResponse {
-    let button = |texts: &texts::Texts| format!("<p><button>{}</button></p>", escaped(texts.confirm));
-    html_response(StatusCode::OK, &page("en", &format!("<form method=\"post\">{}</form>\n", in_both_languages(button))))
+async fn confirm_page(request: HttpRequest) -> HttpResponse {
+    localized_page(&request, |texts| button(texts.confirm))
 }
 
 /// The query of the link with which a receiver confirms an address.
@@ -343,7 +383,12 @@ struct ConfirmQuery {
 }
 
 /// `POST /v1/confirm/{session}`: stores the address as the visitor's. Agents see it, too.
-async fn confirmed(app: Data<App>, path: Path<String>, query: Query<ConfirmQuery>) -> Result<HttpResponse, Problem> {
+async fn confirmed(
+    app: Data<App>,
+    request: HttpRequest,
+    path: Path<String>,
+    query: Query<ConfirmQuery>,
+) -> Result<HttpResponse, Problem> {
     let wrong = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
     let ConfirmQuery { key, address: to, until } = query.into_inner();
@@ -368,13 +413,17 @@ async fn confirmed(app: Data<App>, path: Path<String>, query: Query<ConfirmQuery
             Err(_) => return Err(wrong()),
         }
     }
-    let told = |texts: &texts::Texts| format!("<p>{}</p>\n", escaped(texts.confirmed));
-    Ok(html_response(StatusCode::OK, &page("en", &in_both_languages(told))))
+    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.confirmed))))
 }
 
 /// `POST /v1/unsubscribe/{session}`: stops emails to the visitor. It works on a closed site too, so that no email follows when the site reopens.
 /// Mail programs also use this for their own button. Source: RFC 8058.
-async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<LinkQuery>) -> Result<HttpResponse, Problem> {
+async fn unsubscribed(
+    app: Data<App>,
+    request: HttpRequest,
+    path: Path<String>,
+    keyed: Query<LinkQuery>,
+) -> Result<HttpResponse, Problem> {
     let wrong = || Problem::not_found("this link is invalid or has expired");
     let session: SessionId = path.parse().map_err(|_| wrong())?;
     let change = EmailChange::Unsubscribe { session, secret: keyed.secret().ok_or_else(wrong)? };
@@ -383,6 +432,5 @@ async fn unsubscribed(app: Data<App>, path: Path<String>, keyed: Query<LinkQuery
         Err(problem) if problem.status == StatusCode::SERVICE_UNAVAILABLE.as_u16() => return Err(problem),
         Err(_) => return Err(wrong()),
     }
-    let told = |texts: &texts::Texts| format!("<p>{}</p>\n", escaped(texts.unsubscribed));
-    Ok(html_response(StatusCode::OK, &page("en", &in_both_languages(told))))
+    Ok(localized_page(&request, |texts| format!("<p>{}</p>\n", escaped(texts.unsubscribed))))
 }

@@ -2,7 +2,7 @@
 //! Invariant: people are known by a token that the page sends itself, never by a cookie. So an allowed origin gains no access that it did not have.
 //! Source: the Fetch standard, "CORS protocol".
 
-use super::visitors::find_site;
+use super::visitors::site_named;
 use crate::app::App;
 use crate::attachments::bearer;
 use crate::calls::sessions::of;
@@ -167,8 +167,7 @@ async fn site_of(app: &Data<App>, request: &ServiceRequest) -> Result<Option<Sit
     if request.match_info().get("site").is_some() {
         // Decoded in the same way as by the route itself.
         let Ok(name) = Path::<String>::extract(request.request()).await else { return Ok(None) };
-        let (cluster, name) = (app.cluster.clone(), name.into_inner());
-        return Ok(app.on_raft(async move { find_site(&cluster, &name).await.ok() }).await.flatten());
+        return Ok(site_named(app, name.into_inner()).await.ok());
     }
     let named = request.match_info().get("session").and_then(|session| session.parse::<SessionId>().ok());
     let of_token = || match secrets::parse_token(bearer(request.headers())?)? {

@@ -4,7 +4,7 @@
 use super::login::{self, login};
 use super::widget::{WidgetView, widget};
 use super::{pictures, visitors};
-use crate::api::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, set_up, use_link};
+use crate::api::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
 use crate::http::route::{Open, Route};
 use actix_web::web;
 use proto::client::http::{Login, SiteState, VisitorCreated};
@@ -33,6 +33,25 @@ pub(super) fn login_routes() -> Vec<Route<Open>> {
         .takes::<LinkBody>()
         .answers::<LoggedIn>(200)
         .refuses(&[400, 404, 413, 415, 422, 429, 503]),
+        Route::post(
+            "/v1/agents/password-reset",
+            Open::Everybody,
+            "agents reset-password",
+            "Request a password reset email",
+            || web::post().to(link_emails::request_reset),
+        )
+        .takes::<link_emails::ResetBody>()
+        .accepts()
+        .refuses(&[400, 413, 415, 429, 503]),
+        Route::get(
+            "/v1/sites/{site}/password-reset",
+            Open::Everybody,
+            "sites password-reset",
+            "Check whether agents can reset their passwords by email",
+            || web::get().to(link_emails::reset_status),
+        )
+        .answers::<link_emails::ResetStatus>(200)
+        .refuses(&[503]),
         Route::post(
             SETUP_PATH,
             Open::Everybody,
@@ -89,6 +108,11 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
             || web::get().to(pictures::picture),
         )
         .sends(&["image/jpeg"])
+        .refuses(&[404, 503]),
+        Route::get("/v1/sites/{site}/logo/{picture}", Open::Everybody, "sites logo", "Get a site's logo", || {
+            web::get().to(pictures::logo)
+        })
+        .sends(&["image/png", "image/jpeg"])
         .refuses(&[404, 503]),
     ]
 }

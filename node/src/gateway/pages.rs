@@ -18,7 +18,7 @@ use serde::Deserialize;
 /// Scripts and styles come from this node only. Conversations may continue at other nodes, and pictures and files may lie elsewhere.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
     img-src 'self' data: blob: https: http:; media-src 'self' blob: https: http:; \
-    connect-src 'self' https: wss: http: ws:; frame-src 'self'; form-action 'self'; base-uri 'none'";
+    connect-src 'self' https: wss: http: ws:; frame-src 'self'; manifest-src 'self'; form-action 'self'; base-uri 'none'";
 
 /// The same for the pages about the cluster. They ask only the members' operators' listeners, because they hold an operator's password.
 const OPERATORS_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
@@ -123,6 +123,12 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery
             POLICY.to_owned()
         };
         response.insert_header((header::CONTENT_SECURITY_POLICY, format!("{policy}; frame-ancestors {ancestors}")));
+        if request.path().starts_with("/widget") {
+            // A page with an embedder policy loads only frames that have one too.
+            response
+                .insert_header(("cross-origin-embedder-policy", "require-corp"))
+                .insert_header(("cross-origin-resource-policy", "cross-origin"));
+        }
     } else if request.path() == WORKER {
         response.insert_header((header::CONTENT_SECURITY_POLICY, WORKER_POLICY));
     } else {

@@ -1,6 +1,6 @@
-//! Serves the pictures of agents to everybody. Invariant: an address always shows the same picture, so browsers may keep it.
+//! Serves the pictures of agents and the logos of sites to everybody. Invariant: an address always shows the same picture, so browsers may keep it.
 
-use crate::api::picture_number;
+use crate::api::{LOGO_OWNER, picture_number};
 use crate::app::App;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::meta::read_meta;
@@ -23,15 +23,36 @@ fn unknown() -> Problem {
 pub async fn picture(app: Data<App>, path: Path<(String, String)>) -> Result<HttpResponse, Problem> {
     let (agent, number) = path.into_inner();
     let agent: AgentId = agent.parse().map_err(|_| unknown())?;
-    let number = u64::from_str_radix(&number, 16).ok().filter(|_| number.len() == 16).ok_or_else(unknown)?;
+    let number = parse_number(&number)?;
+    let (site, is_current) = read_meta(&app, |state| {
+        let site = state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.site);
+        (site, state.profile(agent).and_then(|row| row.picture) == Some(number))
+    })?;
+    serve(&app, site.ok_or_else(unknown)?, (agent, number), is_current).await
+}
+
+/// `GET /v1/sites/{site}/logo/{picture}`
+pub async fn logo(app: Data<App>, path: Path<(String, String)>) -> Result<HttpResponse, Problem> {
+    let (name, id) = path.into_inner();
+    let site = read_meta(&app, |state| state.site_by_name(&name).map(|(site, _)| site))?.ok_or_else(unknown)?;
+    let number = parse_number(&id)?;
+    let appearance = app.hub.public_sites.appearance(&app, site).await?;
+    let is_current = appearance.logo.as_ref().is_some_and(|url| url.ends_with(&id));
+    serve(&app, site, (LOGO_OWNER, number), is_current).await
+}
+
+fn parse_number(text: &str) -> Result<u64, Problem> {
+    u64::from_str_radix(text, 16).ok().filter(|_| text.len() == 16).ok_or_else(unknown)
+}
+
+async fn serve(app: &App, site: SiteId, key: (AgentId, u64), is_current: bool) -> Result<HttpResponse, Problem> {
     // The cache can hold a picture that was deleted or replaced since.
-    let is_current = read_meta(&app, |state| state.profile(agent).and_then(|row| row.picture) == Some(number))?;
-    let bytes = match app.hub.public_sites.picture((agent, number)).filter(|_| is_current) {
+    let bytes = match app.hub.public_sites.picture(key).filter(|_| is_current) {
         Some(bytes) => bytes,
-        None => read(&app, agent, number).await?,
+        None => read(app, site, key).await?,
     };
     Ok(HttpResponse::Ok()
-        .content_type("image/jpeg")
+        .content_type(if infer::image::is_png(&bytes) { "image/png" } else { "image/jpeg" })
         .insert_header((header::CACHE_CONTROL, "public, max-age=31536000, immutable"))
         .insert_header((header::X_CONTENT_TYPE_OPTIONS, "nosniff"))
         .insert_header((header::CONTENT_SECURITY_POLICY, "sandbox; default-src 'none'"))
@@ -39,10 +60,7 @@ pub async fn picture(app: Data<App>, path: Path<(String, String)>) -> Result<Htt
         .body(bytes))
 }
 
-async fn read(app: &Data<App>, agent: AgentId, number: u64) -> Result<Bytes, Problem> {
-    let site =
-        read_meta(app, |state| state.agents.get(&agent).filter(|_| !state.is_removed(agent)).map(|row| row.site))?;
-    let site = site.ok_or_else(unknown)?;
+async fn read(app: &App, site: SiteId, (agent, number): (AgentId, u64)) -> Result<Bytes, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
     let text: Option<String> = ask(app, leader, &Ask::Picture { site, agent }).await?;
     let bytes = text.and_then(|text| Base64::decode_vec(&text).ok()).ok_or_else(unknown)?;

@@ -140,8 +140,7 @@ async fn verified_visitor(
     proven: VerifiedIdentity,
     was: Option<&str>,
 ) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    let hash = secrets::hash_token(&format!("{site} user {}", proven.user));
-    let visitor = VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")));
+    let visitor = crate::api::customers::visitor_by(site, "user", &proven.user);
     let session = session_of(site, visitor);
     let VerifiedIdentity { user, name, email, proof, until_ms, signed_by } = proven;
     // Nodes of version 1 cannot read a token that names its key.
@@ -246,6 +245,13 @@ pub async fn site(app: Data<App>, site: Path<String>) -> HttpResponse {
         Some(Err(error)) => refuse_with(error),
         None => refuse(ErrorCode::Internal, "internal server error"),
     }
+}
+
+/// Like [`find_site`], for callers on the HTTP threads.
+pub(super) async fn site_named(app: &App, name: String) -> Result<SiteId, ErrorInfo<'static>> {
+    let cluster = app.cluster.clone();
+    let found = app.on_raft(async move { find_site(&cluster, &name).await }).await;
+    found.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Unavailable, "the node is stopping")))
 }
 
 /// Finds a site by its name, for visitors.

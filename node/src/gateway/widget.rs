@@ -1,19 +1,25 @@
 //! Tells everybody what a site's widget shows before the visitor writes: how it looks, whether the site is open, whom one can write to.
 //! Invariant: the answer holds only what visitors may see: no login names, no rules, no list of allowed pages.
 
-use super::visitors::find_site;
+use super::visitors::site_named;
 use super::{refuse, refuse_with};
 use crate::api::desk::{self, State};
-use crate::api::{Appearance, ProfileView, appearance_of, has_tag, median_response_ms, tag_of};
+use crate::api::{Appearance, ProfileView, all_resources, appearance_of, has_tag, median_response_ms, tag_of};
 use crate::app::App;
+use crate::bots::Bots;
 use crate::calls::meta::read_meta;
+use crate::email::site_of;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::triggers::Rule;
 use actix_web::http::header;
 use actix_web::web::{Data, Path};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId, TeamId};
+use proto::model::bot::BotDesk;
+use proto::model::connector::ConnectorKind;
+use proto::model::resources::ItemKind;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use utoipa::ToSchema;
@@ -31,6 +37,18 @@ pub struct WidgetView {
     /// When the site next opens, as a Unix timestamp in milliseconds. Omitted if it is open or the time is unknown.
     #[serde(skip_serializing_if = "Option::is_none")]
     opens: Option<u64>,
+    /// Whether the site is open and at least one agent is online to take conversations.
+    available: bool,
+    /// Whether a bot is on duty. Its conditions for individual visitors are not evaluated.
+    bot: bool,
+    /// Whether replies that a visitor misses are sent by email.
+    email_replies: bool,
+    /// Whether transcripts can be sent by email.
+    email_transcripts: bool,
+    /// Whether the site has an enabled trigger.
+    triggers: bool,
+    /// Whether the site has selected two or more teams for visitors to choose from during business hours.
+    choose_team: bool,
     appearance: Appearance,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     teams: Vec<TeamOfWidget>,
@@ -46,6 +64,8 @@ struct TeamOfWidget {
     #[schema(value_type = String, example = "t2")]
     team: TeamId,
     name: String,
+    /// Whether the site is open and one of the team's agents is online to take conversations.
+    available: bool,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -57,14 +77,12 @@ struct AgentOfWidget {
 }
 
 /// `GET /v1/sites/{site}/widget`
-pub async fn widget(app: Data<App>, request: HttpRequest, site: Path<String>) -> HttpResponse {
-    let (cluster, name) = (app.cluster.clone(), site.into_inner());
-    let site = match app.on_raft(async move { find_site(&cluster, &name).await }).await {
-        Some(Ok(site)) => site,
-        Some(Err(error)) => return refuse_with(error),
-        None => return refuse(ErrorCode::Unavailable, "the node is stopping"),
+pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site: Path<String>) -> HttpResponse {
+    let site = match site_named(&app, site.into_inner()).await {
+        Ok(site) => site,
+        Err(error) => return refuse_with(error),
     };
-    let view = match app.hub.public_sites.widget(site, load_view(&app, site)).await {
+    let view = match app.hub.public_sites.widget(site, Box::pin(load_view(&app, &bots, site))).await {
         Ok(view) => view,
         Err(problem) if problem.status == 503 => {
             return refuse(ErrorCode::Unavailable, "the site's shard currently has no leader: try again");
@@ -86,15 +104,25 @@ pub async fn widget(app: Data<App>, request: HttpRequest, site: Path<String>) ->
         .body(body)
 }
 
-async fn load_view(app: &Data<App>, site: SiteId) -> Result<WidgetView, Problem> {
+async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetView, Problem> {
     let mut appearance = appearance_of(app, site).await?;
     let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
     let offered: BTreeSet<TeamId> = std::mem::take(&mut appearance.teams).into_iter().collect();
     // The list of allowed pages stays secret: a page only learns from response headers whether it is allowed.
     appearance.origins.clear();
-    let teams = desk.teams.into_iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
-    let online: BTreeSet<AgentId> =
-        desk.seats.iter().filter(|seat| matches!(seat.state, State::Online)).map(|seat| seat.agent).collect();
+    let open = desk.closed_until_ms.is_none();
+    let online_seats = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
+    let available_seats = || online_seats().filter(|seat| open && seat.rules.capacity > 0);
+    let staffed: BTreeSet<TeamId> = available_seats().flat_map(|seat| seat.rules.teams.iter().copied()).collect();
+    let teams = desk.teams.iter().filter(|team| offered.is_empty() || offered.contains(&team.team));
+    let teams: Vec<TeamOfWidget> = teams
+        .map(|team| TeamOfWidget {
+            team: team.team,
+            name: team.rules.name.clone(),
+            available: staffed.contains(&team.team),
+        })
+        .collect();
+    let online: BTreeSet<AgentId> = online_seats().map(|seat| seat.agent).collect();
     let mut agents = read_meta(app, |state| {
         let view = |agent: AgentId| {
             let row = state.active_agent(agent).and(state.profile(agent)).filter(|row| row.name.is_some())?;
@@ -108,12 +136,28 @@ async fn load_view(app: &Data<App>, site: SiteId) -> Result<WidgetView, Problem>
         let median_ms = median_response_ms(app, site).await?;
         Ok(median_ms.map(|ms| ms.div_ceil(MINUTE_MS).max(1)))
     });
+    let triggers: Vec<(String, Rule)> = all_resources(app, site, ItemKind::Trigger).await?;
+    let (_, email) = site_of(app, site)?;
+    let can_email = app.mailer.is_some() && email.on;
     Ok(WidgetView {
-        open: desk.closed_until_ms.is_none(),
+        open,
         opens: desk.closed_until_ms.filter(|opens| *opens > 0),
+        available: available_seats().next().is_some(),
+        bot: has_bot_on_duty(app, bots, site, open)?,
+        email_replies: can_email && email.missed_after_s > 0,
+        email_transcripts: can_email,
+        triggers: triggers.iter().any(|(_, rule)| rule.enabled),
+        choose_team: !offered.is_empty() && teams.len() > 1,
         appearance,
-        teams: teams.map(|team| TeamOfWidget { team: team.team, name: team.rules.name }).collect(),
+        teams,
         agents,
         reply_minutes: pace.await,
     })
+}
+
+fn has_bot_on_duty(app: &App, bots: &Bots, site: SiteId, open: bool) -> Result<bool, Problem> {
+    // `Bots::site` would start to track a site that has no bots.
+    let has_bots = read_meta(app, |state| state.connectors_of(site, ConnectorKind::Bot).next().is_some())?;
+    let desk = BotDesk { is_closed: !open, ..BotDesk::default() };
+    Ok(has_bots && bots.bots_of(&bots.site(site)).iter().any(|bot| bot.candidate(Some(&desk)).is_some()))
 }

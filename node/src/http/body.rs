@@ -1,8 +1,10 @@
 //! Reads JSON bodies as an editor saved them, and puts a body back that a step before the route has read.
 //! Invariant: a route gets UTF-8 without a byte order mark, whatever the file was that somebody sent.
 
+use super::json_errors::JsonText;
 use super::problem::{Problem, too_large};
 use crate::util::saved_text::{self, NotUnicode};
+use actix_web::HttpMessage;
 use actix_web::dev::{Payload, ServiceRequest};
 use actix_web::web::Bytes;
 use std::borrow::Cow;
@@ -29,6 +31,7 @@ impl From<BodyError> for Problem {
 pub async fn clean_json(request: &mut ServiceRequest) -> Result<(), BodyError> {
     let Ok(body) = request.extract::<Bytes>().await else { return Err(BodyError::TooLarge) };
     let body = clean(body)?;
+    request.extensions_mut().insert(JsonText(body.clone()));
     restore_body(request, body);
     Ok(())
 }

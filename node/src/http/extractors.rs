@@ -17,7 +17,7 @@ pub(crate) fn limits() -> (JsonConfig, PayloadConfig, QueryConfig, PathConfig) {
     (
         JsonConfig::default()
             .limit(BODY_BYTES_MAX)
-            .error_handler(|error, _| crate::http::problem::of_body(&error).into()),
+            .error_handler(|error, request| crate::http::json_errors::refusal(&error, request).into()),
         PayloadConfig::new(BODY_BYTES_MAX),
         QueryConfig::default().error_handler(|error, request| crate::http::query::refusal(&error, request).into()),
         PathConfig::default().error_handler(|_, _| Problem::not_found("no such path").into()),

@@ -5,6 +5,7 @@ pub(crate) mod body_budget;
 pub(crate) mod clients_server;
 pub(crate) mod extractors;
 pub(crate) mod idempotency;
+pub(crate) mod json_errors;
 pub(crate) mod listener;
 pub(crate) mod names;
 pub mod openapi;

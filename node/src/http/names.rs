@@ -1,13 +1,13 @@
 //! Finds agents and teams by their id or by the name that people know them by, in paths, queries and bodies.
 //! Invariant: an id means itself, and a name that several have is refused.
 
-use super::problem::{Problem, of_body};
+use super::json_errors;
+use super::problem::Problem;
 use super::tenant::Tenant;
 use crate::api::desk::{TeamView, desk_of};
 use crate::app::App;
 use crate::calls::meta::read_meta;
 use actix_web::dev::Payload;
-use actix_web::error::JsonPayloadError;
 use actix_web::web::{Data, Json};
 use actix_web::{FromRequest, HttpRequest};
 use cluster::meta::MetaState;
@@ -106,8 +106,7 @@ impl<T: DeserializeOwned + 'static> FromRequest for Named<T> {
             let Tenant(site) = site.await?;
             let app = app.ok_or_else(|| Problem::fault("the node is starting"))?;
             to_ids(&app, site, &mut body).await?;
-            let read = serde_json::from_value(body).map_err(JsonPayloadError::Deserialize);
-            Ok(Named(read.map_err(|error| of_body(&error))?))
+            Ok(Named(json_errors::from_value(&body)?))
         })
     }
 }

@@ -258,9 +258,9 @@ impl<A> Route<A> {
         self
     }
 
-    /// Whether the audit log records it: true for every write that is not marked as daily work.
+    /// Whether the audit log records it: true for every write that is not marked as daily work, and for marked reads.
     pub fn is_audited(&self) -> bool {
-        self.method.is_write() && self.audit != Some(false)
+        self.audit.unwrap_or(self.method.is_write())
     }
 
     /// Whether the route writes into a conversation, and so counts as a send for the rate limits.

@@ -5,7 +5,7 @@ use super::browsers::{self, Browser};
 use super::encryption::BrowserKeys;
 use super::events::{self, Activity, Kind, Notice, Offers};
 use super::is_agent_active;
-use super::signature::SiteKey;
+use super::signature::{SiteKey, Tokens, usable_contact};
 use crate::calls::ask::{Ask, ask_leader};
 use crate::push::Hub;
 use crate::shard_calls::inbox::Lines;
@@ -55,6 +55,7 @@ struct Sender {
     allowed: Arc<Allowed>,
     clients: Mutex<Senders>,
     contact: String,
+    tokens: Tokens,
     told: Mutex<HashMap<(AgentId, SessionId), Instant>>,
     places: Arc<Semaphore>,
 }
@@ -65,7 +66,14 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, contact: String) {
     let Some(mut queue) = taken else { return };
     let places = Arc::new(Semaphore::new(IN_FLIGHT_MAX));
     let (clients, told) = (Mutex::default(), Mutex::default());
-    let sender = Arc::new(Sender { allowed, clients, contact, told, places });
+    let sender = Arc::new(Sender {
+        allowed,
+        clients,
+        contact: usable_contact(contact),
+        tokens: Tokens::default(),
+        told,
+        places,
+    });
     let mut offers = Offers::default();
     while let Some(happened) = queue.recv().await {
         let Some(hub) = hub.upgrade() else { return };
@@ -183,7 +191,8 @@ impl Sender {
                 Some(400..=499) if failed.status != Some(429) => {
                     // The address is a secret of the browser, so only its host is logged.
                     let service = url.host_str().unwrap_or_default();
-                    tracing::warn!(service, why = failed.why, "a push service rejected a notification");
+                    let reason = reason_of(&failed.body);
+                    tracing::warn!(service, why = failed.why, reason, "a push service rejected a notification");
                     return "refused";
                 }
                 _ if attempt == ATTEMPTS_MAX || failed.wait > PAUSE_MAX => break,
@@ -194,7 +203,7 @@ impl Sender {
     }
 
     fn headers(&self, key: &SiteKey, url: &Url, notice: &Notice) -> Option<HeaderMap> {
-        let authorization = key.authorization(url, &self.contact, now_ms())?;
+        let authorization = self.tokens.get(key, url, &self.contact, now_ms())?;
         // An offer is soon over. Anything else may wait until the browser is there again.
         let ttl = if notice.kind == Kind::Offer { "60" } else { "14400" };
         Some(HeaderMap::from_iter([
@@ -207,6 +216,12 @@ impl Sender {
             (HeaderName::from_static("topic"), HeaderValue::from_str(&topic(notice.session)).ok()?),
         ]))
     }
+}
+
+/// The reason that Apple's service sends with an error, such as `BadJwtToken`. Other text is not logged, because it can contain the endpoint.
+fn reason_of(body: &str) -> Option<String> {
+    let body: serde_json::Value = serde_json::from_str(body).ok()?;
+    body["reason"].as_str().filter(|reason| reason.bytes().all(|byte| byte.is_ascii_alphabetic())).map(str::to_owned)
 }
 
 /// A name for the session that tells a push service nothing. Source: RFC 8030, section 5.4, for its form.
@@ -240,6 +255,7 @@ mod tests {
             allowed: Arc::default(),
             clients: Mutex::default(),
             contact: String::new(),
+            tokens: Tokens::default(),
             told: Mutex::default(),
             places: Arc::new(Semaphore::new(1)),
         };
@@ -253,6 +269,12 @@ mod tests {
         assert!(!sender.is_in_cooldown(&notice(1, 1)) && sender.claim(&notice(1, 1)));
         assert!(sender.is_in_cooldown(&notice(1, 1)) && !sender.claim(&notice(1, 1)));
         assert!(sender.claim(&notice(1, 2)) && sender.claim(&notice(2, 1)));
+    }
+
+    #[test]
+    fn only_a_reason_code_is_taken_from_an_error_response() {
+        assert_eq!(reason_of(r#"{"reason":"BadJwtToken"}"#).as_deref(), Some("BadJwtToken"));
+        assert_eq!([reason_of(r#"{"reason":"no /send/abc"}"#), reason_of("<html>")], [None, None]);
     }
 
     #[test]

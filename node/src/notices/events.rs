@@ -57,10 +57,10 @@ impl Activity {
                 let is_told = match &event.body {
                     EventBody::Message { from, .. } => *from == Party::Visitor,
                     EventBody::Assigned { agent, .. } => wants(*agent),
-                    EventBody::Act { act: Act::Note { mentions, .. }, .. } => {
-                        mentions.iter().any(|agent| wants(*agent))
-                    }
-                    _ => false,
+                    other => match other.act() {
+                        Some((_, Act::Note { mentions, .. })) => mentions.iter().any(|agent| wants(*agent)),
+                        _ => false,
+                    },
                 };
                 is_told.then(|| Activity::Event { shard: shard(), session: *session, event: event.clone() })
             }
@@ -103,11 +103,11 @@ pub fn of_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice>
             holder.map(|agent| notice(agent, Kind::Message, None)).into_iter().collect()
         }
         EventBody::Assigned { agent, .. } => vec![notice(*agent, Kind::Message, None)],
-        EventBody::Act { from, act: Act::Note { text, mentions }, .. } => {
-            let others = mentions.iter().filter(|agent| Party::Agent(**agent) != *from);
+        other => {
+            let Some((from, Act::Note { text, mentions })) = other.act() else { return Vec::new() };
+            let others = mentions.iter().filter(|agent| Party::Agent(**agent) != from);
             others.map(|agent| notice(*agent, Kind::Mention, Some(text.clone()))).collect()
         }
-        _ => Vec::new(),
     }
 }
 

@@ -2,12 +2,50 @@
 //! Invariant: a browser takes notices only from the key that its page subscribed with. Source: RFC 8292 (VAPID).
 
 use base64ct::{Base64UrlUnpadded, Encoding};
+use lru::LruCache;
+use parking_lot::Mutex;
 use reqwest::Url;
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
+use std::num::NonZeroUsize;
 
 /// How long a signature is valid, in seconds. Push services refuse more than a day.
 const VALID_S: u64 = 12 * 3_600;
+/// How long a token is reused, in milliseconds. Apple asks for at most one new token an hour.
+const REUSE_MS: u64 = 6 * 3_600_000;
+const TOKENS_MAX: NonZeroUsize = NonZeroUsize::new(4_096).expect("not zero");
+const DEFAULT_CONTACT: &str = "mailto:everdesk@example.com";
+/// Top-level domains that do not exist on the internet. Apple rejects a contact in them.
+const PRIVATE_DOMAINS: [&str; 6] = ["localhost", "local", "localdomain", "internal", "invalid", "test"];
+
+/// This `mailto:` contact, or a default if push services would reject it.
+pub fn usable_contact(contact: String) -> String {
+    let top_level = contact.rsplit(['.', '@']).next().unwrap_or_default();
+    let is_private = PRIVATE_DOMAINS.iter().any(|domain| domain.eq_ignore_ascii_case(top_level));
+    if is_private { DEFAULT_CONTACT.to_owned() } else { contact }
+}
+
+/// Signed `Authorization` values with the time of signing, by public key and push service.
+pub struct Tokens(Mutex<LruCache<(String, url::Origin), (u64, String)>>);
+
+impl Default for Tokens {
+    fn default() -> Tokens {
+        Tokens(Mutex::new(LruCache::sparse(TOKENS_MAX)))
+    }
+}
+
+impl Tokens {
+    /// Like [`SiteKey::authorization`], but reuses a recent value.
+    pub fn get(&self, key: &SiteKey, service: &Url, contact: &str, now_ms: u64) -> Option<String> {
+        let (mut tokens, id) = (self.0.lock(), (key.public(), service.origin()));
+        if let Some((_, token)) = tokens.get(&id).filter(|(signed_ms, _)| now_ms.abs_diff(*signed_ms) < REUSE_MS) {
+            return Some(token.clone());
+        }
+        let token = key.authorization(service, contact, now_ms)?;
+        tokens.put(id, (now_ms, token.clone()));
+        Some(token)
+    }
+}
 
 /// The key pair of a site.
 pub struct SiteKey {
@@ -49,6 +87,26 @@ impl SiteKey {
 mod tests {
     use super::*;
     use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
+
+    #[test]
+    fn a_token_is_reused_for_the_same_key_and_service() {
+        let [key, other] = [(); 2].map(|()| SiteKey::parse(&SiteKey::new_text().unwrap()).unwrap());
+        let tokens = Tokens::default();
+        let get = |key, url: &str, now_ms| tokens.get(key, &url.parse().unwrap(), DEFAULT_CONTACT, now_ms).unwrap();
+        let first = get(&key, "https://push.example.com/a", 0);
+        assert_eq!(get(&key, "https://push.example.com/b", 3_600_000), first);
+        assert_ne!(get(&key, "https://other.example.com/a", 0), first);
+        assert_ne!(get(&other, "https://push.example.com/a", 0), first);
+        assert_ne!(get(&key, "https://push.example.com/a", REUSE_MS), first);
+    }
+
+    #[test]
+    fn a_contact_in_a_private_domain_is_replaced() {
+        for private in ["mailto:chat@localhost", "mailto:chat@shop.LOCAL"] {
+            assert_eq!(usable_contact(private.into()), DEFAULT_CONTACT);
+        }
+        assert_eq!(usable_contact("mailto:local@shop.com".into()), "mailto:local@shop.com");
+    }
 
     #[test]
     fn a_push_service_can_check_who_sends_and_to_whom() {

@@ -2,6 +2,7 @@
 //! Invariant: hashing takes a turn, like a login, so the memory that it needs is bounded.
 
 use crate::app::App;
+use crate::calls::meta::read_meta;
 use crate::gateway::Queue;
 use crate::http::problem::Problem;
 use crate::util::secrets;
@@ -16,12 +17,30 @@ const COMMON: &str = include_str!("common.txt");
 const MORE_WORDS: [&str; 4] = ["everdesk", "woaini", "mima", "kefu"];
 /// A common word with up to this many digits and symbols around it is still easy to guess.
 const AFFIX_CHARS_MAX: usize = 6;
+/// The same for symbols in and around the name of the site or the account.
+const NAME_SYMBOLS_MAX: usize = 6;
 
-/// Returns the hash to store for a new password of the account `name`.
+/// Returns the hash to store for a new password of the account `name`. With a site's queue, the password must not be that site's name either.
 /// # Errors
 /// 422: the password is not allowed. 503: too many passwords are waiting.
 pub async fn hash_new(app: &App, queue: Queue, name: &str, password: String) -> Result<String, Problem> {
-    check(&password, name).map_err(Problem::refused)?;
+    let site = match queue {
+        Queue::Site(site) => read_meta(app, |state| state.sites.get(&site).map(|row| row.name.clone()))?,
+        _ => None,
+    };
+    hash_for_site(app, queue, (&site.unwrap_or_default(), name), password).await
+}
+
+/// Like [`hash_new`], for a site that is known only by its name and may not exist yet.
+/// # Errors
+/// Those of [`hash_new`].
+pub async fn hash_for_site(
+    app: &App,
+    queue: Queue,
+    (site, name): (&str, &str),
+    password: String,
+) -> Result<String, Problem> {
+    check(&password, [site, name]).map_err(Problem::refused)?;
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
     let hash = turn.run(move || secrets::hash_password(&password)).await;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
@@ -32,7 +51,7 @@ pub fn busy() -> Problem {
     Problem::unavailable("too many concurrent password checks: try again")
 }
 
-fn check(password: &str, name: &str) -> Result<(), &'static str> {
+fn check(password: &str, names: [&str; 2]) -> Result<(), &'static str> {
     if password.len() > BYTES_MAX || password.chars().count() < CHARS_MIN {
         return Err("a password must have at least 8 characters and at most 1024 bytes");
     }
@@ -44,11 +63,18 @@ fn check(password: &str, name: &str) -> Result<(), &'static str> {
     let word = without_affixes(&lowercase);
     let is_decorated_word = !word.is_empty()
         && chars.len() - word.chars().count() <= AFFIX_CHARS_MAX
-        && COMMON.lines().chain(MORE_WORDS).chain([&*name.to_lowercase()]).any(|known| without_affixes(known) == word);
+        && COMMON.lines().chain(MORE_WORDS).any(|known| without_affixes(known) == word);
+    // A name counts with any number of digits, and however its words are separated.
+    let letters = |text: &str| text.to_lowercase().chars().filter(|c| c.is_alphabetic()).collect::<String>();
+    let symbols = chars.iter().filter(|c| !c.is_alphanumeric()).count();
+    let is_decorated_name = !word.is_empty()
+        && symbols <= NAME_SYMBOLS_MAX
+        && [names[0], names[1], &names.concat()].iter().any(|name| letters(name) == letters(word));
     if repeats
         || is_run
         || is_decorated_word
-        || lowercase == name.to_lowercase()
+        || is_decorated_name
+        || names.iter().any(|name| lowercase == name.to_lowercase())
         || COMMON.lines().any(|common| common == lowercase)
     {
         return Err("this password is too easy to guess: choose a less common one");
@@ -63,7 +89,7 @@ fn without_affixes(text: &str) -> &str {
 #[cfg(test)]
 mod tests {
     fn check(password: &str) -> Result<(), &'static str> {
-        super::check(password, "Lin.Wang")
+        super::check(password, ["pine-moss", "Lin.Wang"])
     }
 
     #[test]
@@ -72,6 +98,14 @@ mod tests {
             assert!(check(weak).is_err_and(|reason| reason.contains("easy to guess")), "{weak}");
         }
         assert_eq!(check("admin-73#90/512"), Ok(()));
+    }
+
+    #[test]
+    fn site_name_with_digits_is_refused() {
+        for weak in ["pine-moss1", "PineMoss2026!", "pinemoss20261227", "2026 pine moss", "pinemoss.linwang1"] {
+            assert!(check(weak).is_err_and(|reason| reason.contains("easy to guess")), "{weak}");
+        }
+        assert_eq!(check("pinemoss sells lamps"), Ok(()));
     }
 
     #[test]

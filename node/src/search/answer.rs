@@ -200,10 +200,10 @@ impl CandidateFilter<'_> {
 
 /// The author, kind and text of a candidate, if the event still has them.
 fn said<'a>(event: &'a Event, found: &Candidate) -> Option<(Party, SaidBy, &'a str)> {
-    let (from, text): (_, &str) = match &event.body {
-        EventBody::Message { from, text, .. } => (*from, text),
-        EventBody::Act { from, act: Act::Note { text, .. } | Act::Ask { text, .. }, .. } => (*from, text),
-        EventBody::Act { from, act: Act::Edit { seq, text }, .. } if *seq == found.place.seq => (*from, text),
+    let (from, text): (_, &str) = match (&event.body, event.body.act()) {
+        (EventBody::Message { from, text, .. }, _) => (*from, text),
+        (_, Some((from, Act::Note { text, .. } | Act::Ask { text, .. }))) => (from, text),
+        (_, Some((from, Act::Edit { seq, text }))) if *seq == found.place.seq => (from, text),
         _ => return None,
     };
     (!text.is_empty()).then_some((from, found.by, text))

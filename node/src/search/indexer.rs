@@ -421,7 +421,22 @@ impl Open {
             EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
             EventBody::Message { from, text, .. } => put(place, by_of(*from), text, again),
             EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, by_of(*from), text, again),
+            // The note was deleted later.
+            EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
             EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, again),
+            EventBody::Private(private) => {
+                // An edit or a deletion has rewritten the note itself.
+                let seq = if let Act::Edit { seq, .. } | Act::Recall { seq } = private.act { seq } else { event.seq };
+                let note = shard.peek_in_place(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
+                match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
+                    Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
+                        let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
+                        let said = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
+                        Change::Put { said, again: true }
+                    }
+                    _ => Change::Remove { session, seq },
+                }
+            }
             EventBody::Act { act: Act::Recall { seq }, .. } => Change::Remove { session, seq: *seq },
             EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
                 let edited = shard.peek_in_place(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;

@@ -1,13 +1,14 @@
 //! Reads a site's conversation lists from the shards that this node leads. The caller merges the answers of all nodes.
 //! Invariant: an answer has a size limit and comes from replicas that lead.
 
+use crate::api::customers::Customer;
 use crate::api::desk::ChannelName;
 use crate::calls::sessions::SessionState;
 use crate::http::problem::Problem;
 use chat::{ApplyError, InboxFilter, InboxOrder, InboxPosition, Rows};
 use cluster::node::ClusterNode;
-use cluster::shard::Shard;
-use proto::client::InboxLine;
+use cluster::shard::{Shard, now_ms};
+use proto::client::{InboxLine, SlaCounts, SlaState};
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, TeamId};
 use proto::log::command::Target;
 use proto::peer::search::Standing;
@@ -88,12 +89,34 @@ pub struct InboxRequest {
     pub to_ms: Option<u64>,
     /// Texts that must all occur in what is known of the visitor, in lower case.
     pub who: Vec<String>,
+    #[serde(default)]
+    pub sla: Option<SlaState>,
     pub sort: Sort,
     pub after: Option<Place>,
     pub limit: usize,
 }
 
 impl InboxRequest {
+    /// The first page without filters.
+    pub fn all(site: SiteId, sort: Sort, limit: usize) -> InboxRequest {
+        InboxRequest {
+            site,
+            states: Vec::new(),
+            agent: None,
+            team: None,
+            label: None,
+            channel: None,
+            rating: None,
+            from_ms: None,
+            to_ms: None,
+            who: Vec::new(),
+            sla: None,
+            sort,
+            after: None,
+            limit,
+        }
+    }
+
     /// The filters for conversations that are not closed, and for closed ones; `None`: they are not asked for.
     fn filters(&self) -> (Option<InboxFilter>, Option<InboxFilter>) {
         let standings = self.states.iter().map(|state| Standing::from(*state)).collect::<Vec<_>>();
@@ -110,6 +133,7 @@ impl InboxRequest {
         InboxFilter {
             site: self.site,
             standings,
+            contacts: false,
             agent: self.agent,
             team: self.team,
             label: self.label.clone(),
@@ -124,10 +148,10 @@ impl InboxRequest {
 
 /// One node's part of a list.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct InboxPart {
+pub struct InboxPart<Line = InboxLine> {
     pub shards: Vec<ShardId>,
     /// In the order of the list.
-    pub lines: Vec<(Place, InboxLine)>,
+    pub lines: Vec<(Place, Line)>,
     /// The place after which the next page begins; `None` if there is no more.
     pub next: Option<Place>,
     /// Conversations in the whole list that are not closed.
@@ -147,6 +171,8 @@ pub struct Count {
 pub struct Counts {
     pub shards: Vec<ShardId>,
     pub counts: Vec<Count>,
+    #[serde(default)]
+    pub sla: SlaCounts,
 }
 
 /// The lines of these sessions, as far as this node leads their shards.
@@ -200,6 +226,28 @@ fn peek<T>(shard: &Shard, read: impl FnOnce(&chat::Shard, &dyn Rows) -> Result<T
 /// Rows cannot be read, or the cluster still uses a version without lists.
 pub fn local_list(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart, Problem> {
     let (open, closed) = ask.filters();
+    read_list(node, ask, &[open, closed], line)
+}
+
+/// The part of the customer list that is in the shards led by this node.
+/// # Errors
+/// As for `local_list`.
+pub fn local_customers(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart<Customer>, Problem> {
+    let (open, closed) = ask.filters();
+    let contacts = InboxFilter { contacts: true, ..ask.filter(Vec::new()) };
+    read_list(node, ask, &[open, closed, Some(contacts)], |shard, session| {
+        let customer = peek(shard, |state, rows| state.customer(rows, ask.site, session))?;
+        Ok(customer.map(|customer| Customer::of(session, customer)))
+    })
+}
+
+/// Reads a page of the sessions that match any of the filters.
+fn read_list<Line>(
+    node: &ClusterNode,
+    ask: &InboxRequest,
+    filters: &[Option<InboxFilter>],
+    line: impl Fn(&Shard, SessionId) -> Result<Option<Line>, Problem>,
+) -> Result<InboxPart<Line>, Problem> {
     let limit = ask.limit.min(LINES_MAX);
     let order = match ask.sort {
         Sort::Last => InboxOrder::Activity,
@@ -209,11 +257,14 @@ pub fn local_list(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPart, P
     let mut places = Vec::new();
     for shard in node.router.led() {
         // Closed conversations may take many slices. The others are read once.
-        for filter in [&open, &closed].into_iter().flatten() {
+        for filter in filters.iter().flatten() {
             let mut after = ask.after.map(|Place(after)| after);
             let mut count = 0;
             for _ in 0..SLICES_MAX {
-                let page = peek(&shard, |state, rows| state.inbox(rows, filter, order, after, limit - count))?;
+                let page = peek(&shard, |state, rows| match ask.sla {
+                    Some(sla) => state.inbox_by_sla(rows, (filter, (sla, now_ms())), order, after, limit - count),
+                    None => state.inbox(rows, filter, order, after, limit - count),
+                })?;
                 count += page.places.len();
                 found.open += page.open;
                 after = page.next;
@@ -250,9 +301,11 @@ pub fn earlier(one: Option<Place>, other: Option<Place>) -> Option<Place> {
 /// # Errors
 /// As for `local_list`.
 pub fn local_counts(node: &ClusterNode, site: SiteId) -> Result<Counts, Problem> {
-    let mut counts = Counts { shards: Vec::new(), counts: Vec::new() };
+    let mut counts = Counts { shards: Vec::new(), counts: Vec::new(), sla: SlaCounts::default() };
     for shard in node.router.led() {
         let found = peek(&shard, |state, rows| state.inbox_counts(rows, site))?;
+        let sla = peek(&shard, |state, rows| state.sla_counts(rows, site, now_ms()))?;
+        counts.sla = [counts.sla, sla].into_iter().sum();
         counts.shards.push(shard.id);
         counts.counts.extend(found.into_iter().map(|found| Count {
             state: found.standing.into(),

@@ -14,7 +14,7 @@ use crate::http::problem::Problem;
 use crate::notices;
 use crate::shard_calls::Local;
 use crate::shard_calls::inbox::{
-    Changes, Counts, InboxPart, Lines, local_changes, local_counts, local_lines, local_list,
+    Changes, Counts, InboxPart, Lines, local_changes, local_counts, local_customers, local_lines, local_list,
 };
 use cluster::node::{ClusterNode, TransferError};
 use serde::Serialize;
@@ -70,6 +70,8 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
             told::<Lines>(&read(node, move |node| local_lines(node, site, &sessions)).await?)
         }
         Ask::InboxChanges(ask) => told::<Changes>(&read(node, move |node| local_changes(node, &ask)).await?),
+        Ask::Customers(ask) => told(&read(node, move |node| local_customers(node, &ask)).await?),
+        Ask::Customer { site, session } => told(&crate::api::customers::inspect(node, site, session).await?),
         Ask::Online(ask) => told::<OnlineResponse>(&crate::api::on_this_node(local, &ask)),
         Ask::Blocked { sessions } => {
             told(&read(node, move |node| Ok(crate::api::local_blocked(node, sessions))).await?)
@@ -78,6 +80,10 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
         Ask::EmbeddingPages { site } => told(&local.hub.embedding_pages.of_site(site)),
         Ask::Deliveries { webhook } => told(&local.hub.deliveries.of(webhook)),
         Ask::Present { session } => told(&crate::email::on_this_node(&local.hub, session)),
+        Ask::PresentAmong { sessions } => told(&crate::sla::departures::present(&local.hub, sessions)),
+        Ask::ConversationTimes { site, sessions } => {
+            told(&read(node, move |node| super::reports::local_times(node, site, &sessions)).await?)
+        }
         Ask::NoticesWanted => told(&read(node, |node| Ok(notices::agents_here(node))).await?),
         Ask::WantNotices { agent } => {
             local.hub.notices.want([agent]);

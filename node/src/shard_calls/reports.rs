@@ -1,9 +1,13 @@
 //! Reads a shard's figures for reports at its leader. The caller adds up the figures of several shards.
 //! Invariant: an answer has a size limit, comes from a replica that leads, and includes everything acknowledged before.
 
+use crate::http::problem::Problem;
+use cluster::node::ClusterNode;
 use cluster::shard::Shard;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::Target;
 use proto::peer::ShardReply;
-use proto::peer::report::ReportRequest;
+use proto::peer::report::{ConversationTimes, ReportRequest};
 use std::sync::Arc;
 
 /// Roll-ups that one answer reads. This takes a few milliseconds, during which the shard applies nothing.
@@ -21,4 +25,21 @@ pub async fn report(shard: &Arc<Shard>, ask: &ReportRequest, by_quarters: bool) 
         false => state.report(rows, ask, ROLLUPS_MAX),
     };
     shard.read_or_halt(read, ShardReply::Report).await
+}
+
+/// Sessions, and the times of their last conversations if those are known.
+pub type SessionTimes = Vec<(SessionId, Option<ConversationTimes>)>;
+
+/// The times of those sessions whose shards this node leads.
+/// # Errors
+/// Rows cannot be read.
+pub fn local_times(node: &ClusterNode, site: SiteId, sessions: &[SessionId]) -> Result<SessionTimes, Problem> {
+    let mut found = Vec::new();
+    for shard in node.router.led() {
+        for session in sessions.iter().filter(|session| node.router.shard_of(Target::Session(**session)) == shard.id) {
+            let times = shard.peek(|state, rows| state.conversation_times(rows, site, *session));
+            found.push((*session, times.map_err(|error| Problem::fault(format!("{}: {error}", shard.id)))?));
+        }
+    }
+    Ok(found)
 }

@@ -18,6 +18,9 @@ use std::time::Duration;
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// How many days ahead the next opening is searched: over a year, for hours that name a single date.
 const DAYS_AHEAD: i32 = 400;
+/// The days before and after today in which a wait can begin and still get an exact SLA due time. The days after today cover a shard that misses
+/// an update.
+const SLA_DAYS: (i32, i32) = (60, 7);
 
 /// The time zone of that name. The machine's rules come first, because they are updated when a law changes. The rules in this program serve for
 /// names that a machine lacks, such as `US/Pacific`.
@@ -45,16 +48,40 @@ pub fn closed_until(hours: &Hours, now_ms: u64) -> Option<u64> {
         return None;
     }
     let opens = |date: Date| {
-        let at = |stretch: Stretch| {
-            let time = Time::new((stretch.from / 60) as i8, (stretch.from % 60) as i8, 0, 0).ok()?;
-            // For a time that the clocks skip or repeat that day, the library chooses what most people expect.
-            let at = date.to_datetime(time).to_zoned(zone.clone()).ok()?;
-            u64::try_from(at.timestamp().as_millisecond()).ok().filter(|at| *at > now_ms)
-        };
-        open_on(hours, date).filter_map(at).min()
+        open_on(hours, date).filter_map(|stretch| ms_of(&zone, date, stretch.from)).filter(|at| *at > now_ms).min()
     };
     let days = (0..DAYS_AHEAD).map_while(|ahead| today.checked_add(ahead.days()).ok());
     Some(days.into_iter().find_map(opens).unwrap_or(0))
+}
+
+/// The start and end of the periods around `now_ms` in which the site is open, ascending, in milliseconds since 1970. They reach far enough ahead
+/// to contain `target_ms` of open time. `None` if the time zone is unknown.
+pub fn open_periods(hours: &Hours, now_ms: u64, target_ms: u64) -> Option<Vec<(u64, u64)>> {
+    let zone = zone(&hours.zone)?;
+    let today = Timestamp::from_millisecond(i64::try_from(now_ms).ok()?).ok()?.to_zoned(zone.clone()).date();
+    let (mut periods, mut ahead_ms) = (Vec::new(), 0);
+    for day in -SLA_DAYS.0..DAYS_AHEAD {
+        let date = today.checked_add(day.days()).ok()?;
+        for stretch in open_on(hours, date) {
+            let Some((start_ms, end_ms)) = ms_of(&zone, date, stretch.from).zip(ms_of(&zone, date, stretch.to)) else {
+                continue;
+            };
+            ahead_ms += if day > SLA_DAYS.1 { end_ms.saturating_sub(start_ms) } else { 0 };
+            periods.push((start_ms, end_ms));
+        }
+        if ahead_ms >= target_ms {
+            break;
+        }
+    }
+    periods.sort_unstable();
+    Some(periods)
+}
+
+/// When the clocks show this minute of a date, in milliseconds since 1970. For a time that they skip or repeat that day, the library chooses what
+/// most people expect.
+fn ms_of(zone: &TimeZone, date: Date, minute: u16) -> Option<u64> {
+    let time = date.to_datetime(Time::midnight()).checked_add(i32::from(minute).minutes()).ok()?;
+    u64::try_from(time.to_zoned(zone.clone()).ok()?.timestamp().as_millisecond()).ok()
 }
 
 /// The opening hours on a date: those of the date if it has its own, otherwise those of its day of the week.

@@ -10,7 +10,9 @@ use crate::push::{self, Hub};
 use crate::search::{self, Indexes};
 use crate::shard_calls::NodeHooks;
 use crate::util::egress::Allowed;
-use crate::{admin, agent, archive, backup, health, notices, rate_limits, site, telemetry, triggers, util, webhooks};
+use crate::{
+    admin, agent, archive, backup, health, notices, rate_limits, site, sla, telemetry, triggers, util, webhooks,
+};
 use actix_web::web::Data;
 use cluster::hooks::Hooks;
 use cluster::node::ClusterNode;
@@ -57,6 +59,7 @@ pub fn start_with_hooks(
         hub.spawn(push::watch_accounts(weak_hub()));
         hub.spawn(site::business_hours::watch(handle()));
         hub.spawn(site::site_lists::watch(weak_hub()));
+        hub.spawn(sla::watch(handle()));
         hub.spawn(triggers::watch(weak_hub()));
         hub.spawn(retention::watch(handle(), day));
         hub.spawn(archive::watch(handle(), archive.clone(), day));

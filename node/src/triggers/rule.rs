@@ -64,7 +64,7 @@ pub enum Often {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct When {
-    /// Page URL patterns. At least one must match. `*` matches any text.
+    /// Page URL patterns. At least one must match. `*` matches any text. The URL's query, fragment and trailing slash are optional.
     #[schema(max_items = 32)]
     pub page: Vec<String>,
     /// Referrer URL patterns. At least one must match.
@@ -179,13 +179,9 @@ impl Rule {
         let Some(now) = visit.trail.last() else { return false };
         let said: BTreeMap<String, String> = visit.campaign().into_iter().collect();
         let visits = visit.visits.unwrap_or(1);
-        let (here_now, from) = (readable(&now.url), readable(visit.referrer.as_deref().unwrap_or_default()));
-        let is_at = |address: &str, patterns: &[String]| {
-            patterns.is_empty() || patterns.iter().any(|pattern| matches_pattern(address, &readable(pattern)))
-        };
         self.enabled
-            && is_at(&here_now, pages)
-            && is_at(&from, referrer)
+            && matches_url(&now.url, pages)
+            && matches_url(visit.referrer.as_deref().unwrap_or_default(), referrer)
             && campaign.iter().all(|(name, value)| said.get(name).is_some_and(|said| matches_pattern(said, value)))
             && visits_min.is_none_or(|min| visits >= min)
             && visits_max.is_none_or(|max| visits <= max)
@@ -228,6 +224,21 @@ impl Staff {
 fn is_language(spoken: &str, wanted: &str) -> bool {
     let (spoken, wanted) = (spoken.to_ascii_lowercase(), wanted.to_ascii_lowercase());
     spoken.strip_prefix(&wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with('-'))
+}
+
+/// Whether there are no patterns, or the URL matches one: in full, without its fragment, or without its query too. A trailing slash is optional.
+fn matches_url(url: &str, patterns: &[String]) -> bool {
+    // The URL is cut before it is decoded, because its path can contain an encoded `?`.
+    let before = |marks: &[char]| readable(url.split(marks).next().unwrap_or_default());
+    let page = before(&['?', '#']);
+    let twin = page.strip_suffix('/').map_or_else(|| format!("{page}/"), str::to_owned);
+    let forms = [readable(url), before(&['#']), page];
+    let matches = |pattern: String| {
+        // `/shoes/*` means the pages below `/shoes`, so the added slash does not count for it.
+        let is_twin = !pattern.ends_with('*') && !url.is_empty() && matches_pattern(&twin, &pattern);
+        is_twin || forms.iter().any(|form| matches_pattern(form, &pattern))
+    };
+    patterns.is_empty() || patterns.iter().map(|pattern| readable(pattern)).any(matches)
 }
 
 /// Whether a text matches a pattern in which `*` stands for any text.
@@ -276,6 +287,28 @@ mod tests {
             ("x", "**", true),
         ] {
             assert_eq!(matches_pattern(text, pattern), like, "{text} {pattern}");
+        }
+    }
+
+    #[test]
+    fn a_page_pattern_ignores_query_fragment_and_trailing_slash() {
+        for (url, pattern, expected) in [
+            ("/prices?utm_source=ads", "/prices", true),
+            ("/prices#faq", "/prices", true),
+            ("/prices/", "/prices", true),
+            ("/prices/?a=1#b", "/prices", true),
+            ("/prices", "/prices/", true),
+            ("/?gclid=1", "", true),
+            ("/prices?plan=pro#faq", "/prices?plan=pro", true),
+            ("/prices?utm_source=ads", "/*ads", true),
+            ("/prices?plan=free", "/prices?plan=pro", false),
+            ("/prices", "/prices#faq", false),
+            ("/prices", "/prices/*", false),
+            ("/prices/old", "/prices", false),
+            ("/prices%3Fx", "/prices", false),
+        ] {
+            let (url, patterns) = (format!("https://shop.example{url}"), [format!("https://shop.example{pattern}")]);
+            assert_eq!(matches_url(&url, &patterns), expected, "{url} {pattern}");
         }
     }
 

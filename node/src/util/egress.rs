@@ -148,6 +148,9 @@ fn plain(address: IpAddr) -> IpAddr {
     }
 }
 
+/// Bytes of an error response that are kept.
+const KEPT_BYTES_MAX: usize = 512;
+
 const NOT_ALLOWED: &str = "the address is not public and is not allowed by --webhook-allow";
 
 fn is_public(address: IpAddr) -> bool {
@@ -192,6 +195,8 @@ pub struct Failed {
     pub is_gone: bool,
     /// The status of the answer, if there was one.
     pub status: Option<u16>,
+    /// The start of the response body, as the receiver sent it.
+    pub body: String,
 }
 
 /// The HTTP clients for what users chose. A site with its own list of allowed addresses has its own client.
@@ -268,8 +273,9 @@ impl Egress {
         let mut answer = sent.map_err(|error| failed(reason(&error)))?;
         let status = answer.status();
         let wait = retry_after_of(status, answer.headers(), SystemTime::now());
-        let mut read = 0;
+        let (mut read, mut start) = (0, Vec::new());
         while let Ok(Some(part)) = answer.chunk().await {
+            start.extend(part.iter().take(KEPT_BYTES_MAX - start.len()));
             read += part.len();
             if read > ANSWER_BYTES_MAX {
                 break;
@@ -279,7 +285,13 @@ impl Egress {
             return Ok(());
         }
         let (why, is_gone) = (format!("status {}", status.as_u16()), status == StatusCode::GONE);
-        Err(Failed { why, wait, is_gone, status: Some(status.as_u16()) })
+        Err(Failed {
+            why,
+            wait,
+            is_gone,
+            status: Some(status.as_u16()),
+            body: String::from_utf8_lossy(&start).into_owned(),
+        })
     }
 }
 

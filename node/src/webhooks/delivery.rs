@@ -11,7 +11,7 @@ use cluster::meta::WebhookRow;
 use cluster::shard::{Shard, now_ms};
 use proto::client;
 use proto::ids::{Epoch, SessionId, VisitorId};
-use proto::log::command::{Command, Event, MetaCommand, SecretBytes};
+use proto::log::command::{Command, Event, EventBody, MetaCommand, SecretBytes};
 use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
 use reqwest::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue};
@@ -226,7 +226,9 @@ pub(crate) fn is_subscribed(kinds: &[String], event: &Event) -> bool {
         return true;
     }
     let kind = client_event(SessionId(0), VisitorId(0), event, true).kind.name();
-    kinds.iter().any(|wanted| wanted == kind)
+    let has = |kind: &str| kinds.iter().any(|wanted| wanted == kind);
+    // The edit of a note contains its text.
+    has(kind) && (has("note") || !matches!(event.body, EventBody::Private(_)))
 }
 
 impl Target {
@@ -301,7 +303,17 @@ fn plain(text: &str) -> HeaderValue {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use proto::log::command::{EventBody, Party};
+    use proto::log::command::Party;
+
+    #[test]
+    fn a_webhook_without_notes_gets_no_edits_of_notes() {
+        use proto::model::action::{Act, PrivateAct};
+        let (from, act) = (Party::System, Act::Edit { seq: 1, text: "secret".into() });
+        let private = PrivateAct { from, device: "d".into(), n: 0, cid: "c".into(), act, attachments: Vec::new() };
+        let event = Event { seq: 2, ts_ms: 1, body: EventBody::Private(Box::new(private)) };
+        assert!(!is_subscribed(&["edited".into()], &event));
+        assert!(is_subscribed(&["edited".into(), "note".into()], &event));
+    }
 
     #[test]
     fn the_guide_shows_a_body_as_it_is_sent() {

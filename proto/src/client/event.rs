@@ -25,6 +25,8 @@ pub struct Event<'a> {
     pub kind: EventKind<'a>,
     /// Set if a bot is the author. `from` is then the system.
     pub bot: Option<Box<Bot>>,
+    /// The files of a note. On the wire they are `attachments`, as in a message.
+    pub note_files: Vec<Attachment<'a>>,
 }
 
 /// The bot that wrote an event or is typing.
@@ -152,7 +154,8 @@ impl Event<'_> {
             EventKind::Erased { upto } => EventKind::Erased { upto },
             EventKind::Hidden => EventKind::Hidden,
         };
-        Event { session: self.session, seq: self.seq, ts: self.ts, kind, bot: self.bot }
+        let note_files = self.note_files.into_iter().map(Attachment::into_owned).collect();
+        Event { session: self.session, seq: self.seq, ts: self.ts, kind, bot: self.bot, note_files }
     }
 }
 
@@ -196,6 +199,9 @@ impl Serialize for Event<'_> {
             EventKind::Act { from, act, cid } => {
                 map.serialize_entry("from", from)?;
                 acts::fields(act, &mut map)?;
+                if !self.note_files.is_empty() {
+                    map.serialize_entry("attachments", &self.note_files)?;
+                }
                 if let Some(cid) = cid {
                     map.serialize_entry("cid", cid)?;
                 }
@@ -261,7 +267,8 @@ struct AnyEvent<'a> {
 impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         use serde::de::Error;
-        let any = AnyEvent::deserialize(deserializer)?;
+        let mut any = AnyEvent::deserialize(deserializer)?;
+        let note_files = if any.kind == "note" { std::mem::take(&mut any.attachments) } else { Vec::new() };
         let kind = match &*any.kind {
             "message" if any.choices.is_some() => EventKind::Act {
                 from: any.from.ok_or_else(|| Error::missing_field("from"))?,
@@ -297,7 +304,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
                 EventKind::Act { from: any.from.ok_or_else(|| Error::missing_field("from"))?, act, cid: any.cid }
             }
         };
-        Ok(Event { session: any.session, seq: any.seq, ts: any.ts, kind, bot: any.bot })
+        Ok(Event { session: any.session, seq: any.seq, ts: any.ts, kind, bot: any.bot, note_files })
     }
 }
 

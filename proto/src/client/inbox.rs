@@ -1,5 +1,6 @@
 //! The lists of conversations that agents see: the same over the API and the socket.
 
+use super::SlaClock;
 use crate::ids::{AgentId, SessionId, TeamId, VisitorId};
 use crate::peer::search::{SaidBy, Standing};
 use serde::{Deserialize, Serialize};
@@ -59,7 +60,7 @@ pub struct InboxLine {
     pub at_ms: u64,
     /// When the visitor started waiting for an agent or a reply, in milliseconds since the Unix epoch.
     pub waits_since_ms: Option<u64>,
-    /// The number of the visitor's messages that no agent has read, up to 20.
+    /// The number of the visitor's messages that no agent has read, up to 100.
     pub unread: u64,
     /// The visitor's last rating, 1 to 5.
     pub score: Option<u8>,
@@ -67,4 +68,12 @@ pub struct InboxLine {
     pub comment: Option<String>,
     /// When the snooze ends, in milliseconds since the Unix epoch.
     pub snoozed_until_ms: Option<u64>,
+    /// The SLA deadlines for the next reply. Omitted if no reply is pending or no target applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub sla: Option<SlaClock>,
+    /// When the visitor was found to have left while waiting in the queue, in milliseconds since the Unix epoch. Omitted otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(nullable = false))]
+    pub left_ms: Option<u64>,
 }

@@ -38,7 +38,7 @@ pub const CHOICE_BYTES_MAX: usize = 200;
 /// Agents that one note mentions.
 pub const MENTIONS_MAX: usize = 16;
 /// A reaction, in bytes of UTF-8.
-pub const EMOJI_BYTES_MAX: usize = 32;
+pub const EMOJI_BYTES_MAX: usize = 64;
 /// A label, in bytes of UTF-8.
 pub const LABEL_BYTES_MAX: usize = 64;
 /// The best rating of a conversation.

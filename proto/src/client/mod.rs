@@ -15,6 +15,7 @@ mod reader;
 pub mod reply;
 pub mod request;
 mod scan;
+mod sla;
 mod visit;
 
 pub use crate::model::action::Act;
@@ -34,6 +35,7 @@ pub use request::{
     About, ClientFrame, Close, Cursor, Dismiss, Handoff, Hello, History, HistoryFrom, Offer, PageSeen, Ping, QueueAsk,
     SeatSaid, Send, Take, Transfer, TransferTo, Trigger, Typing, Verb, Visit, Watch,
 };
+pub use sla::{SlaClock, SlaCounts, SlaState, SlaTarget};
 
 #[cfg(test)]
 mod golden_tests;

@@ -145,6 +145,7 @@ fn event() -> impl Strategy<Value = Event<'static>> {
         ts,
         kind,
         bot,
+        note_files: Vec::new(),
     })
 }
 

@@ -1,4 +1,4 @@
-//! The commands that a data shard logs, and the events that they become. The commands of the meta group are in `meta`.
+//! The commands that a data shard logs. The commands of the meta group are in `meta`.
 //! Invariant: enums grow only at their end, structs never change.
 
 use crate::ids::{AgentId, AttachmentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId, WebhookId};
@@ -7,15 +7,18 @@ use crate::model::agent::AgentChange;
 use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, Variant};
 use crate::model::audit::AuditAct;
-use crate::model::bot::{BotAnswer, BotRecord, Candidate, HandoffReason};
+use crate::model::bot::{BotAnswer, Candidate, HandoffReason};
+use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
 use crate::model::resources::ItemKind;
+use crate::model::sla::SlaSchedule;
 use crate::model::webhook::WebhookChange;
 use crate::text::Text;
 use crate::version::VERSION_FIRST;
 use bincode::{Decode, Encode};
 
+pub use crate::log::event::{Event, EventBody};
 pub use crate::log::meta::{
     AccountChange, AgentRole, ChangedBy, IdentityMode, MetaBatch, MetaCommand, NodeAddress, NodeState, OnceAnswer,
     OnceState, Role, SiteChange,
@@ -185,6 +188,23 @@ pub enum Command {
     PutResources { site: SiteId, kind: ItemKind, items: Vec<(String, Option<String>)> },
     /// Adds to today's token count of an LLM connector. A repetition counts twice, which errs on the side of the budget.
     CountTokens { site: SiteId, connector: String, tokens: u64 },
+    /// Sets or removes a site's SLA in the shard that this command is proposed to. Idempotent.
+    SetSla { site: SiteId, schedule: Option<Box<SlaSchedule>> },
+    /// Marks that the visitor left while waiting in the queue, or that they are back. Idempotent.
+    VisitorLeft { session: SessionId, has_left: bool },
+    /// As `Act` with an `Act::Note`, for a note with files.
+    NoteWithFiles {
+        session: SessionId,
+        site: SiteId,
+        from: Party,
+        device: Text,
+        cid: Text,
+        text: String,
+        mentions: Vec<AgentId>,
+        attachments: Vec<AttachmentId>,
+    },
+    /// Changes a customer of the site. Idempotent.
+    Customer { session: SessionId, site: SiteId, change: Box<CustomerChange> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -234,6 +254,8 @@ pub enum Mail {
     Barred { session: SessionId, conversation: u64, agent: AgentId },
     /// Session to desk: a bot could not answer this question, and an agent replied before `closed_seq`. Version 4.
     Review { site: SiteId, session: SessionId, question_seq: u64, closed_seq: u64 },
+    /// Desk to session: the routing rules chose this team for the new conversation. Version 4.
+    Routed { session: SessionId, conversation: u64, team: TeamId },
 }
 
 /// What a session hands over to the one it is merged into.
@@ -252,91 +274,6 @@ pub struct Carried {
     pub unsubscribed: bool,
 }
 
-/// A numbered event of a session, as stored and as sent between nodes.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Event {
-    /// Gapless from 1 within the session.
-    pub seq: u64,
-    /// The leader's clock in milliseconds since 1970; never less than that of the event before.
-    pub ts_ms: u64,
-    pub body: EventBody,
-}
-
-/// The content of an event.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub enum EventBody {
-    Message {
-        from: Party,
-        device: Text,
-        n: u64,
-        cid: Text,
-        /// Both the text and the attachments are empty when the message was recalled.
-        text: Text,
-        reply_to: Option<u64>,
-        attachments: Vec<Attachment>,
-    },
-    Assigned {
-        agent: AgentId,
-        conversation: u64,
-    },
-    Closed {
-        by: Party,
-        conversation: u64,
-        /// Why it was closed, for agents only; may be empty.
-        reason: String,
-    },
-    /// The conversation went back to the queue.
-    Queued {
-        by: Party,
-        conversation: u64,
-    },
-    /// Something other than a message, such as a note or a reaction.
-    Act {
-        from: Party,
-        device: Text,
-        n: u64,
-        cid: Text,
-        act: Act,
-    },
-    /// The content of this event was erased.
-    Gone,
-    /// Everything up to `upto` was erased.
-    Erased {
-        upto: u64,
-    },
-    /// Explains a bot's answer or handoff to agents. Version 4.
-    BotRecord {
-        bot: BotId,
-        name: Text,
-        record: Box<BotRecord>,
-    },
-}
-
-impl EventBody {
-    /// True for what only agents may see. Visitors learn that an event has this seq, but not its content.
-    pub fn is_internal(&self) -> bool {
-        match self {
-            EventBody::Act { act, .. } => act.is_internal(),
-            body => matches!(body, EventBody::BotRecord { .. }),
-        }
-    }
-
-    /// Author, device and cid of an event that a client sent.
-    pub fn sent_by(&self) -> Option<(Party, &str, &str)> {
-        match self {
-            EventBody::Message { from, device, cid, .. } | EventBody::Act { from, device, cid, .. } => {
-                Some((*from, device, cid))
-            }
-            EventBody::Assigned { .. }
-            | EventBody::Closed { .. }
-            | EventBody::Queued { .. }
-            | EventBody::Gone
-            | EventBody::Erased { .. }
-            | EventBody::BotRecord { .. } => None,
-        }
-    }
-}
-
 crate::frozen!(Batch = 1, Event = 2, Mail = 4,);
 
 impl Command {
@@ -349,6 +286,10 @@ impl Command {
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
             | Command::PutResources { .. }
+            | Command::SetSla { .. }
+            | Command::VisitorLeft { .. }
+            | Command::NoteWithFiles { .. }
+            | Command::Customer { .. }
             | Command::CountTokens { .. } => 4,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
             Command::Email { change } => change.version(),
@@ -383,6 +324,9 @@ impl Command {
             | Command::SendOpening { session, .. }
             | Command::BotAnswer { session, .. }
             | Command::Handoff { session, .. }
+            | Command::VisitorLeft { session, .. }
+            | Command::NoteWithFiles { session, .. }
+            | Command::Customer { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }
@@ -407,6 +351,7 @@ impl Command {
             Command::OutboxAcked { .. } | Command::SetShardVersion { .. } | Command::Tick | Command::Webhook { .. } => {
                 None
             }
+            Command::SetSla { .. } => None,
             Command::Email { change } => change.session().map(Target::Session),
             #[cfg(feature = "next")]
             Command::Tally { session } => Some(Target::Session(*session)),
@@ -431,6 +376,7 @@ impl Mail {
             | Mail::Handed { session, .. }
             | Mail::Release { session, .. }
             | Mail::Barred { session, .. }
+            | Mail::Routed { session, .. }
             | Mail::Merged { session, .. } => Target::Session(*session),
             Mail::Assigned { agent, .. }
             | Mail::Unassigned { agent, .. }

@@ -2,6 +2,9 @@
 //! Invariant: an act is numbered and acknowledged like a message, so that a repeated one is done only once.
 
 use crate::ids::{AgentId, SessionId, TeamId};
+use crate::log::command::Party;
+use crate::model::attachment::Attachment;
+use crate::text::Text;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +39,17 @@ pub enum Act {
     Decline { seq: u64 },
     /// The site's system asks a question with choices. The visitor's choice comes as a message of its own. Version 2.
     Ask { text: String, choices: Vec<String> },
+}
+
+/// An act that only agents may see, whatever its kind.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PrivateAct {
+    pub from: Party,
+    pub device: Text,
+    pub n: u64,
+    pub cid: Text,
+    pub act: Act,
+    pub attachments: Vec<Attachment>,
 }
 
 /// What a trigger writes to a visitor, and how often it may.

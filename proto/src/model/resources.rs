@@ -39,10 +39,14 @@ pub enum ItemKind {
     Review,
     /// The day and the tokens that the LLM connector with that name used on it. Written by the rules. Version 4.
     TokenCount,
+    /// An agent's email address, named by the agent's id. Version 4.
+    AgentEmail,
+    /// The site's response time targets. Version 4.
+    Sla,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 16] = [
+    pub const ALL: [ItemKind; 18] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -59,6 +63,8 @@ impl ItemKind {
         ItemKind::BotModel,
         ItemKind::Review,
         ItemKind::TokenCount,
+        ItemKind::AgentEmail,
+        ItemKind::Sla,
     ];
 
     /// The version that introduced the kind.
@@ -66,9 +72,13 @@ impl ItemKind {
         match self {
             ItemKind::Appearance | ItemKind::Picture | ItemKind::Label => 2,
             ItemKind::PushSubscription => 3,
-            ItemKind::Knowledge | ItemKind::Revision | ItemKind::BotModel | ItemKind::Review | ItemKind::TokenCount => {
-                4
-            }
+            ItemKind::Sla
+            | ItemKind::Knowledge
+            | ItemKind::Revision
+            | ItemKind::BotModel
+            | ItemKind::Review
+            | ItemKind::TokenCount
+            | ItemKind::AgentEmail => 4,
             _ => VERSION_FIRST,
         }
     }

@@ -1,8 +1,10 @@
 //! The figures that reports consist of, how they are added up, and the calls that ask a shard's leader for them.
 //! Invariant: adding figures up in any order gives the same sum; enums grow only at their end, structs never change.
 
+use crate::client::SlaTarget;
 use crate::ids::SiteId;
 use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
 
 /// One hour, in milliseconds.
 pub const HOUR_MS: u64 = 3_600_000;
@@ -92,6 +94,20 @@ impl Times {
     pub fn merge(&mut self, other: &Times) {
         self.add_sum(other.count, other.sum_ms, other.max_ms);
         other.spread.iter().for_each(|(place, count)| self.add_at(*place, *count));
+    }
+
+    /// Takes back durations that were added. If the longest is among them, the new maximum is an upper bound.
+    fn subtract(&mut self, other: &Times) {
+        self.count = self.count.saturating_sub(other.count);
+        self.sum_ms = self.sum_ms.saturating_sub(other.sum_ms);
+        for (place, count) in &other.spread {
+            if let Ok(at) = self.spread.binary_search_by_key(place, |known| known.0) {
+                self.spread[at].1 = self.spread[at].1.saturating_sub(*count);
+            }
+        }
+        self.spread.retain(|(_, count)| *count > 0);
+        let bound_ms = self.spread.last().map_or(u64::MAX, |(place, _)| place_ms(place + 1));
+        self.max_ms = self.max_ms.min(self.sum_ms).min(bound_ms);
     }
 
     pub fn mean_ms(&self) -> Option<u64> {
@@ -212,6 +228,31 @@ impl Figures {
         self.wait.merge(&other.wait);
         self.abandonment.merge(&other.abandonment);
     }
+
+    /// Takes back figures that a close or a departure has added.
+    pub fn subtract(&mut self, other: &Figures) {
+        for (count, less) in [
+            (&mut self.closed, other.closed),
+            (&mut self.abandoned, other.abandoned),
+            (&mut self.unanswered, other.unanswered),
+            (&mut self.from_visitors, other.from_visitors),
+            (&mut self.from_agents, other.from_agents),
+        ] {
+            *count = count.saturating_sub(less);
+        }
+        self.first_response.subtract(&other.first_response);
+        self.response.subtract(&other.response);
+        self.resolution.subtract(&other.resolution);
+        self.wait.subtract(&other.wait);
+    }
+
+    /// In figures of an SLA kind: the counts of met and of breached targets.
+    pub fn sla_mut(&mut self, target: SlaTarget) -> (&mut u64, &mut u64) {
+        match target {
+            SlaTarget::FirstResponse => (&mut self.opened, &mut self.unanswered),
+            SlaTarget::NextResponse => (&mut self.from_agents, &mut self.from_visitors),
+        }
+    }
 }
 
 /// What the figures are grouped by.
@@ -226,6 +267,46 @@ pub enum ReportKind {
     /// A knowledge base entry, by the hash of its name: answers in `from_system`, and handoffs after them in `requeued`. A whole day (UTC) is
     /// counted in its first hour. Version 4.
     Entry,
+    /// A channel, by its number. Version 4.
+    Channel,
+    /// The SLA figures of a site (see [`Figures::sla_mut`]), with the visitors who left while waiting in `abandoned`. Version 4.
+    SiteSla,
+    /// The same for a team. Version 4.
+    TeamSla,
+    /// The same for an agent. Version 4.
+    AgentSla,
+}
+
+impl ReportKind {
+    pub const ALL: [ReportKind; 10] = {
+        use ReportKind::*;
+        [Site, Team, Agent, Label, Bot, Entry, Channel, SiteSla, TeamSla, AgentSla]
+    };
+
+    /// The kind that holds the SLA figures for this one, if there are any.
+    pub fn sla(self) -> Option<ReportKind> {
+        match self {
+            ReportKind::Site => Some(ReportKind::SiteSla),
+            ReportKind::Team => Some(ReportKind::TeamSla),
+            ReportKind::Agent => Some(ReportKind::AgentSla),
+            _ => None,
+        }
+    }
+}
+
+/// The times of a session's last conversation, for exports. Points in time are milliseconds since 1970.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConversationTimes {
+    /// When it was opened or last reopened.
+    pub opened_ms: u64,
+    /// When it was closed, if an agent had it then.
+    pub resolved_ms: Option<u64>,
+    /// How long the first response took.
+    pub first_response_ms: Option<u64>,
+    pub from_visitors: u64,
+    pub from_agents: u64,
+    /// The rating of this conversation, not of an earlier one.
+    pub score: Option<u8>,
 }
 
 /// Asks a shard for sums of figures. In `ShardCall::ReportByQuarters` and its answer, quarters of an hour since 1970 stand in place of hours.
@@ -294,6 +375,21 @@ mod tests {
         assert!(times.percentile_ms(100).unwrap() <= times.max_ms);
         times.add_sum(1, 7, 7);
         assert_eq!((times.count, times.percentile_ms(50)), (101, None));
+    }
+
+    #[test]
+    fn subtracting_the_longest_duration_lowers_the_maximum() {
+        let of = |all: &[u64]| {
+            let mut times = Times::default();
+            all.iter().for_each(|ms| times.add(*ms));
+            times
+        };
+        let mut times = of(&[1_000, 9_000, 500_000]);
+        times.subtract(&of(&[500_000]));
+        assert_eq!(Times { max_ms: 9_000, ..times.clone() }, of(&[1_000, 9_000]));
+        assert!((9_000..=10_000).contains(&times.max_ms), "{times:?}");
+        times.subtract(&of(&[1_000, 9_000]));
+        assert_eq!(times, Times::default());
     }
 
     #[test]

@@ -111,6 +111,8 @@ pub fn command() -> impl Strategy<Value = Command> {
         emails::command(),
         accounts::command(),
         bots::command(),
+        report::command(),
+        super::customers::command(),
     ]
 }
 
@@ -138,6 +140,7 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         ),
         desk::mail(),
         bots::mail(),
+        report::mail(),
         (agent(), session(), conversation()).prop_map(|(agent, session, conversation)| Mail::Assigned {
             agent,
             session,
@@ -183,6 +186,7 @@ pub fn event() -> impl Strategy<Value = Event> {
         (party(), any::<u64>()).prop_map(|(by, conversation)| EventBody::Queued { by, conversation }),
         Just(EventBody::Gone),
         bots::body(),
+        super::customers::body(),
         any::<u64>().prop_map(|upto| EventBody::Erased { upto }),
     ];
     (any::<(u64, u64)>(), body).prop_map(|((seq, ts_ms), body)| Event { seq, ts_ms, body })

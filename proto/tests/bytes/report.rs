@@ -1,15 +1,15 @@
 //! Owns what the byte tests need of reports. Invariant: every variant and every field can come.
 
 use super::arbitrary::*;
-use super::samples::{NOW_MS, SITE};
+use super::samples::{NOW_MS, SESSION, SITE};
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
+use proto::ids::TeamId;
+use proto::log::command::{Command, Mail};
+use proto::model::sla::{SlaSchedule, SlaTargets};
 use proto::peer::report::{Figures, ReportKind, ReportPage, ReportRequest, ReportSum, Times};
 use proto::peer::{ShardCall, ShardReply};
-
-const KINDS: [ReportKind; 6] =
-    [ReportKind::Site, ReportKind::Team, ReportKind::Agent, ReportKind::Label, ReportKind::Bot, ReportKind::Entry];
 
 fn ask() -> Box<ReportRequest> {
     let (id, label, starts) = (Some(300), Some("vip".into()), vec![489_900, 489_924]);
@@ -37,9 +37,43 @@ pub fn reply() -> (&'static str, ShardReply) {
     ("figures", ShardReply::Report(ReportPage { sums: vec![sum], next: Some(489_930) }))
 }
 
+fn schedule(seconds: u32, open: Option<Vec<(u64, u64)>>) -> Box<SlaSchedule> {
+    let targets = SlaTargets { first_response_s: Some(seconds), next_response_s: None };
+    Box::new(SlaSchedule { targets, teams: vec![(TeamId(2), targets)], warning_percent: 80, open })
+}
+
+pub fn command_samples() -> Vec<(&'static str, Command)> {
+    let schedule = Some(schedule(300, Some(vec![(NOW_MS, NOW_MS + 3_600_000)])));
+    vec![
+        ("set sla", Command::SetSla { site: SITE, schedule }),
+        ("visitor left", Command::VisitorLeft { session: SESSION, has_left: true }),
+    ]
+}
+
+pub fn mail_sample() -> (&'static str, Mail) {
+    ("routed", Mail::Routed { session: SESSION, conversation: 3, team: TeamId(2) })
+}
+
+pub fn command() -> impl Strategy<Value = Command> {
+    let open = option::of(vec(any::<(u64, u64)>(), 0..9));
+    let schedules = option::of((any::<u32>(), open).prop_map(|(seconds, open)| schedule(seconds, open)));
+    prop_oneof![
+        (site(), schedules).prop_map(|(site, schedule)| Command::SetSla { site, schedule }),
+        (session(), any::<bool>()).prop_map(|(session, has_left)| Command::VisitorLeft { session, has_left }),
+    ]
+}
+
+pub fn mail() -> impl Strategy<Value = Mail> {
+    (session(), any::<(u64, u32)>()).prop_map(|(session, (conversation, team))| Mail::Routed {
+        session,
+        conversation,
+        team: TeamId(team),
+    })
+}
+
 pub fn shard_call() -> impl Strategy<Value = ShardCall> {
     let hours = (vec(any::<u32>(), 0..9), any::<(u32, u32, u64)>());
-    let of = (prop::sample::select(KINDS.to_vec()), any::<Option<u64>>(), option::of(text()));
+    let of = (prop::sample::select(ReportKind::ALL.to_vec()), any::<Option<u64>>(), option::of(text()));
     (site(), of, hours).prop_map(|(site, (kind, id, label), (starts, (end, from, now_ms)))| {
         let ask = Box::new(ReportRequest { site, kind, id, label, starts, end, from, now_ms });
         if now_ms % 2 == 0 { ShardCall::Report(ask) } else { ShardCall::ReportByQuarters(ask) }

@@ -88,6 +88,8 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(emails::command_samples());
     commands.extend(accounts::commands());
     commands.extend(bots::command_samples());
+    commands.extend(report::command_samples());
+    commands.extend(super::customers::command_samples());
     commands
 }
 
@@ -219,6 +221,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         ("prompted", Mail::Prompted { site, trigger: "hello".into(), answered: true }),
         accounts::mail(),
         bots::mail_sample(),
+        report::mail_sample(),
     ]
 }
 
@@ -238,7 +241,7 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         ("erased", EventBody::Erased { upto: 7 }),
     ];
     bodies.extend(acts().into_iter().map(act));
-    bodies.push(bots::body_sample());
+    bodies.extend([bots::body_sample(), super::customers::body_sample()]);
     bodies
 }
 

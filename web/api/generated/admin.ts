@@ -467,6 +467,7 @@ export interface components {
             agent: string;
             offered: number;
             open: number;
+            reachable?: boolean;
             state: components["schemas"]["SeatState"];
         };
         SessionLine: {

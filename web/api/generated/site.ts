@@ -21,6 +21,18 @@ export interface components {
             readonly open: number;
             readonly snoozed: number;
         };
+        readonly AgentEmail: {
+            readonly agent: string;
+            readonly can_reset: boolean;
+            readonly email?: string | null;
+        };
+        readonly AgentEmailBody: {
+            readonly email?: string | null;
+        };
+        readonly AgentEmails: {
+            readonly can_send: boolean;
+            readonly emails: readonly components["schemas"]["AgentEmail"][];
+        };
         readonly AgentOfWidget: components["schemas"]["ProfileView"] & {
             readonly online: boolean;
         };
@@ -45,7 +57,14 @@ export interface components {
             readonly greeting?: {
                 readonly [key: string]: string;
             };
+            readonly hide_branding?: boolean;
+            readonly label?: {
+                readonly [key: string]: string;
+            };
+            readonly logo?: string | null;
             readonly name?: string | null;
+            readonly offset_x?: number | null;
+            readonly offset_y?: number | null;
             readonly origins?: readonly string[];
             readonly privacy_url?: string | null;
             readonly teams?: readonly string[];
@@ -54,8 +73,13 @@ export interface components {
             };
         };
         readonly AppearanceField: {
+            readonly label?: {
+                readonly [key: string]: string;
+            };
             readonly name: string;
+            readonly options?: readonly components["schemas"]["FieldOption"][];
             readonly required?: boolean;
+            readonly type?: components["schemas"]["FieldType"] | null;
         };
         readonly AssistBody: {
             readonly language?: string | null;
@@ -337,6 +361,37 @@ export interface components {
             readonly read: number;
             readonly received: number;
         };
+        readonly Customer: {
+            readonly at_ms: number;
+            readonly attributes: {
+                readonly [key: string]: string;
+            };
+            readonly blocked_until_ms?: number | null;
+            readonly channel: components["schemas"]["ChannelName"];
+            readonly conversations: number;
+            readonly email?: string | null;
+            readonly identified: boolean;
+            readonly name?: string | null;
+            readonly phone?: string | null;
+            readonly session: string;
+            readonly state: components["schemas"]["SessionState"];
+            readonly user?: string | null;
+            readonly visitor: string;
+        };
+        readonly CustomerBody: {
+            readonly attributes?: Record<string, unknown>;
+            readonly email?: string | null;
+            readonly name?: string | null;
+            readonly phone?: string | null;
+        };
+        readonly CustomerImportBody: {
+            readonly customers: readonly components["schemas"]["NewCustomer"][];
+        };
+        readonly Customers: {
+            readonly customers: readonly components["schemas"]["Customer"][];
+            readonly next?: string | null;
+            readonly partial: boolean;
+        };
         readonly DayView: {
             readonly date: string;
             readonly open?: readonly components["schemas"]["StretchView"][];
@@ -469,6 +524,13 @@ export interface components {
             readonly name: string;
             readonly value: string;
         };
+        readonly FieldOption: {
+            readonly label?: {
+                readonly [key: string]: string;
+            };
+            readonly value: string;
+        };
+        readonly FieldType: "text" | "email" | "phone" | "select" | "textarea";
         readonly Filled: {
             readonly text: string;
         };
@@ -516,6 +578,10 @@ export interface components {
                 readonly user: string;
             };
         };
+        readonly ImportedCustomers: {
+            readonly imported: number;
+            readonly rejected: readonly components["schemas"]["RejectedCustomer"][];
+        };
         readonly ImportResult: {
             readonly added: number;
             readonly changed: number;
@@ -528,6 +594,7 @@ export interface components {
             readonly bot: number;
             readonly open: number;
             readonly partial: boolean;
+            readonly sla: components["schemas"]["SlaCounts"];
             readonly snoozed: number;
             readonly teams: readonly components["schemas"]["TeamCount"][];
             readonly waiting: number;
@@ -543,9 +610,11 @@ export interface components {
             readonly email?: string | null;
             readonly identified: boolean;
             readonly labels: readonly string[];
+            readonly left_ms?: number;
             readonly name?: string | null;
             readonly score?: number | null;
             readonly session: string;
+            readonly sla?: components["schemas"]["SlaClock"];
             readonly snoozed_until_ms?: number | null;
             readonly state: "open" | "waiting" | "closed" | "snoozed" | "bot";
             readonly team?: string | null;
@@ -650,6 +719,9 @@ export interface components {
             readonly login: string;
             readonly used_ms?: number | null;
         };
+        readonly LogoView: {
+            readonly logo?: string | null;
+        };
         readonly MacroBody: {
             readonly actions: readonly components["schemas"]["Action"][];
         };
@@ -692,6 +764,13 @@ export interface components {
             readonly on?: boolean | null;
             readonly sender?: string | null;
         };
+        readonly MailedLink: {
+            readonly to: string;
+            readonly until_ms: number;
+        };
+        readonly MailLinkBody: {
+            readonly language?: string | null;
+        };
         readonly MailView: {
             readonly base_url: string;
             readonly can_send: boolean;
@@ -712,6 +791,9 @@ export interface components {
         readonly MentionOfMine: {
             readonly seq: number;
             readonly session: string;
+        };
+        readonly MergeBody: {
+            readonly into: string;
         };
         readonly MessagesView: {
             readonly agents: number;
@@ -734,6 +816,14 @@ export interface components {
         } & {
             readonly name: string;
         };
+        readonly NewCustomer: {
+            readonly attributes?: Record<string, unknown>;
+            readonly email?: string | null;
+            readonly name?: string | null;
+            readonly phone?: string | null;
+            readonly session?: string | null;
+            readonly user?: string | null;
+        };
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
@@ -750,6 +840,7 @@ export interface components {
             readonly was?: string | null;
         };
         readonly NoteBody: {
+            readonly attachments?: readonly string[];
             readonly mentions?: readonly string[];
             readonly text: string;
         };
@@ -795,6 +886,10 @@ export interface components {
             readonly day: string;
             readonly from: string;
             readonly to: string;
+        };
+        readonly OwnEmailBody: {
+            readonly email?: string | null;
+            readonly password: string;
         };
         readonly OwnTranscriptBody: {
             readonly conversation?: number | null;
@@ -842,6 +937,7 @@ export interface components {
         };
         readonly PushBody: {
             readonly endpoint: string;
+            readonly expirationTime?: number | null;
             readonly keys: {
                 readonly auth: string;
                 readonly p256dh: string;
@@ -884,6 +980,10 @@ export interface components {
             readonly seq?: number | null;
             readonly session?: string | null;
         };
+        readonly RejectedCustomer: {
+            readonly detail: string;
+            readonly index: number;
+        };
         readonly ReopenBody: {
             readonly conversation: number;
         };
@@ -897,6 +997,14 @@ export interface components {
             readonly rows: readonly components["schemas"]["RowView"][];
             readonly to: number;
             readonly zone: string;
+        };
+        readonly ResetBody: {
+            readonly language?: string | null;
+            readonly name: string;
+            readonly site: string;
+        };
+        readonly ResetStatus: {
+            readonly available: boolean;
         };
         readonly ReviewGroup: {
             readonly count: number;
@@ -928,12 +1036,14 @@ export interface components {
             readonly abandonment: components["schemas"]["TimesView"];
             readonly agent?: string | null;
             readonly assigned: number;
+            readonly channel?: ("web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu") | null;
             readonly closed: number;
             readonly csat: components["schemas"]["CsatView"];
             readonly first_response: components["schemas"]["TimesView"];
             readonly from: number;
             readonly label?: string | null;
             readonly labelled: number;
+            readonly left?: number | null;
             readonly messages: components["schemas"]["MessagesView"];
             readonly name?: string | null;
             readonly opened: number;
@@ -942,6 +1052,7 @@ export interface components {
             readonly requeued: number;
             readonly resolution: components["schemas"]["TimesView"];
             readonly response: components["schemas"]["TimesView"];
+            readonly sla?: components["schemas"]["SlaView"] | null;
             readonly team?: string | null;
             readonly time?: string | null;
             readonly to: number;
@@ -1011,6 +1122,7 @@ export interface components {
             readonly agent: string;
             readonly offered: number;
             readonly open: number;
+            readonly reachable?: boolean;
             readonly state: components["schemas"]["SeatState"];
         };
         readonly SeenPage: {
@@ -1074,6 +1186,32 @@ export interface components {
             readonly open: boolean;
             readonly opens?: number | null;
         };
+        readonly SlaClock: {
+            readonly due_ms: number;
+            readonly target: components["schemas"]["SlaTarget"];
+            readonly warn_ms: number;
+        };
+        readonly SlaCounts: {
+            readonly at_risk: number;
+            readonly breached: number;
+        };
+        readonly SlaSettings: {
+            readonly business_hours?: boolean;
+            readonly first_response_seconds?: number | null;
+            readonly next_response_seconds?: number | null;
+            readonly teams?: readonly components["schemas"]["TeamSla"][];
+            readonly warning_percent?: number;
+        };
+        readonly SlaTarget: "first_response" | "next_response";
+        readonly SlaTargetView: {
+            readonly breached: number;
+            readonly met: number;
+            readonly met_percent?: number | null;
+        };
+        readonly SlaView: {
+            readonly first_response: components["schemas"]["SlaTargetView"];
+            readonly next_response: components["schemas"]["SlaTargetView"];
+        };
         readonly SnoozeBody: {
             readonly conversation: number;
             readonly until: number;
@@ -1127,7 +1265,13 @@ export interface components {
             readonly team?: string | null;
         };
         readonly TeamOfWidget: {
+            readonly available: boolean;
             readonly name: string;
+            readonly team: string;
+        };
+        readonly TeamSla: {
+            readonly first_response_seconds?: number | null;
+            readonly next_response_seconds?: number | null;
             readonly team: string;
         };
         readonly TeamView: {
@@ -1161,8 +1305,12 @@ export interface components {
             readonly to?: string | null;
             readonly whole?: boolean;
         };
+        readonly TranscriptStatus: {
+            readonly can_email: boolean;
+        };
         readonly TransferBody: {
             readonly agent?: string | null;
+            readonly force?: boolean;
             readonly note?: string | null;
             readonly team?: string | null;
         };
@@ -1277,10 +1425,16 @@ export interface components {
         readonly WidgetView: {
             readonly agents?: readonly components["schemas"]["AgentOfWidget"][];
             readonly appearance: components["schemas"]["Appearance"];
+            readonly available: boolean;
+            readonly bot: boolean;
+            readonly choose_team: boolean;
+            readonly email_replies: boolean;
+            readonly email_transcripts: boolean;
             readonly open: boolean;
             readonly opens?: number | null;
             readonly reply_minutes?: number | null;
             readonly teams?: readonly components["schemas"]["TeamOfWidget"][];
+            readonly triggers: boolean;
         };
     };
     responses: never;

@@ -13,7 +13,7 @@ const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 function people(site: FakeSite) {
   const names = ['Fern', 'Alder', '小满', 'Sorrel', 'Thistle']
   site.people = names.map((name, at) => ({ agent: `a${at + 1}`, name, role: 'agent', suspended: false }))
-  const seat = { offered: 0, capacity: 6, teams: [] }
+  const seat = { reachable: true, offered: 0, capacity: 6, teams: [] }
   site.desk = {
     ...site.desk,
     teams: [

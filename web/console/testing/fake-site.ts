@@ -41,7 +41,7 @@ export class FakeSite {
   people: Person[] = [{ agent: 'a1', name: 'Fern', role: 'agent', suspended: false }]
   desk: DeskView = {
     teams: [],
-    seats: [{ agent: 'a1', state: 'online', open: 0, offered: 0, capacity: 6, teams: [] }],
+    seats: [{ agent: 'a1', state: 'online', reachable: true, open: 0, offered: 0, capacity: 6, teams: [] }],
     queued: 0,
     aside: 0,
   }

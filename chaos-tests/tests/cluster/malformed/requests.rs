@@ -208,14 +208,8 @@ const FOR_ADMINS: &[Case] = &[
     ("the wrong method", "DELETE /admin/v1/cluster", "", "", "405 use GET"),
     ("the wrong method for a node", "GET /admin/v1/nodes/n1/state", "", "", "405 use PUT"),
     ("a node that is none", "PUT /admin/v1/nodes/9/state", JSON, r#"{"state":"active"}"#, "404 no such node"),
-    (
-        "a state that is none",
-        NODE_1,
-        JSON,
-        r#"{"state":"tired"}"#,
-        "400 Json deserialize error: unknown variant `tired`",
-    ),
-    ("a state for meta alone", NODE_1, JSON, r#"{"state":"removed"}"#, "400 Json deserialize error: unknown variant"),
+    ("a state that is none", NODE_1, JSON, r#"{"state":"tired"}"#, "400 state: unknown variant `tired`"),
+    ("a state for meta alone", NODE_1, JSON, r#"{"state":"removed"}"#, "400 state: unknown variant"),
     (
         "the only node drained",
         NODE_1,
@@ -225,14 +219,8 @@ const FOR_ADMINS: &[Case] = &[
     ),
     ("a site as plain text", SITES, "", "{}", "415 the body must be application/json"),
     ("a site that is not JSON", SITES, JSON, "{", "400 Json deserialize error: EOF while parsing"),
-    ("a site without a name", SITES, JSON, "{}", "400 Json deserialize error: missing field `name`"),
-    (
-        "a site with a field too many",
-        SITES,
-        JSON,
-        r#"{"name":"a","b":1}"#,
-        "400 Json deserialize error: unknown field `b`",
-    ),
+    ("a site without a name", SITES, JSON, "{}", "400 missing field `name`"),
+    ("a site with a field too many", SITES, JSON, r#"{"name":"a","b":1}"#, "400 unknown field `b`"),
     (
         "a site without letters",
         SITES,

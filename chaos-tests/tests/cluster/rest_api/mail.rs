@@ -1,5 +1,9 @@
 //! Tests of e-mails on real nodes while leaders die. The mail server refuses temporarily and permanently, stalls, and breaks off.
 
+/// Invitations and password resets.
+mod password_resets;
+/// Names, languages and pictures.
+mod presentation;
 /// Answers of visitors.
 mod replies;
 /// Limits of inbound e-mail, and what happens beyond them.

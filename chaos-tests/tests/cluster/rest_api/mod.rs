@@ -12,6 +12,8 @@ mod archived_files;
 
 /// What visitors see of a site and its agents.
 mod appearance;
+/// Customers, notes, and what supervisors do with the conversations of others.
+mod customers;
 mod desk;
 /// Filters of the search.
 mod filters;
@@ -27,6 +29,7 @@ mod ordinary;
 mod password_links;
 /// Reports.
 mod reports;
+mod reports_sla;
 /// What a restore repeats, and what it keeps.
 mod restores;
 mod search;
@@ -38,6 +41,8 @@ mod stream;
 mod triggers;
 /// Attributes, blocks, identity, retention and erasure of visitors.
 mod visitors;
+/// The widget's configuration, logo and playable files.
+mod widget;
 
 /// Files that go with messages.
 mod attachments;

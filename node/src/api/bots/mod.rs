@@ -13,9 +13,9 @@ use crate::app::App;
 use crate::bots::{Bots, Site};
 use crate::calls::meta::{catch_up, propose};
 use crate::http::extractors::read_body;
-use crate::http::problem::{Problem, of_body};
+use crate::http::json_errors;
+use crate::http::problem::Problem;
 use actix_web::HttpRequest;
-use actix_web::error::JsonPayloadError;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Payload};
 use bots::KnowledgeBase;
@@ -78,7 +78,7 @@ fn merged<T: Serialize + DeserializeOwned>(
             (old, new) => *old = new,
         }
     }
-    serde_json::from_value(all).map_err(|error| of_body(&JsonPayloadError::Deserialize(error)))
+    json_errors::from_value(&all)
 }
 
 async fn read_file(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Vec<u8>, Problem> {

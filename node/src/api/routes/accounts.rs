@@ -1,12 +1,19 @@
 //! The routes for accounts: passwords, logins, and who may still work here. Invariant: no key can set a password.
 
 use crate::api::access::{Access, Scope};
+use crate::api::password_links::{addresses, emails};
 use crate::api::{accounts, password_links};
 use crate::http::route::Route;
 use actix_web::web;
 use proto::log::command::AgentRole::{Admin, Viewer};
 
 pub fn account_routes() -> Vec<Route<Access>> {
+    let mut table = login_routes();
+    table.extend(email_routes());
+    table
+}
+
+fn login_routes() -> Vec<Route<Access>> {
     let own = Access::new(Viewer, Scope::Nothing);
     let people = Access::new(Admin, Scope::WritePeople);
     vec![
@@ -64,5 +71,42 @@ pub fn account_routes() -> Vec<Route<Access>> {
         .audited()
         .answers::<password_links::MadeLink>(200)
         .secret(),
+    ]
+}
+
+fn email_routes() -> Vec<Route<Access>> {
+    let own = Access::new(Viewer, Scope::Nothing);
+    let admin = Access::new(Admin, Scope::Nothing);
+    vec![
+        Route::post(
+            "/v1/agents/{agent}/link/mail",
+            admin,
+            "agents mail-link",
+            "Email a password link to an agent",
+            || web::post().to(emails::mail_link),
+        )
+        .audited()
+        .takes::<emails::MailLinkBody>()
+        .answers::<emails::MailedLink>(200)
+        .also(&[429]),
+        Route::put("/v1/agents/{agent}/email", admin, "agents set-email", "Set an agent's email address", || {
+            web::put().to(addresses::set)
+        })
+        .audited()
+        .takes::<addresses::AgentEmailBody>()
+        .answers::<addresses::AgentEmail>(200),
+        Route::get("/v1/agent-emails", admin, "agents emails", "List the agents' email addresses", || {
+            web::get().to(addresses::list)
+        })
+        .answers::<addresses::AgentEmails>(200),
+        Route::get("/v1/me/email", own, "me email", "Get your email address", || web::get().to(addresses::mine))
+            .answers::<addresses::AgentEmail>(200),
+        Route::put("/v1/me/email", own, "me set-email", "Set your email address", || {
+            web::put().to(addresses::set_mine)
+        })
+        .audited()
+        .takes::<addresses::OwnEmailBody>()
+        .answers::<addresses::AgentEmail>(200)
+        .also(&[429]),
     ]
 }

@@ -34,6 +34,16 @@ fn site_routes() -> Vec<Route<Access>> {
         .answers::<appearance::Appearance>(200)
         .also(&[412])
         .audited(),
+        Route::put(
+            "/v1/appearance/logo",
+            Access::new(Admin, Scope::WriteDesk),
+            "appearance set-logo",
+            "Set the logo (send an image of up to 5 MiB, or an empty body to remove it)",
+            || web::put().to(appearance::logo::set),
+        )
+        .takes_file()
+        .audited()
+        .answers::<appearance::logo::LogoView>(200),
         Route::get(
             "/v1/appearance/pages",
             Access::new(Admin, Scope::ReadDesk),

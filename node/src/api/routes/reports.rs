@@ -1,10 +1,12 @@
-//! The routes for reports.
+//! The routes for reports, exports and the SLA.
 
 use crate::api::access::{Access, Scope};
-use crate::api::{report_rows, reports};
+use crate::api::report_query::ReportQuery;
+use crate::api::{report_conversations, report_export, report_rows, reports, sla};
 use crate::http::route::Route;
+use crate::sla::settings::SlaSettings;
 use actix_web::web;
-use proto::log::command::AgentRole::Viewer;
+use proto::log::command::AgentRole::{Supervisor, Viewer};
 
 pub fn report_routes() -> Vec<Route<Access>> {
     // Figures about colleagues are for supervisors and those above them, and for viewers.
@@ -13,7 +15,40 @@ pub fn report_routes() -> Vec<Route<Access>> {
         Route::get("/v1/reports/summary", read, "reports summary", "Get a report as JSON or CSV", || {
             web::get().to(reports::summary)
         })
-        .query::<reports::ReportQuery>()
+        .query::<ReportQuery>()
         .answers::<report_rows::ReportView>(200),
+        Route::get("/v1/reports/export", read, "reports export", "Export a report for spreadsheets", || {
+            web::get().to(report_export::export)
+        })
+        .query::<ReportQuery>()
+        .sends(&["text/csv"]),
+        Route::get(
+            "/v1/reports/conversations",
+            Access::new(Supervisor, Scope::ReadConversations),
+            "reports conversations",
+            "Export conversations as CSV",
+            || web::get().to(report_conversations::export),
+        )
+        .audited()
+        .query::<report_conversations::ExportQuery>()
+        .sends(&["text/csv"]),
+        Route::get(
+            "/v1/sla",
+            Access::new(Viewer, Scope::ReadDesk),
+            "sla show",
+            "Get the response time targets",
+            || web::get().to(sla::show),
+        )
+        .answers::<SlaSettings>(200),
+        Route::put(
+            "/v1/sla",
+            Access::new(Supervisor, Scope::WriteDesk),
+            "sla set",
+            "Set the response time targets",
+            || web::put().to(sla::set),
+        )
+        .audited()
+        .takes::<SlaSettings>()
+        .answers::<SlaSettings>(200),
     ]
 }

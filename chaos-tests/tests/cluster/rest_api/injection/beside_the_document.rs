@@ -46,6 +46,7 @@ fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request
         ("a site", get(format!("/v1/sites/{part}"), "")),
         ("a site of a widget", get(format!("/v1/sites/{part}/widget"), "")),
         ("an agent of a picture", get(format!("/v1/pictures/{part}/9f86d081884c7d65"), "")),
+        ("a logo", get(format!("/v1/sites/{SITE}/logo/{part}"), "")),
         ("a picture", get(format!("/v1/pictures/a1/{part}"), "")),
         ("a connection", get(format!("/v1/poll/{part}?after=0"), "")),
         ("a site for visitors", post(format!("/v1/sites/{part}/visitors"), json!({}))),

@@ -5,8 +5,9 @@ use super::fields::{Field, Place};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors and everybody. `beside_the_document` tests them.
-pub const OPEN: [&str; 14] = [
+pub const OPEN: [&str; 18] = [
     "agents_login",
+    "agents_reset_password",
     "agents_use_link",
     "attachments_file",
     "attachments_image",
@@ -14,19 +15,24 @@ pub const OPEN: [&str; 14] = [
     "attachments_upload",
     "pictures_show",
     "setup_use_link",
+    "sites_logo",
+    "sites_password_reset",
     "sites_show",
     "sites_widget",
     "visitors_create",
     "visitors_logout",
     "visitors_mail_transcript",
     "visitors_transcript",
+    "visitors_transcript_status",
 ];
 
 /// Parameters in paths that are names chosen by people. All others are ids.
 const NAMES: [&str; 3] = ["label", "name", "shortcut"];
 
 /// Query parameters that accept any text.
-const QUERIES: [&str; 10] = [
+const QUERIES: [&str; 15] = [
+    "conversations_transcript query language",
+    "conversations_transcript query zone",
     "conversations_upload query name",
     "inbox_list query label",
     "inbox_list query who",
@@ -36,12 +42,16 @@ const QUERIES: [&str; 10] = [
     "knowledge_list query q",
     "search query q",
     "search query label",
+    "reports_conversations query label",
+    "reports_export query label",
     "reports_summary query label",
+    "customers_list query q",
 ];
 
 /// Fields with a restricted form that the document does not state: ids, words of a list, times, e-mail addresses. Every other text is refused.
-const CLOSED: [&str; 27] = [
+const CLOSED: [&str; 42] = [
     "agents_add body role",
+    "agents_set_email body email",
     "appearance_set body origins[]",
     "appearance_set body privacy_url",
     "appearance_set body topics{value}",
@@ -59,21 +69,37 @@ const CLOSED: [&str; 27] = [
     "mail_set body base_url",
     "mail_set body forms_to",
     "mail_test body to",
+    "me_set_email body email",
+    "me_set_email body password",
     // Refused, because the old password in the test is wrong.
     "me_set_password body new",
     "me_set_password body old",
     "me_set_seat body state",
     "reports_bots query zone",
+    "reports_conversations query state",
+    "reports_conversations query zone",
+    "reports_export query group_by",
+    "reports_export query zone",
     "reports_summary query group_by",
     "reports_summary query zone",
     "search query after",
     "triggers_set body again",
     "webhooks_set body kinds[]",
+    "conversations_send body note.attachments[]",
+    "customers_add body attributes{name}",
+    "customers_add body email",
+    "customers_add body session",
+    "customers_list query after",
+    "customers_merge body into",
+    "customers_set body attributes{name}",
+    "customers_set body email",
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 10] = [
+const SECRET: [&str; 12] = [
     "agents_add body password",
+    "agents_mail_link body language",
+    "appearance_set body logo",
     "bots_test body text",
     "connectors_set body key",
     "conversations_assist body language",
@@ -117,7 +143,8 @@ pub fn form(field: &Field) -> Option<Form> {
     let name = field.name();
     let has = |list: &[&str]| list.contains(&name.as_str());
     match &field.place {
-        _ if has(&SECRET) => Some(Form::Secret),
+        // An import reports refused rows with status 200. `customers_add` tests the same fields.
+        _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
         Place::Path(part) | Place::Query(part) | Place::Body(part) if is_named(part) => Some(Form::Named),
         _ if has(&CLOSED) => Some(Form::Closed),
         Place::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
@@ -183,6 +210,9 @@ impl Target {
 pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
         "agents_add" => vec![json!({ "name": at.name, "password": super::PASSWORD, "role": "agent" })],
+        "agents_mail_link" => vec![json!({ "language": "en" })],
+        "agents_set_email" => vec![json!({ "email": "bob@shop.example" })],
+        "me_set_email" => vec![json!({ "email": "olga@shop.example", "password": "a wrong password" })],
         "agents_set_role" => vec![json!({ "role": "agent" })],
         "agents_set_profile" | "me_set_profile" => vec![json!({ "name": "Fern" })],
         "appearance_set" => vec![appearance()],
@@ -198,6 +228,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "text": "hello", "attachments": ["0a1b2c3d4e5f60718293a4b5c6d7e8f9"] }),
             json!({ "text": "hello", "choices": ["yes"] }),
             json!({ "note": { "text": "hello", "mentions": [at.agent] } }),
+            json!({ "note": { "text": "hello", "attachments": ["0a1b2c3d4e5f60718293a4b5c6d7e8f9"] } }),
             json!({ "label": { "label": "vip" } }),
             json!({ "edit": { "of": at.seq, "text": "hello" } }),
             json!({ "react": { "of": at.seq, "emoji": "👍" } }),
@@ -232,6 +263,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             json!({ "capacity": 5, "teams": ["t9"], "skills": ["shoes"], "channels": [{ "channel": "app", "capacity": 2 }] }),
         ],
         "settings_set" => vec![json!({ "identity": "optional" })],
+        "sla_set" => vec![json!({ "teams": [{ "team": "t9", "first_response_seconds": 60 }] })],
         "teams_set" => vec![json!({ "name": "sales" })],
         "triggers_set" => vec![trigger()],
         "views_set" => vec![
@@ -239,9 +271,24 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
                 "channel": "app" } }),
         ],
         "visitors_erase_many" => vec![json!({ "visitors": ["00000000000000000000000000000000"] })],
-        "webhooks_set" => vec![json!({ "url": "https://crm.example/", "kinds": ["message"] })],
+        // The node accepts the name, and refuses the loopback address when it delivers.
+        "webhooks_set" => vec![json!({ "url": at.llm_url.replace("127.0.0.1", "localhost"), "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
+        _ if operation.starts_with("customers_") => bodies_of_customers(operation, at),
         _ => bodies_of_bots(operation, at),
+    }
+}
+
+fn bodies_of_customers(operation: &str, at: &Target) -> Vec<Value> {
+    let details =
+        json!({ "name": "Mia", "email": "mia@home.example", "phone": "123", "attributes": { "plan": "pro" } });
+    let new = [details.clone(), json!({ "user": "u1" }), json!({ "session": at.session })];
+    match operation {
+        "customers_set" => vec![details],
+        "customers_add" => new.into(),
+        "customers_import" => new.map(|one| json!({ "customers": [one] })).into(),
+        "customers_merge" => vec![json!({ "into": at.session })],
+        _ => Vec::new(),
     }
 }
 
@@ -295,7 +342,8 @@ fn rules() -> Value {
 
 fn appearance() -> Value {
     json!({ "name": "Pinemoss", "color": "#0f6b4f", "corner": "left", "greeting": { "en": "Hello" }, "topics": { "en": ["Orders"] },
-        "fields": [{ "name": "email" }], "privacy_url": "https://shop.example/privacy", "teams": ["t9"],
+        "label": { "en": "Help" }, "logo": "ignored", "fields": [{ "name": "topic", "type": "select", "label": { "en": "Topic" },
+            "options": [{ "value": "returns", "label": { "en": "Returns" } }] }], "privacy_url": "https://shop.example/privacy", "teams": ["t9"],
         "origins": ["https://shop.example"] })
 }
 
@@ -324,6 +372,7 @@ pub fn reads(operation: &str, at: &Target) -> Option<String> {
             return Some(format!("/v1/conversations/{}/events?limit=20", at.session));
         }
         "conversations_set_attributes" => return Some(format!("/v1/conversations/{}", at.session)),
+        "customers_add" | "customers_set" => "/v1/customers?limit=200",
         "desk_set_rules" | "seats_set" | "teams_set" => "/v1/desk",
         "identity_keys_set" | "settings_set" => "/v1/settings",
         "keys_create" => "/v1/keys",
@@ -349,6 +398,7 @@ pub fn kept(field: &Field, text: &str) -> String {
             text.trim().to_owned()
         }
         "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
+        name if name.starts_with("customers_") => text.trim().to_owned(),
         _ => text.to_owned(),
     }
 }

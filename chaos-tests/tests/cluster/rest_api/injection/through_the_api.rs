@@ -16,7 +16,7 @@ const AT_ONCE: usize = 6;
 const LINE_BYTES_MAX: usize = 5_000;
 
 /// The tags that a bot's Markdown can produce.
-const MARKDOWN_TAGS: [&str; 9] = ["a", "br", "code", "li", "ol", "p", "pre", "strong", "ul"];
+pub const MARKDOWN_TAGS: [&str; 9] = ["a", "br", "code", "li", "ol", "p", "pre", "strong", "ul"];
 
 /// A site, and the credentials of those who send requests.
 struct Site {

@@ -35,7 +35,14 @@ struct Shop {
 struct Shapes(BTreeMap<String, (Vec<String>, usize)>);
 
 impl Shapes {
-    fn add(&mut self, what: &str, shape: Vec<String>, of: &str) -> anyhow::Result<()> {
+    fn add(&mut self, what: &str, mut shape: Vec<String>, of: &str) -> anyhow::Result<()> {
+        // An agent's message may add the tags of the Markdown subset, and no others.
+        let mut is_markdown = false;
+        shape.retain(|tag| {
+            is_markdown = tag == "div dir" || is_markdown && tag != "/div";
+            let name = if tag == "a href" { "a" } else { tag.trim_start_matches('/') };
+            !(is_markdown && super::through_the_api::MARKDOWN_TAGS.contains(&name))
+        });
         let (usual, count) = self.0.entry(what.to_owned()).or_insert_with(|| (shape.clone(), 0));
         *count += 1;
         ensure!(*usual == shape, "{what}, of {of:.60?}: {shape:#?}, and usually {usual:#?}");

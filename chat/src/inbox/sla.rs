@@ -1,0 +1,78 @@
+//! Finds the open conversations whose reply is almost due or overdue.
+//! Invariant: nothing is read for a site without an SLA.
+
+use super::{InboxFilter, InboxOrder, InboxPage, InboxPosition};
+use crate::apply::Shard;
+use crate::outcome::ApplyError;
+use crate::state::keys;
+use crate::state::rows::{self, InboxRow, Rows, TalkRow};
+use proto::client::{SlaClock, SlaCounts, SlaState, SlaTarget};
+use proto::ids::{SessionId, SiteId};
+use proto::peer::search::Standing;
+
+impl Shard {
+    /// The conversations of a site that are in this state at `now_ms`.
+    pub(crate) fn in_sla_state(
+        &self,
+        rows: &dyn Rows,
+        site: SiteId,
+        (state, now_ms): (SlaState, u64),
+    ) -> Result<Vec<(SessionId, InboxRow, SlaClock)>, ApplyError> {
+        let Some(schedule) = self.work.sla(site) else { return Ok(Vec::new()) };
+        let is_late = |clock: &SlaClock| clock.is_in(state, now_ms);
+        // No message is older than the row's wait, so most rows are ruled out without another read.
+        let may_be_late = |row: &InboxRow| match row.standing {
+            Standing::Snoozed => true,
+            _ if row.waits_ms == 0 => false,
+            _ => [SlaTarget::FirstResponse, SlaTarget::NextResponse]
+                .into_iter()
+                .any(|target| schedule.clock(target, row.team, row.waits_ms).as_ref().is_some_and(is_late)),
+        };
+        let mut candidates = Vec::new();
+        self.each_open(rows, site, &self.newer(site), &mut |id, row| {
+            if may_be_late(row) {
+                candidates.push((id, row.clone()));
+            }
+        })?;
+        let mut found = Vec::new();
+        for (id, row) in candidates {
+            let talk: TalkRow = match self.sessions.peek(&id) {
+                Some(session) => *session.talk.row(),
+                None => rows::read(rows, "talk", &keys::talk(id))?.unwrap_or_default(),
+            };
+            found.extend(talk.sla_clock(schedule, row.team).filter(is_late).map(|clock| (id, row, clock)));
+        }
+        Ok(found)
+    }
+
+    /// Like [`Shard::inbox`], for the conversations that are in an SLA state at a time in milliseconds since 1970.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn inbox_by_sla(
+        &self,
+        rows: &dyn Rows,
+        (filter, sla): (&InboxFilter, (SlaState, u64)),
+        order: InboxOrder,
+        after: Option<InboxPosition>,
+        limit: usize,
+    ) -> Result<InboxPage, ApplyError> {
+        let late = if filter.wants_open() { self.in_sla_state(rows, filter.site, sla)? } else { Vec::new() };
+        let late = late.iter().filter(|(_, row, _)| filter.takes(row));
+        let mut places: Vec<InboxPosition> = late.map(|(id, row, _)| order.place(*id, row)).collect();
+        let open = places.len() as u64;
+        places.retain(|place| after.is_none_or(|after| *place > after));
+        places.sort_unstable();
+        let has_more = places.len() > limit;
+        places.truncate(limit);
+        Ok(InboxPage { next: places.last().copied().filter(|_| has_more), places, open })
+    }
+
+    /// Counts a site's conversations that are at risk or breached at `now_ms`.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn sla_counts(&self, rows: &dyn Rows, site: SiteId, now_ms: u64) -> Result<SlaCounts, ApplyError> {
+        let late = self.in_sla_state(rows, site, (SlaState::AtRisk, now_ms))?;
+        let breached = late.iter().filter(|(_, _, clock)| clock.is_in(SlaState::Breached, now_ms)).count();
+        Ok(SlaCounts { at_risk: late.len() as u64, breached: breached as u64 })
+    }
+}

@@ -1,0 +1,121 @@
+//! Marks and counts visitors who left while they waited in the queue. The shard's leader watches their connections.
+//! Invariant: a mark exists only while a message is unanswered, and it is counted once. A visitor's return subtracts it again.
+
+use crate::apply::{Shard, Work};
+use crate::desk::ALL_AGENTS;
+use crate::outcome::{ApplyError, Reply};
+use crate::reports::rollup::{Scope, Tally};
+use crate::session::{self, Session};
+use crate::state::keys;
+use crate::state::rows::{self, InboxRow, Rows};
+use crate::state::state_hash::Note;
+use bincode::{Decode, Encode};
+use proto::ids::{SessionId, SiteId, TeamId};
+use proto::peer::search::Standing;
+
+/// The mark of a visitor who left. Since version 4.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct DepartureRow {
+    /// Milliseconds since 1970.
+    pub left_ms: u64,
+    /// The team for which it was counted.
+    pub team: TeamId,
+}
+
+proto::frozen!(DepartureRow = 211,);
+
+/// A part of the visitors whose connections matter.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct WaitingVisitors {
+    /// They wait in the queue, and have no mark.
+    pub queued: Vec<SessionId>,
+    /// They are marked as gone.
+    pub left: Vec<SessionId>,
+    /// The cursor for the next part; `None` after the last one.
+    pub next: Option<Vec<u8>>,
+}
+
+impl Session {
+    /// Removes the mark and its count, if there is one.
+    pub(super) fn count_returned(&mut self, work: &mut Work) {
+        if let Some(DepartureRow { left_ms, team }) = self.talk.departure() {
+            work.untally_at(Scope::of(self.site, Some(team), None), left_ms, Tally::Left);
+            self.talk.set_departure(None);
+        }
+    }
+}
+
+impl Shard {
+    pub(crate) fn visitor_left(&mut self, rows: &dyn Rows, id: SessionId, has_left: bool) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut session) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
+        let is_queued = session.standing() == Standing::Waiting && session.talk.row().asked_ms > 0;
+        match (has_left, session.talk.departure()) {
+            (true, None) if is_queued => {
+                let mark = DepartureRow { left_ms: work.clock_ms, team: session.team().unwrap_or(ALL_AGENTS) };
+                work.tally_at(Scope::of(session.site, Some(mark.team), None), mark.left_ms, Tally::Left);
+                session.change().talk.set_departure(Some(mark));
+            }
+            (false, Some(_)) if session.open.is_some() => session.change().count_returned(work),
+            _ => return Ok(Reply::Done),
+        }
+        work.journal.note_session(Note::Departure, id, &[u64::from(has_left)]);
+        Ok(Reply::Done)
+    }
+
+    /// Looks for visitors of all sites who wait in a widget or an app, in up to `limit` rows from the cursor `from` on.
+    /// It reads the last checkpoint, so the result can be a few seconds old.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn waiting_visitors(
+        &self,
+        rows: &dyn Rows,
+        from: Option<Vec<u8>>,
+        limit: usize,
+    ) -> Result<WaitingVisitors, ApplyError> {
+        let (open, next) = open_rows(rows, from, limit)?;
+        let mut found = WaitingVisitors { next, ..WaitingVisitors::default() };
+        for (id, value) in open {
+            let row: InboxRow = rows::decode("inbox", &value)?;
+            if row.waits_ms == 0 || !row.channel.is_visitor_selectable() {
+                continue;
+            }
+            let has_left = match self.sessions.peek(&id) {
+                Some(session) => session.talk.departure().is_some(),
+                None => rows.get(&keys::departure(id))?.is_some(),
+            };
+            if has_left {
+                found.left.push(id);
+            } else if row.standing == Standing::Waiting {
+                found.queued.push(id);
+            }
+        }
+        Ok(found)
+    }
+}
+
+type OpenRows = (Vec<(SessionId, Vec<u8>)>, Option<Vec<u8>>);
+
+/// Reads the index rows of open conversations, and returns them with the key to continue from.
+fn open_rows(rows: &dyn Rows, from: Option<Vec<u8>>, limit: usize) -> Result<OpenRows, ApplyError> {
+    let (mut open, mut reads, mut next) = (Vec::new(), 0, Some(from.unwrap_or_else(|| keys::INBOXES.to_vec())));
+    while let Some(from) = next.take_if(|_| reads < limit) {
+        rows.scan(keys::INBOXES, Some(&from), false, &mut |key, value| {
+            let site = keys::site_of(key);
+            if reads >= limit {
+                next = Some(key.to_vec());
+                return false;
+            }
+            reads += 1;
+            let is_open = key.starts_with(&keys::inbox_open_all(site));
+            if is_open {
+                open.extend(keys::last_session(key).map(|id| (id, value.to_vec())));
+            } else {
+                // The site's closed conversations begin here, so continue with the next site.
+                next = site.0.checked_add(1).map(|site| keys::inbox_open_all(SiteId(site)));
+            }
+            is_open
+        })?;
+    }
+    Ok((open, next))
+}

@@ -1,0 +1,167 @@
+//! Creates, changes and reads customers: visitors with their contact details.
+//! Invariant: a change is applied completely or not at all, and a new email address ends the links that were sent to the old one.
+
+use crate::apply::Shard;
+use crate::limits::ATTRIBUTES_MAX;
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::merge::EMAIL;
+use crate::session::{self, Session};
+use crate::state::rows::Rows;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{EventBody, Party};
+use proto::model::action::{Act, Whose};
+use proto::model::customer::CustomerChange;
+use proto::model::desk::Channel;
+use proto::peer::search::Standing;
+use std::collections::BTreeMap;
+
+/// The device name of the events that record a change.
+const DEVICE: &str = "customer";
+
+/// A visitor with their contact details.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Customer {
+    pub visitor: VisitorId,
+    pub name: Option<String>,
+    pub email: Option<String>,
+    pub phone: Option<String>,
+    /// All attributes of the visitor.
+    pub attributes: BTreeMap<String, String>,
+    pub is_identified: bool,
+    pub channel: Channel,
+    pub standing: Standing,
+    pub conversations: u64,
+    /// The time of the last event, in milliseconds since 1970.
+    pub last_ms: u64,
+    pub blocked_ms: Option<u64>,
+    pub merged_into: Option<SessionId>,
+}
+
+impl Shard {
+    /// A customer of the site.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn customer(&self, rows: &dyn Rows, site: SiteId, id: SessionId) -> Result<Option<Customer>, ApplyError> {
+        Ok(self.with_session(rows, id, |session| (session.site == site).then(|| session.customer()))?.flatten())
+    }
+
+    pub(crate) fn change_customer(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        change: CustomerChange,
+    ) -> Result<Reply, ApplyError> {
+        match change {
+            CustomerChange::Set { by, create, values } => self.set_details(rows, (id, site), (by, create), values),
+            CustomerChange::Merge { into } => self.merge_by_hand(rows, id, site, into),
+        }
+    }
+
+    fn set_details(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        (by, create): (Party, Option<VisitorId>),
+        values: Vec<(String, Option<String>)>,
+    ) -> Result<Reply, ApplyError> {
+        let new = || create.map(|visitor| Session::new(site, visitor));
+        // Checked before the session is created, so that a refusal leaves nothing behind.
+        let refusal = self.with_session(rows, id, |session| session.check_details(site, &values))?;
+        match refusal.or_else(|| new().map(|session| session.check_details(site, &values))) {
+            None => return Ok(Reply::Rejected(Rejection::UnknownSession)),
+            Some(Some(refusal)) => return Ok(Reply::Rejected(refusal)),
+            Some(None) => {}
+        }
+        let work = &mut self.work;
+        let load = || Ok::<_, ApplyError>(Session::load(rows, id)?.or_else(new));
+        let Some(mut held) = self.sessions.hold(id, work.tick, load)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        let address = held.known(EMAIL);
+        for (name, value) in values {
+            let is_set = held.attribute(&name) == value.as_deref();
+            if is_set && (value.is_some() || held.known(&name).is_none()) {
+                continue;
+            }
+            let session = held.change();
+            // What the page reported would show again once the attribute is removed.
+            session.about.facts.retain(|(fact, _)| value.is_some() || *fact != name);
+            session.set_attribute(Whose::Visitor, name.clone(), value.clone());
+            let act = Act::Attribute { whose: Whose::Visitor, name, value };
+            let body = EventBody::Act { from: by, device: DEVICE.into(), n: 0, cid: "".into(), act };
+            let event = session.log.append(work.clock_ms, body);
+            work.event(site, id, event);
+        }
+        let is_replaced = address.is_some() && held.known(EMAIL) != address;
+        drop(held);
+        if is_replaced {
+            self.revoke_email_keys(rows, id)?;
+        }
+        Ok(Reply::Done)
+    }
+
+    fn merge_by_hand(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        site: SiteId,
+        into: SessionId,
+    ) -> Result<Reply, ApplyError> {
+        let reply = |session: &Session| match session.merged_into {
+            _ if session.site != site => Some(Reply::Rejected(Rejection::UnknownSession)),
+            Some(known) if known == into => Some(Reply::Done),
+            None if id != into && session.open.is_none() && !session.has_identity() => None,
+            _ => Some(Reply::Rejected(Rejection::Changed)),
+        };
+        match self.with_session(rows, id, reply)? {
+            None => Ok(Reply::Rejected(Rejection::UnknownSession)),
+            Some(Some(reply)) => Ok(reply),
+            Some(None) => {
+                self.revoke_email_keys(rows, id)?;
+                self.move_into(rows, id, into, session::merge::Merger::Agent)
+            }
+        }
+    }
+}
+
+impl Session {
+    fn attribute(&self, name: &str) -> Option<&str> {
+        let row = self.attributes.iter().find(|row| row.whose == Whose::Visitor && row.name == name);
+        row.map(|row| row.value.as_str())
+    }
+
+    /// Whether the site knows this visitor as one of its users.
+    fn has_identity(&self) -> bool {
+        !self.proofs.is_empty() || self.attribute("user").is_some()
+    }
+
+    fn check_details(&self, site: SiteId, values: &[(String, Option<String>)]) -> Option<Rejection> {
+        let known = self.attributes.iter().filter(|row| row.whose == Whose::Visitor).count();
+        let added = values.iter().filter(|(name, value)| value.is_some() && self.attribute(name).is_none()).count();
+        match () {
+            () if self.site != site => Some(Rejection::UnknownSession),
+            () if self.merged_into.is_some() => Some(Rejection::Changed),
+            () if known + added > ATTRIBUTES_MAX => Some(Rejection::ActInvalid),
+            () => values.iter().find_map(|(name, value)| self.check_attribute(Whose::Visitor, name, value.as_deref())),
+        }
+    }
+
+    fn customer(&self) -> Customer {
+        let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        Customer {
+            visitor: self.visitor,
+            name: self.known("name"),
+            email: self.known(EMAIL),
+            phone: self.known("phone"),
+            attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
+            is_identified: !self.proofs.is_empty(),
+            channel: self.about.channel,
+            standing: self.standing(),
+            conversations: self.conversations,
+            last_ms: self.log.last_ms(),
+            blocked_ms: self.blocked_ms,
+            merged_into: self.merged_into,
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Notes with files, and the editing and deletion of notes.
+//! Invariant: visitors see none of it, and a text that was replaced or deleted is not stored any more.
+
+use crate::limits::{MENTIONS_MAX, SEEN_LOOK_MAX};
+use crate::outcome::{ApplyError, Rejection};
+use crate::session::Session;
+use crate::session::actions::Author;
+use crate::session::history::{self, HistoryRange};
+use crate::session::message::{SendContent, check_text};
+use crate::state::rows::Rows;
+use proto::ids::{AttachmentId, SessionId};
+use proto::log::command::{EventBody, Party};
+use proto::model::action::Act;
+use std::collections::BTreeMap;
+
+/// The first version in which notes can be changed.
+const EDITABLE_SINCE: u16 = 4;
+
+impl Session {
+    /// Makes an edit or a recall private if it refers to the author's own note. Deleted and archived notes cannot be changed.
+    pub(crate) fn private_if_about_note(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        author: Author,
+        content: SendContent,
+    ) -> Result<SendContent, ApplyError> {
+        let SendContent::Act(act @ (Act::Edit { seq, .. } | Act::Recall { seq })) = &content else {
+            return Ok(content);
+        };
+        if author.version < EDITABLE_SINCE || author.party == Party::Visitor || *seq <= self.log.cold.last() {
+            return Ok(content);
+        }
+        let is_own_note = self.log.find(rows, id, *seq)?.is_some_and(|event| match event.body.act() {
+            Some((from, Act::Note { text, .. })) => {
+                from == author.party && !(text.is_empty() && event.body.attachments().is_empty())
+            }
+            _ => false,
+        });
+        Ok(if is_own_note { SendContent::Private { act: act.clone(), attachments: Vec::new() } } else { content })
+    }
+
+    /// Why a private act is refused; `None`: it is allowed.
+    pub(crate) fn check_private(&self, author: Author, act: &Act, has_files: bool) -> Option<Rejection> {
+        let check_age = |seq: u64| (self.log.head() - seq > SEEN_LOOK_MAX).then_some(Rejection::TooLate);
+        self.check_site(author).or_else(|| match act {
+            Act::Note { mentions, .. } if mentions.len() > MENTIONS_MAX => Some(Rejection::ActInvalid),
+            Act::Note { text, .. } if text.is_empty() && has_files => None,
+            Act::Note { text, .. } => check_text(text),
+            Act::Edit { seq, text } => check_text(text).or_else(|| check_age(*seq)),
+            Act::Recall { seq } => check_age(*seq),
+            _ => Some(Rejection::ActInvalid),
+        })
+    }
+
+    /// Gives the note at `target` a new text, or deletes it, and empties its earlier edits. Returns the attachments that must be deleted.
+    pub(crate) fn rewrite_note(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        target: u64,
+        new_text: Option<String>,
+    ) -> Result<Vec<AttachmentId>, ApplyError> {
+        let mut events =
+            history::read(rows, id, &self.log, HistoryRange::After(target - 1), usize::MAX, usize::MAX)?.events;
+        // The last event is this change.
+        events.pop();
+        let (mut changes, mut files) = (BTreeMap::new(), Vec::new());
+        for event in events {
+            let is_edit = matches!(event.body.act(), Some((_, Act::Edit { seq, .. })) if *seq == target);
+            if event.seq != target && !is_edit {
+                continue;
+            }
+            let mut body = event.body.clone();
+            let act = match &mut body {
+                EventBody::Act { act, .. } => act,
+                EventBody::Private(private) => {
+                    if new_text.is_none() {
+                        files.extend(private.attachments.drain(..).map(|file| file.id));
+                    }
+                    &mut private.act
+                }
+                _ => continue,
+            };
+            match act {
+                Act::Note { text, .. } => *text = new_text.clone().unwrap_or_default(),
+                Act::Edit { text, .. } => text.clear(),
+                _ => {}
+            }
+            changes.insert(event.seq, body);
+        }
+        self.log.amend(rows, id, changes)?;
+        Ok(files)
+    }
+}

@@ -1,0 +1,128 @@
+//! Tests of adding, changing, listing and merging customers.
+
+use super::inbox::{ALL, list};
+use super::world::*;
+use crate::{Customer, InboxFilter, InboxOrder, Rejection, Reply};
+use proto::ids::{SiteId, VisitorId};
+use proto::log::command::{Command, Party, SecretBytes};
+use proto::model::action::{Act, Whose};
+use proto::model::customer::CustomerChange;
+use proto::model::desk::About;
+
+fn world(version: u16) -> World {
+    let mut world = World::alone();
+    world.apply(Command::SetShardVersion { version });
+    world
+}
+
+fn set(id: u128, values: &[(&str, Option<&str>)]) -> Command {
+    let values = values.iter().map(|(name, value)| ((*name).to_owned(), value.map(str::to_owned))).collect();
+    let change = Box::new(CustomerChange::Set { by: Party::System, create: Some(VisitorId(id)), values });
+    Command::Customer { session: session(id), site: SITE, change }
+}
+
+fn merge(id: u128, into: u128) -> Command {
+    Command::Customer {
+        session: session(id),
+        site: SITE,
+        change: Box::new(CustomerChange::Merge { into: session(into) }),
+    }
+}
+
+fn customer(world: &World, id: u128) -> Option<Customer> {
+    world.shard.customer(&world.rows, SITE, session(id)).unwrap()
+}
+
+fn contacts(world: &World) -> Vec<u128> {
+    list(world, &InboxFilter { contacts: true, ..ALL }, InboxOrder::Activity, 2)
+}
+
+#[test]
+fn added_customers_are_listed_apart_until_they_write_and_not_after_erasure() {
+    let mut world = world(4);
+    (1..=5).for_each(|id| assert_eq!(world.reply(set(id, &[("name", Some("Mia"))])), Reply::Done));
+    world.chill();
+    assert_eq!(event_count(&world.apply(set(1, &[("name", Some("Mia"))])).effects), 0, "a repetition");
+    world.apply(say(2, Party::Visitor, 1, "hello"));
+    world.apply(Command::Erase { session: session(3), upto: 1, forget: true });
+    for _ in 0..2 {
+        assert_eq!(contacts(&world), [5, 4, 1]);
+        assert_eq!(list(&world, &ALL, InboxOrder::Activity, 2), [2]);
+        world.chill();
+    }
+    assert_eq!(world.rows.count(b'i'), 4);
+}
+
+#[test]
+fn verified_visitors_of_version_3_become_customers_with_version_4() {
+    let mut world = world(3);
+    for id in 1..=3 {
+        let act = Act::Attribute { whose: Whose::Visitor, name: "user".into(), value: Some(format!("u{id}")) };
+        let (site, from) = (Some(SITE), Party::System);
+        world.apply(open(id));
+        world.apply(Command::Act { session: session(id), site, from, device: "d".into(), n: 1, cid: "c".into(), act });
+    }
+    world.apply(open(4));
+    world.chill();
+    world.apply(open(2));
+    assert_eq!(world.rows.count(b'i'), 0);
+    world.apply(Command::SetShardVersion { version: 4 });
+    world.chill();
+    assert_eq!(contacts(&world), [3, 2, 1]);
+}
+
+#[test]
+fn a_refused_change_stores_nothing() {
+    let mut world = world(4);
+    let refused = world.reply(set(1, &[("name", Some("Mia")), ("phone", Some("1\n2"))]));
+    assert_eq!((refused, customer(&world, 1)), (Reply::Rejected(Rejection::ActInvalid), None));
+    world.apply(Command::OpenSession { session: session(2), site: SiteId(9), visitor: VisitorId(2), token: [1; 32] });
+    for foreign in [set(2, &[("name", Some("Mia"))]), merge(2, 1)] {
+        assert_eq!(world.reply(foreign), Reply::Rejected(Rejection::UnknownSession));
+    }
+}
+
+#[test]
+fn correcting_or_removing_an_address_ends_its_links() {
+    for new in [Some("mia@home.example"), None] {
+        let mut world = world(4);
+        let about = About { facts: vec![("email".into(), "mai@home.example".into())], ..About::default() };
+        world.apply(open(1));
+        world.apply(Command::About { session: session(1), about });
+        let key = SecretBytes(vec![7; crate::limits::EMAIL_SECRET_BYTES]);
+        world.shard.offer_email_key(&world.rows, session(1), key).unwrap();
+        let has_key = |world: &World| world.shard.email_preferences(&world.rows, session(1)).unwrap().key.is_some();
+        world.apply(set(1, &[("name", Some("Mia"))]));
+        assert!(has_key(&world));
+        world.apply(set(1, &[("email", new)]));
+        assert_eq!((customer(&world, 1).unwrap().email.as_deref(), has_key(&world)), (new, false));
+    }
+}
+
+#[test]
+fn a_merge_copies_missing_details_and_spares_open_and_verified_customers() {
+    let mut world = world(4);
+    world.apply(set(1, &[("name", Some("M.")), ("email", Some("mia@home.example"))]));
+    world.apply(set(2, &[("name", Some("Mia")), ("user", Some("u2"))]));
+    world.apply(open(3));
+    world.apply(say(3, Party::Visitor, 1, "hello"));
+    for refused in [merge(2, 1), merge(3, 2), merge(1, 1)] {
+        assert_eq!(world.reply(refused), Reply::Rejected(Rejection::Changed));
+    }
+    assert_eq!([world.reply(merge(1, 2)), world.reply(merge(1, 2))], [Reply::Done, Reply::Done]);
+    world.settle();
+    let kept = customer(&world, 2).unwrap();
+    assert_eq!((kept.name.as_deref(), kept.email.as_deref()), (Some("Mia"), Some("mia@home.example")));
+    assert_eq!(contacts(&world), [2]);
+}
+
+#[test]
+fn one_customer_remains_when_two_are_merged_into_each_other() {
+    let mut world = world(4);
+    for command in [set(1, &[("name", Some("Mia"))]), set(2, &[("phone", Some("123"))]), merge(1, 2), merge(2, 1)] {
+        assert_eq!(world.reply(command), Reply::Done);
+    }
+    world.settle();
+    assert_eq!(contacts(&world), [1]);
+    assert_eq!(customer(&world, 1).unwrap().phone.as_deref(), Some("123"));
+}

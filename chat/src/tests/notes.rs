@@ -1,0 +1,115 @@
+//! Tests of notes with files, and of editing and deleting notes.
+
+use super::attachments::{chunk, done};
+use super::world::*;
+use crate::{Effect, Rejection, Reply};
+use proto::ids::{AgentId, AttachmentId};
+use proto::log::command::{Command, Party};
+use proto::model::action::Act;
+
+const ADA: Party = Party::Agent(AgentId(4));
+const BEN: Party = Party::Agent(AgentId(5));
+
+fn act(from: Party, cid: &str, act: Act) -> Command {
+    let site = (from != Party::Visitor).then_some(SITE);
+    Command::Act { session: session(1), site, from, device: "d".into(), n: 0, cid: cid.into(), act }
+}
+
+fn edit(from: Party, text: &str) -> Command {
+    act(from, text, Act::Edit { seq: 3, text: text.into() })
+}
+
+/// A closed conversation. Its third event is Ada's note.
+fn with_note(version: u16, note: Command) -> World {
+    let mut world = World::alone();
+    let upload = [chunk(1, 7, ADA, 0, b"scan".into()), done(1, 7, ADA, 4)];
+    let talk =
+        [Command::SetShardVersion { version }, open(1), say(1, Party::Visitor, 1, "hello"), close(1, Party::System)];
+    talk.into_iter().chain(upload).for_each(|command| drop(world.apply(command)));
+    assert!(matches!(world.reply(note), Reply::Sent { seq: 3, .. }));
+    world.chill();
+    world
+}
+
+fn plain_note() -> Command {
+    act(ADA, "n", Act::Note { text: "card 4111".into(), mentions: Vec::new() })
+}
+
+fn note_with_file() -> Command {
+    let (device, cid, text, attachments) = ("d".into(), "n".into(), "card 4111".into(), vec![AttachmentId(7)]);
+    Command::NoteWithFiles {
+        session: session(1),
+        site: SITE,
+        from: ADA,
+        device,
+        cid,
+        text,
+        mentions: Vec::new(),
+        attachments,
+    }
+}
+
+/// Whether any block of events contains the text.
+fn is_stored(world: &mut World, text: &str) -> bool {
+    world.chill();
+    let mut blocks = world.rows.map.iter().filter(|(key, _)| key[0] == b'E');
+    blocks.any(|(_, block)| block.windows(text.len()).any(|part| part == text.as_bytes()))
+}
+
+fn apply_privately(world: &mut World, command: Command) {
+    let effects = world.apply(command).effects;
+    assert!(matches!(&effects[..], [Effect::Event { event, .. }] if event.body.is_internal()), "{effects:?}");
+}
+
+#[test]
+fn editing_and_deleting_a_note_is_private_and_leaves_no_old_text_or_file() {
+    for (note, files) in [(plain_note(), 1), (note_with_file(), 0)] {
+        let mut world = with_note(4, note);
+        world.now_ms += 3_600_000;
+        apply_privately(&mut world, edit(ADA, "first"));
+        assert!(!is_stored(&mut world, "4111"));
+        apply_privately(&mut world, act(ADA, "e", Act::Edit { seq: 3, text: "second".into() }));
+        assert!(is_stored(&mut world, "second") && world.rows.count(b'M') == 1);
+        apply_privately(&mut world, act(ADA, "r", Act::Recall { seq: 3 }));
+        assert!(!is_stored(&mut world, "second"));
+        assert_eq!(world.rows.count(b'M'), files);
+        assert!(matches!(world.reply(edit(ADA, "third")), Reply::Rejected(_)));
+    }
+}
+
+#[test]
+fn only_its_author_changes_a_note_and_only_from_version_4_on() {
+    for (version, from) in [(4, BEN), (4, Party::Visitor), (4, Party::System), (3, ADA)] {
+        let mut world = with_note(version, plain_note());
+        for command in [edit(from, "mine"), act(from, "r", Act::Recall { seq: 3 })] {
+            assert!(matches!(world.reply(command), Reply::Rejected(_)), "{from:?}");
+        }
+        assert!(is_stored(&mut world, "4111"));
+    }
+}
+
+#[test]
+fn the_file_of_a_note_cannot_be_sent_to_the_visitor_and_is_erased_with_it() {
+    let mut world = with_note(4, note_with_file());
+    for command in [login(4), presence(4, true), say(1, Party::Visitor, 2, "again")] {
+        world.apply(command);
+    }
+    world.settle();
+    let reply = super::attachments::send(1, ADA, "m", "", &[7]);
+    assert_eq!(world.reply(reply), Reply::Rejected(Rejection::AttachmentInvalid));
+    world.apply(close(1, ADA));
+    world.apply(Command::Erase { session: session(1), upto: 99, forget: true });
+    assert!(!is_stored(&mut world, "4111") && world.rows.count(b'M') == 0);
+}
+
+#[test]
+fn the_longest_emoji_is_a_reaction_from_version_4_on() {
+    for (version, is_sent) in [(3, false), (4, true)] {
+        let react = act(
+            Party::Visitor,
+            "k",
+            Act::React { seq: 1, emoji: "👩🏽\u{200d}❤\u{fe0f}\u{200d}💋\u{200d}👨🏿".into(), on: true },
+        );
+        assert_eq!(matches!(with_note(version, plain_note()).reply(react), Reply::Sent { .. }), is_sent);
+    }
+}

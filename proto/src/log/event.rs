@@ -1,0 +1,116 @@
+//! The events that commands become.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::{AgentId, BotId};
+use crate::log::command::Party;
+use crate::model::action::{Act, PrivateAct};
+use crate::model::attachment::Attachment;
+use crate::model::bot::BotRecord;
+use crate::text::Text;
+use bincode::{Decode, Encode};
+
+/// A numbered event of a session, as stored and as sent between nodes.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Event {
+    /// Gapless from 1 within the session.
+    pub seq: u64,
+    /// The leader's clock in milliseconds since 1970; never less than that of the event before.
+    pub ts_ms: u64,
+    pub body: EventBody,
+}
+
+/// The content of an event.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum EventBody {
+    Message {
+        from: Party,
+        device: Text,
+        n: u64,
+        cid: Text,
+        /// Both the text and the attachments are empty when the message was recalled.
+        text: Text,
+        reply_to: Option<u64>,
+        attachments: Vec<Attachment>,
+    },
+    Assigned {
+        agent: AgentId,
+        conversation: u64,
+    },
+    Closed {
+        by: Party,
+        conversation: u64,
+        /// Why it was closed, for agents only; may be empty.
+        reason: String,
+    },
+    /// The conversation went back to the queue.
+    Queued {
+        by: Party,
+        conversation: u64,
+    },
+    /// Something other than a message, such as a note or a reaction.
+    Act {
+        from: Party,
+        device: Text,
+        n: u64,
+        cid: Text,
+        act: Act,
+    },
+    /// The content of this event was erased.
+    Gone,
+    /// Everything up to `upto` was erased.
+    Erased {
+        upto: u64,
+    },
+    /// Explains a bot's answer or handoff to agents. Version 4.
+    BotRecord {
+        bot: BotId,
+        name: Text,
+        record: Box<BotRecord>,
+    },
+    /// A note with files, or the edit or deletion of a note. Version 4.
+    Private(Box<PrivateAct>),
+}
+
+impl EventBody {
+    /// True for what only agents may see. Visitors learn that an event has this seq, but not its content.
+    pub fn is_internal(&self) -> bool {
+        match self {
+            EventBody::Act { act, .. } => act.is_internal(),
+            body => matches!(body, EventBody::BotRecord { .. } | EventBody::Private(_)),
+        }
+    }
+
+    /// The author and the act, whether visitors may see it or not.
+    pub fn act(&self) -> Option<(Party, &Act)> {
+        match self {
+            EventBody::Act { from, act, .. } => Some((*from, act)),
+            EventBody::Private(private) => Some((private.from, &private.act)),
+            _ => None,
+        }
+    }
+
+    /// The files of a message or a note.
+    pub fn attachments(&self) -> &[Attachment] {
+        match self {
+            EventBody::Message { attachments, .. } => attachments,
+            EventBody::Private(private) => &private.attachments,
+            _ => &[],
+        }
+    }
+
+    /// Author, device and cid of an event that a client sent.
+    pub fn sent_by(&self) -> Option<(Party, &str, &str)> {
+        match self {
+            EventBody::Message { from, device, cid, .. } | EventBody::Act { from, device, cid, .. } => {
+                Some((*from, device, cid))
+            }
+            EventBody::Private(private) => Some((private.from, &private.device, &private.cid)),
+            EventBody::Assigned { .. }
+            | EventBody::Closed { .. }
+            | EventBody::Queued { .. }
+            | EventBody::Gone
+            | EventBody::Erased { .. }
+            | EventBody::BotRecord { .. } => None,
+        }
+    }
+}

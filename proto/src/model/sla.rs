@@ -1,0 +1,56 @@
+//! A site's response time targets, in a form that needs no calendar: its business hours are periods of absolute time.
+//! Invariant: structs never change.
+
+use crate::client::{SlaClock, SlaTarget};
+use crate::ids::TeamId;
+use bincode::{Decode, Encode};
+
+/// The version that introduced SLAs, reports by channel, and the mark for visitors who left.
+pub const SLA_SINCE: u16 = 4;
+
+/// The longest times to a reply, in seconds. `None` means no target.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Encode, Decode)]
+pub struct SlaTargets {
+    pub first_response_s: Option<u32>,
+    pub next_response_s: Option<u32>,
+}
+
+/// Everything that a shard needs to compute when a reply is due.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct SlaSchedule {
+    pub targets: SlaTargets,
+    /// Targets that replace those of the site.
+    pub teams: Vec<(TeamId, SlaTargets)>,
+    /// A conversation is at risk after this share of its target.
+    pub warning_percent: u8,
+    /// The start and end of each period in which time counts, ascending, in milliseconds since 1970. `None`: time always counts.
+    pub open: Option<Vec<(u64, u64)>>,
+}
+
+impl SlaSchedule {
+    /// The deadlines for a message that was sent at `asked_ms`. `None` if no target applies, or if the business hours end before it is due.
+    pub fn clock(&self, target: SlaTarget, team: Option<TeamId>, asked_ms: u64) -> Option<SlaClock> {
+        let seconds = |targets: &SlaTargets| match target {
+            SlaTarget::FirstResponse => targets.first_response_s,
+            SlaTarget::NextResponse => targets.next_response_s,
+        };
+        let of_team = self.teams.iter().find(|(id, _)| Some(*id) == team).and_then(|(_, targets)| seconds(targets));
+        let target_ms = u64::from(of_team.or_else(|| seconds(&self.targets))?) * 1_000;
+        let warn_ms = self.add(asked_ms, target_ms * u64::from(self.warning_percent) / 100)?;
+        Some(SlaClock { target, warn_ms, due_ms: self.add(asked_ms, target_ms)? })
+    }
+
+    /// The time at which `ms` of counted time have passed since `from_ms`.
+    fn add(&self, from_ms: u64, mut ms: u64) -> Option<u64> {
+        let Some(open) = &self.open else { return from_ms.checked_add(ms) };
+        for (start_ms, end_ms) in &open[open.partition_point(|(_, end_ms)| *end_ms <= from_ms)..] {
+            let start_ms = from_ms.max(*start_ms);
+            let length_ms = end_ms.saturating_sub(start_ms);
+            if ms <= length_ms {
+                return Some(start_ms + ms);
+            }
+            ms -= length_ms;
+        }
+        None
+    }
+}

@@ -1,0 +1,89 @@
+//! Samples and strategies for customers and private acts, which came with version 4. Invariant: every variant and every field can occur.
+
+use super::arbitrary::*;
+use super::attachments;
+use super::samples::{SESSION, SITE};
+use proptest::collection::vec;
+use proptest::option;
+use proptest::prelude::*;
+use proto::ids::{AgentId, AttachmentId, SessionId, VisitorId};
+use proto::log::command::{Command, EventBody, Party};
+use proto::model::action::{Act, PrivateAct};
+use proto::model::customer::CustomerChange;
+
+const ADA: Party = Party::Agent(AgentId(4));
+
+pub fn changes() -> Vec<(&'static str, CustomerChange)> {
+    let values = vec![("name".into(), Some("Mia".into())), ("phone".into(), None)];
+    vec![
+        ("set customer", CustomerChange::Set { by: ADA, create: Some(VisitorId(9)), values }),
+        ("merge customer", CustomerChange::Merge { into: SessionId(9) }),
+    ]
+}
+
+pub fn command_samples() -> Vec<(&'static str, Command)> {
+    let note = Command::NoteWithFiles {
+        session: SESSION,
+        site: SITE,
+        from: ADA,
+        device: "rest".into(),
+        cid: "c1".into(),
+        text: "receipt".into(),
+        mentions: vec![AgentId(5)],
+        attachments: vec![AttachmentId(7)],
+    };
+    let command = |(name, change)| (name, Command::Customer { session: SESSION, site: SITE, change: Box::new(change) });
+    std::iter::once(("note with files", note)).chain(changes().into_iter().map(command)).collect()
+}
+
+pub fn body_sample() -> (&'static str, EventBody) {
+    let (act, attachments) = (Act::Note { text: "receipt".into(), mentions: Vec::new() }, vec![attachments::sample()]);
+    let private = PrivateAct { from: ADA, device: "rest".into(), n: 0, cid: "c1".into(), act, attachments };
+    ("private", EventBody::Private(Box::new(private)))
+}
+
+pub fn command() -> impl Strategy<Value = Command> {
+    let set = (party(), option::of(any::<u128>().prop_map(VisitorId)), vec((word(), option::of(word())), 0..4));
+    let change = prop_oneof![
+        set.prop_map(|(by, create, values)| CustomerChange::Set { by, create, values }),
+        session().prop_map(|into| CustomerChange::Merge { into }),
+    ];
+    let note = (session(), site(), party(), word(), word(), text(), vec(agent(), 0..3), attachments::ids());
+    prop_oneof![
+        (session(), site(), change.prop_map(Box::new)).prop_map(|(session, site, change)| Command::Customer {
+            session,
+            site,
+            change
+        }),
+        note.prop_map(|(session, site, from, device, cid, text, mentions, attachments)| {
+            Command::NoteWithFiles {
+                session,
+                site,
+                from,
+                device: device.into(),
+                cid: cid.into(),
+                text,
+                mentions,
+                attachments,
+            }
+        }),
+    ]
+    .boxed()
+}
+
+pub fn body() -> impl Strategy<Value = EventBody> {
+    let parts = (party(), word(), any::<(u64, u64)>(), word(), text(), vec(attachments::attachment(), 0..3));
+    parts
+        .prop_map(|(from, device, (n, seq), cid, text, attachments)| {
+            let act = Act::Edit { seq, text };
+            EventBody::Private(Box::new(PrivateAct {
+                from,
+                device: device.into(),
+                n,
+                cid: cid.into(),
+                act,
+                attachments,
+            }))
+        })
+        .boxed()
+}
