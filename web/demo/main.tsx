@@ -1,5 +1,6 @@
 // A made-up shop with the real chat, as any site has it: see the line in index.html.
 import { render } from 'preact'
+import { loadAccount } from '../api/account.ts'
 import type { Queue } from '../npm/index.d.ts'
 import { Shop } from './shop.tsx'
 import { languageOf, texts } from './texts.ts'
@@ -15,9 +16,9 @@ window.$everdesk = chat
 
 // `/demo?nodes=127.0.0.1:8082,127.0.0.1:8083`: the chat goes on with these when this node dies.
 const nodes = (query.get('nodes') ?? '').split(',').filter(Boolean)
-if (nodes.length > 0) {
-  chat.push(['boot', { site: 'demo', nodes: nodes.map(node => `${location.protocol}//${node}/`) }])
-}
+// Messages should reach the console that this browser is signed in to.
+const site = query.get('site') || loadAccount()?.site || 'demo'
+chat.push(['boot', { site, nodes: nodes.map(node => `${location.protocol}//${node}/`) }])
 
 const root = document.getElementById('shop')
-if (root) render(<Shop language={language} chat={chat} />, root)
+if (root) render(<Shop language={language} site={site} chat={chat} />, root)

@@ -23,7 +23,13 @@ const SECTIONS = ['tents', 'sleeping', 'cooking'] as const
 /** Keeps the sub-path of a proxy, and the `lang` and `nodes` parameters. */
 const consolePage = () => `${location.pathname.replace(/demo\/?(index\.html)?$/, 'console/')}${location.search}`
 
-export function Shop({ language, chat }: { language: Language; chat: Queue }) {
+function withLanguage(language: Language) {
+  const query = new URLSearchParams(location.search)
+  query.set('lang', language)
+  return `?${query}`
+}
+
+export function Shop({ language, site, chat }: { language: Language; site: string; chat: Queue }) {
   const text = texts[language]
   const [cart, setCart] = useState<readonly Name[]>([])
   const [section, setSection] = useState<(typeof SECTIONS)[number] | null>(null)
@@ -33,7 +39,7 @@ export function Shop({ language, chat }: { language: Language; chat: Queue }) {
     <>
       <aside class="try">
         <p>
-          <b>{text.note}</b> {text.steps}
+          <b>{text.note}</b> {text.steps.replace('{site}', () => site)}
         </p>
         <a href={consolePage()} target="_blank" rel="noopener">
           {text.agent}
@@ -55,7 +61,7 @@ export function Shop({ language, chat }: { language: Language; chat: Queue }) {
             </button>
           ))}
         </nav>
-        <a class="other-language" href={`?lang=${other}`} lang={other} hreflang={other}>
+        <a class="other-language" href={withLanguage(other)} lang={other} hreflang={other}>
           {other === 'en' ? 'English' : '中文'}
         </a>
         <output class="cart">

@@ -3,7 +3,7 @@
 const en = {
   title: 'Pinemoss: an Everdesk demo shop',
   note: 'This is a demo shop with a working chat.',
-  steps: 'Send a message, then reply to it as an agent:',
+  steps: 'Send a message, then reply to it as an agent of the site “{site}”:',
   agent: 'Open the console',
   tents: 'Tents',
   cooking: 'Cooking',
@@ -33,7 +33,7 @@ export type Texts = Omit<typeof en, 'articles'> & { articles: Record<keyof typeo
 const zhCN: Texts = {
   title: 'Pinemoss：Everdesk 演示商店',
   note: '这是演示商店，在线客服可以实际体验。',
-  steps: '先在右下角发条消息，再以客服身份回复：',
+  steps: '先在右下角发条消息，再以站点“{site}”的客服身份回复：',
   agent: '打开工作台',
   tents: '帐篷',
   cooking: '炊具',

@@ -59,7 +59,10 @@ export class Front {
       try {
         const file = path.slice(prefix.length - 1)
         const body = readFileSync(join(DIST, file.endsWith('/') ? `${file}index.html` : file))
-        answer.writeHead(200, { 'Content-Type': `${TYPES[extname(file) || '.html']}; charset=utf-8` })
+        answer.writeHead(200, {
+          'Content-Type': `${TYPES[extname(file) || '.html']}; charset=utf-8`,
+          'Access-Control-Allow-Origin': '*',
+        })
         return answer.end(body)
       } catch {
         return answer.writeHead(404).end()

@@ -104,8 +104,10 @@ export class SingleNode {
   }
 }
 
+/** The panel may still be open from the previous page. */
 export async function openWidget(page: Page): Promise<FrameLocator> {
-  await page.getByRole('button', { name: 'Open chat' }).click()
+  const bubble = page.getByRole('button', { name: /(Open|Close) chat/ })
+  if ((await bubble.getAttribute('aria-expanded')) === 'false') await bubble.click()
   return page.frameLocator('iframe')
 }
 

@@ -103,6 +103,7 @@ test("the host's styles and globals stay apart from the chat's", async () => {
   const { page } = await visit(
     `<script>window.before=new Set(Object.getOwnPropertyNames(window))</script>${wild}${snippet()}`,
   )
+  await bubble(page).waitFor()
   const box = await bubble(page).boundingBox()
   expect(box).toMatchObject({ width: 56, height: 56 })
   const colors = await bubble(page).evaluate(button => [
@@ -185,4 +186,46 @@ test('the npm package loads the same, once, and stops listening when told', asyn
   await page.evaluate(() => window.$everdesk?.push(['close'], ['open']))
   expect(await page.evaluate(() => (window as unknown as { heard: string[] }).heard)).toEqual(['open'])
   expect(await page.locator('script[src$="widget.js"]').count()).toBe(1)
+})
+
+const LOG_ERRORS = '["on","error",({reason})=>document.title=reason]'
+
+test('a page that may not embed the panel shows nothing, and the loader gives up after three tries', async () => {
+  chat.pages['/desk/widget/'] = { headers: { 'Content-Security-Policy': "frame-ancestors 'none'" }, body: 'Panel' }
+  host.pages['/'] = {
+    body: `<!doctype html><title>Shop</title>${snippet(`["boot",{site:"demo"}],["open"],${LOG_ERRORS}`)}`,
+  }
+  const { page } = await openPage(await browser.newContext())
+  let tries = 0
+  page.on('request', request => {
+    if (request.url().includes('/widget/?')) tries++
+  })
+  await page.clock.install()
+  await page.goto(host.origin)
+  await page.locator('button').waitFor({ state: 'attached' })
+  expect(await page.locator('button:visible, iframe:visible').count()).toBe(0)
+  await expect.poll(() => page.clock.runFor(5000).then(() => page.title()), { timeout: 20_000 }).toBe('unavailable')
+  expect([tries, await page.locator('iframe').count()]).toEqual([3, 0])
+})
+
+test('a browser that is too old gets no bubble and no frame', async () => {
+  const { page } = await visit(
+    `<script>delete window.structuredClone</script>${snippet(`["boot",{site:"demo"}],${LOG_ERRORS}`)}`,
+  )
+  await expect.poll(() => page.title(), { timeout: 10_000 }).toBe('unsupported_browser')
+  expect(await page.locator('button, iframe').count()).toBe(0)
+})
+
+test("the bubble waits for the site's color, and boot options place and label it", async () => {
+  const { page } = await openPage(await browser.newContext({ viewport: { width: 800, height: 600 } }))
+  await page.route('**/v1/sites/demo/widget', async route => {
+    await page.locator('button').waitFor({ state: 'attached' })
+    await route.fulfill({ json: { appearance: { color: '#ff8800' } } })
+  })
+  const boot = '["boot",{site:"demo",corner:"left",offsetX:8,offsetY:100,label:"Help"}]'
+  host.pages['/'] = { body: `<!doctype html><title>Shop</title>${snippet(boot)}` }
+  await page.goto(host.origin)
+  const labeled = page.getByRole('button', { name: 'Help: Open chat' })
+  expect(await labeled.evaluate(button => getComputedStyle(button).backgroundColor)).toBe('rgb(255, 136, 0)')
+  expect(await labeled.boundingBox()).toMatchObject({ x: 8, y: 600 - 100 - 56 })
 })

@@ -1,38 +1,50 @@
-// widget.js: what a page loads. Puts the bubble there, makes the panel when it is wanted or the page has time, and carries
-// commands and events between the two. It stores only one thing on the device: that a logout is not finished yet.
-import type { BootOptions, Command, Queue } from '../npm/index.d.ts'
-import { HELLO, type ToLoader, type ToPanel, type View } from './messages.ts'
-import { css } from './style.ts'
+// widget.js: the script that a host page loads. It runs the page's commands, creates the panel's frame and relays events.
+// Everything visible is in launcher/, which loads with the frame and shows nothing until the panel has answered.
+import type { BootOptions, Command, Events, Queue } from '../npm/index.d.ts'
+import type { Cause, Launcher, Mount } from './launcher/types.ts'
+import { type EarlyStart, HELLO, type Look, type ToLoader, type ToPanel, type View } from './messages.ts'
 
 type QueuedCommand = [string, ...unknown[]]
 
+const RETRY_MS = 3000
+const TRIES_MAX = 3
+
 const script = document.currentScript as HTMLScriptElement | null
-/** Where the script lies, below whatever path a proxy has it. */
+/** The script's folder, including a proxy's subpath. */
 const base = new URL('.', script?.src || location.href)
 window.$everdesk ??= []
-/** With the site's name: the node tells browsers which pages may embed the widget of that site. */
+/** The URL names the site, so that the node can tell browsers which pages may embed it. */
 const panelUrl = () => `${base.href}widget/?site=${encodeURIComponent(options?.site ?? '')}`
-const RELOAD_MS = 10_000
 const queue = window.$everdesk as Queue & QueuedCommand[] & { isHeard?: boolean }
 const listeners: [event: string, listener: (detail: unknown) => void][] = []
+/** Matches when the panel covers the whole screen. The device's size counts for pages without a viewport tag. */
+const small = matchMedia(
+  '(max-width:479px),(max-height:479px),(pointer:coarse) and (max-device-width:479px),(pointer:coarse) and (max-device-height:479px)',
+)
 
 let options: BootOptions | undefined
 let root: HTMLElement | undefined
-let button: HTMLButtonElement
-let badge: HTMLElement
+let stage: HTMLElement
 let frame: HTMLIFrameElement | undefined
 let port: MessagePort | undefined
+let launcher: Launcher | undefined
 let view: View = 'closed'
-let labels: readonly [string, string] = ['Open chat', 'Close chat']
+let cause: Cause
+let look: Look
+let unread: number
+let cardHeight: number
+/** The visitor has written, so the widget may use this page's storage. */
+let mayStore: boolean
 const waiting: ToPanel[] = []
 /** Commands that wait for a shutdown to finish; undefined when none is in progress. */
 let afterShutdown: QueuedCommand[] | undefined
 let seen = ''
 let depth = 0
 let ticking: ReturnType<typeof setInterval>
+let retrying: ReturnType<typeof setTimeout>
 
 const emit = (event: string, detail?: unknown) => {
-  // One after the other, so that a listener that fails does not keep the news from the next.
+  // Separately, so that a listener that throws does not affect the next.
   for (const [name, listener] of listeners) if (name === event) queueMicrotask(() => listener(detail))
 }
 
@@ -41,73 +53,63 @@ const postToPanel = (...message: ToPanel) => {
   else waiting.push(message)
 }
 
-/** The page can unload before the panel has handled `shutdown`. This flag lets the next page finish the logout. */
-function logoutFlag(method: 'getItem' | 'setItem' | 'removeItem') {
+/**
+ * Reads a value, writes it, or deletes it with null.
+ * `logout`: the page can unload before the panel has handled `shutdown`, and the next page finishes it.
+ * `visitor`: a copy of the visitor's token, because Safari clears a frame's storage when it quits.
+ * `open`: the panel is open in this tab.
+ */
+function stored(name: 'logout' | 'visitor' | 'open', value?: string | null): string | null {
   try {
-    return !!localStorage[method](`everdesk.logout ${panelUrl()}`, '1')
+    const storage = name === 'open' ? sessionStorage : localStorage
+    const key = `everdesk.${name} ${panelUrl()}`
+    if (value) storage.setItem(key, value)
+    else if (value === null) storage.removeItem(key)
+    return storage.getItem(key)
   } catch {
-    return false
+    return null
   }
 }
 
-/** Then the panel covers the whole screen. */
-const narrow = matchMedia('(max-width:479px)')
-const postView = () => port && postToPanel('view', view, narrow.matches)
-
-function applyAppearance({ color, corner }: { color?: string; corner?: string }) {
-  if (!root) return
-  const [red, green, blue] = (/^#(..)(..)(..)$/.exec(color ?? '') ?? [])
-    .slice(1)
-    .map(part => (Number.parseInt(part, 16) / 255) ** 2.2)
-  if (color && blue !== undefined) {
-    root.style.setProperty('--everdesk-color', color)
-    // Black or white, whichever is told apart better.
-    root.style.setProperty(
-      '--everdesk-ink',
-      0.2126 * (red ?? 0) + 0.7152 * (green ?? 0) + 0.0722 * blue > 0.18 ? '#000' : '#fff',
-    )
-  }
-  if (corner) for (const element of [button, frame]) element?.classList.toggle('left', corner === 'left')
+function render() {
+  if (!options) return
+  // The color is the first thing that the panel sends once it has the site's settings.
+  const isReady = !!port && 'color' in look
+  launcher?.({ ...look, ...options, view, cause, unread, cardHeight, isReady, isSmall: small.matches })
 }
 
-function labelButton() {
-  const isOpen = view === 'open'
-  button.ariaLabel = `${labels[isOpen ? 1 : 0]}${badge.textContent && ` (${badge.textContent})`}`
-  button.ariaExpanded = String(isOpen)
+function syncView() {
+  stored('open', mayStore && view === 'open' ? '1' : null)
+  render()
+  if (port) postToPanel('view', view, small.matches, cause === 'restored')
 }
 
-function show(next: View) {
+function show(next: View, by: Cause = 'page') {
   const before = view
   view = next
+  cause = by
   if (next === 'open') createFrame()
-  for (const element of [button, frame]) {
-    element?.classList.toggle('open', next === 'open')
-    element?.classList.toggle('card', next === 'card')
-  }
-  labelButton()
-  postView()
-  if (next === before) return
-  if (frame && next !== 'card') frame.style.height = ''
-  if (next === 'open') {
-    frame?.focus()
-    emit('open')
-  } else if (before === 'open') {
-    // Only from the panel: a page that closes the chat may have the focus where it belongs.
-    if (document.activeElement === root) button.focus()
-    emit('close')
-  }
+  syncView()
+  if (next !== before && (next === 'open' || before === 'open')) emit(next === 'open' ? next : 'close')
 }
 
-const page = () => ({ url: location.href, title: document.title, referrer: document.referrer })
+/** The title is sent without the unread count, which the launcher puts before it. */
+const page = () => ({
+  url: location.href,
+  title: document.title.replace(/^\(\d+\+?\) /, ''),
+  referrer: document.referrer,
+})
 
-/** Single-page apps change the address without a word, and their own functions stay as they are. */
+/** Polls, because single-page apps change the URL without an event. */
 function tick() {
   if (!port) return
-  const now = location.href + document.title
+  const visited = page()
+  const now = visited.url + visited.title
   if (now !== seen) {
     seen = now
     depth = 0
-    postToPanel('visit', page())
+    postToPanel('visit', visited)
+    render()
   }
   const { scrollTop, scrollHeight, clientHeight } = document.documentElement
   const scrolled = Math.round((100 * scrollTop) / (scrollHeight - clientHeight || 1))
@@ -116,109 +118,136 @@ function tick() {
   postToPanel('scroll', depth)
 }
 
+/** Browsers cache a failed import, so each try has its own URL. */
+function loadLauncher(own: HTMLElement, tries = 0) {
+  import(/* @vite-ignore */ `${base.href}widget/launcher.js?${tries}`).then(
+    ({ mount }: { mount: Mount }) => {
+      if (own !== frame) return
+      launcher = mount(stage, frame, next => show(next, 'visitor'))
+      render()
+    },
+    () => {
+      if (own !== frame) return
+      if (++tries < TRIES_MAX) setTimeout(loadLauncher, RETRY_MS * tries, own, tries)
+      else giveUp('unavailable')
+    },
+  )
+}
+
 function createFrame() {
   if (frame || !root) return
-  frame = document.createElement('iframe')
-  frame.title = 'Chat'
-  frame.allow = 'clipboard-write'
-  frame.className = button.className
-  frame.onload = () => {
+  // The newest features that the panel needs.
+  if (!window.structuredClone || !window.HTMLDialogElement) return giveUp('unsupported_browser')
+  let tries = 0
+  const own = document.createElement('iframe')
+  frame = own
+  own.hidden = true
+  own.allow = 'clipboard-write; microphone; autoplay; fullscreen'
+  own.onload = () => {
     const { port1, port2 } = new MessageChannel()
     port = undefined
     port1.onmessage = ({ data }) => {
+      tries = 0
       if (!port) connectPanel(port1)
       handleMessage(data)
     }
-    const panel = frame?.contentWindow
-    panel?.postMessage([HELLO, options, logoutFlag('getItem')], base.origin)
-    panel?.postMessage(HELLO, base.origin, [port2])
-    // What was loaded may have been an error page.
-    setTimeout(() => {
-      if (frame && !port) frame.src = panelUrl()
-    }, RELOAD_MS)
+    const start: EarlyStart = [HELLO, options as BootOptions, !!stored('logout'), stored('visitor')]
+    own.contentWindow?.postMessage(start, base.origin)
+    own.contentWindow?.postMessage(HELLO, base.origin, [port2])
+    // An error page also fires `load`.
+    clearTimeout(retrying)
+    retrying = setTimeout(() => {
+      if (port) return
+      render()
+      if (tries < TRIES_MAX) own.src = panelUrl()
+      else giveUp('unavailable')
+    }, RETRY_MS * ++tries)
   }
-  frame.src = panelUrl()
-  root.shadowRoot?.append(frame)
+  own.src = panelUrl()
+  stage.append(own)
+  loadLauncher(own)
   ticking = setInterval(tick, 1000)
 }
 
-/** The panel is there: it hears everything that was said until now. */
+/** Sends the panel everything that has waited for it. */
 function connectPanel(its: MessagePort) {
   port = its
   postToPanel('start', options as BootOptions)
-  postView()
-  for (const message of waiting.splice(0)) postToPanel(...message)
+  syncView()
   seen = ''
   tick()
+  for (const message of waiting.splice(0)) postToPanel(...message)
 }
 
 function handleMessage(message: ToLoader) {
   const [kind, detail] = message
-  if (kind === 'hello') return
   if (kind === 'event') {
-    if (detail === 'unread') {
-      const { count } = message[2] as { count: number }
-      badge.textContent = count > 9 ? '9+' : count ? String(count) : ''
-      labelButton()
-    }
+    if (detail === 'unread') unread = (message[2] as Events['unread']).count
     emit(detail, message[2])
-  } else if (kind === 'look') {
-    labels = detail.labels ?? labels
-    applyAppearance({ ...detail, ...options })
-    labelButton()
-  } else if (kind === 'card') {
-    if (view === 'open') return
-    if (frame && detail) frame.style.height = `${detail}px`
+  } else if (kind === 'look') look = { ...look, ...detail }
+  else if (kind === 'card' && view !== 'open') {
+    cardHeight = detail ?? 0
     show(detail ? 'card' : 'closed')
-  } else if (kind === 'logged out') logoutFlag('removeItem')
-  else if (kind === 'gone') remove()
-  else show(kind === 'open' ? 'open' : 'closed')
+  } else if (kind === 'visitor' && !afterShutdown) {
+    mayStore = true
+    stored(kind, detail)
+    syncView()
+  } else if (kind === 'logged out' || kind === 'gone') {
+    stored('logout', null)
+    if (kind === 'gone') remove()
+  } else if (kind === 'open' || kind === 'close') show(kind === 'open' ? kind : 'closed', 'visitor')
+  render()
+}
+
+function removeFrame() {
+  clearInterval(ticking)
+  clearTimeout(retrying)
+  launcher?.()
+  port?.close()
+  frame?.remove()
+  frame = port = launcher = undefined
+  view = 'closed'
+}
+
+/** The next command that needs the panel tries again. An unfinished logout keeps its flag. */
+function giveUp(reason: Events['error']['reason']) {
+  console.warn(`Everdesk: cannot load ${panelUrl()} (${reason}). Check the site's name and its allowed domains.`)
+  removeFrame()
+  emit('error', { reason })
+  if (afterShutdown) remove()
 }
 
 function remove() {
   const commands = afterShutdown
-  logoutFlag('removeItem')
-  clearInterval(ticking)
-  port?.close()
+  removeFrame()
   root?.remove()
-  root = frame = port = options = afterShutdown = undefined
-  view = 'closed'
+  root = options = afterShutdown = undefined
+  waiting.length = 0
   emit('shutdown')
   commands?.forEach(run)
 }
 
-function update(said: Partial<BootOptions>) {
-  // For a panel that has to be loaded again, too.
-  Object.assign(options ?? {}, said)
-  applyAppearance(said)
-  postToPanel('update', said)
+function update(changes: Partial<BootOptions>) {
+  // Also for a panel that has to be loaded again.
+  Object.assign(options ?? {}, changes)
+  render()
+  postToPanel('update', changes)
 }
 
-function boot(said: BootOptions) {
-  if (options) return update(said)
-  options = { locale: document.documentElement.lang || navigator.language, ...said }
+function boot(given: BootOptions) {
+  if (options) return update(given)
+  options = { locale: document.documentElement.lang || navigator.language, ...given }
+  look = {}
+  unread = 0
   root = document.createElement('div')
-  const shadow = root.attachShadow({ mode: 'open' })
-  try {
-    // Not forbidden by any policy of the page, as a <style> may be.
-    const sheet = new CSSStyleSheet()
-    sheet.replaceSync(css)
-    shadow.adoptedStyleSheets = [sheet]
-  } catch {
-    shadow.appendChild(document.createElement('style')).textContent = css
-  }
-  button = document.createElement('button')
-  badge = document.createElement('b')
-  button.append(document.createElement('i'), badge)
-  button.onclick = () => show(view === 'open' ? 'closed' : 'open')
-  button.hidden = !!options.hidden
-  shadow.append(button)
-  // Beside the body: apps that draw their whole body anew leave it alone.
+  stage = root.attachShadow({ mode: 'open' }).appendChild(document.createElement('div'))
+  // Outside the body, which some apps replace.
   document.documentElement.append(root)
-  applyAppearance(options)
-  labelButton()
-  const whenIdle = window.requestIdleCallback ?? ((action: () => void) => setTimeout(action, 1000))
-  whenIdle(createFrame, { timeout: 5000 })
+  mayStore = !!stored('open')
+  // On a phone the panel would cover the page that the visitor has just opened.
+  if (mayStore && !small.matches) show('open', 'restored')
+  const whenIdle = window.requestIdleCallback ?? ((action: () => void) => setTimeout(action, 200))
+  whenIdle(createFrame, { timeout: 1000 })
 }
 
 function run([name, ...args]: QueuedCommand) {
@@ -228,23 +257,24 @@ function run([name, ...args]: QueuedCommand) {
     if (at >= 0) listeners.splice(at, 1)
   } else if (afterShutdown) afterShutdown.push([name, ...args])
   else if (name === 'boot') boot(args[0] as BootOptions)
-  else if (!root) return
-  else if (name === 'open' || name === 'close') show(name === 'open' ? 'open' : 'closed')
-  else if (name === 'toggle') button.click()
-  else if (name === 'hide' || name === 'show') button.hidden = name === 'hide'
+  else if (!options) return
+  else if (name === 'open' || name === 'close' || name === 'toggle')
+    show(name === 'open' || (name === 'toggle' && view !== 'open') ? 'open' : 'closed')
+  else if (name === 'hide' || name === 'show') update({ hidden: name === 'hide' })
   else if (name === 'update') update(args[0] as BootOptions)
   else {
     if (name === 'prefill') show('open')
     if (name === 'shutdown') {
-      logoutFlag('setItem')
+      stored('logout', '1')
+      stored('visitor', null)
       afterShutdown = []
+      options.hidden = true
+      unread = 0
       show('closed')
-      button.hidden = true
     }
-    // What is said to the chat needs the panel.
-    createFrame()
     if (name === 'page') postToPanel('visit', { ...page(), ...(args[0] as object) })
     else postToPanel(...([name, ...args] as ToPanel))
+    createFrame()
   }
 }
 
@@ -259,10 +289,11 @@ function start() {
   queue.push(...(early as unknown as Command[]))
 }
 
-// A second snippet by mistake finds the first one at work.
+// A second snippet on the same page does nothing.
 if (!queue.isHeard) {
   queue.isHeard = true
-  narrow.onchange = postView
+  small.onchange = syncView
+  addEventListener('online', createFrame)
   if (document.readyState === 'loading') document.addEventListener('DOMContentLoaded', start)
   else start()
 }

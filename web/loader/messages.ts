@@ -4,8 +4,15 @@ import type { BootOptions, Commands, EventName, Events } from '../npm/index.d.ts
 /** The first word, with the port; the panel takes it from the page around it only. Before it comes `EarlyStart`. */
 export const HELLO = 'everdesk'
 
-/** What `start` says, too, so that the panel can begin before it has asked. */
-export type EarlyStart = [typeof HELLO, options: BootOptions, hasPendingLogout?: boolean]
+/** Lets the panel start before it has the port. Loaders that cannot store a visitor omit `storedVisitor`. */
+export type EarlyStart = [typeof HELLO, options: BootOptions, hasPendingLogout?: boolean, storedVisitor?: string | null]
+
+/** The site's settings for the bubble, and its texts in the visitor's language. Boot options override them. */
+export interface Look extends Pick<BootOptions, 'color' | 'corner' | 'offsetX' | 'offsetY' | 'label'> {
+  /** For screen readers: the names of the bubble and of the frame. */
+  labels?: readonly [open: string, close: string]
+  title?: string
+}
 
 export type View = 'closed' | 'card' | 'open'
 
@@ -15,7 +22,7 @@ type ForPanel = Exclude<keyof Commands, ForLoader>
 
 export type ToPanel =
   | ['start', BootOptions]
-  | ['view', view: View, isFullScreen: boolean]
+  | ['view', view: View, isFullScreen: boolean, isRestored?: boolean]
   | ['visit', { url: string; title: string; referrer: string }]
   | ['scroll', percent: number]
   | { [C in ForPanel]: [C, ...Commands[C]] }[ForPanel]
@@ -28,8 +35,9 @@ export type ToLoader =
   | ['open']
   /** Height of the card, null: none. */
   | ['card', height: number | null]
-  /** How the site wants the bubble, and what it is called in the visitor's language. */
-  | ['look', { color?: string; corner?: 'left' | 'right'; labels?: readonly [open: string, close: string] }]
+  | ['look', Look]
+  /** The visitor has written. A string replaces the host page's copy of their account, and null deletes it. */
+  | ['visitor', account?: string | null]
   /** The panel has finished a logout that an earlier page began. */
   | ['logged out']
   /** The visitor is forgotten: the panel may go. */

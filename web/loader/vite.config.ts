@@ -9,9 +9,12 @@ export default defineConfig({
     outDir: resolve(import.meta.dirname, '../dist'),
     emptyOutDir: false,
     reportCompressedSize: false,
-    rolldownOptions: {
-      input: resolve(import.meta.dirname, 'loader.ts'),
-      output: { format: 'iife', entryFileNames: 'widget.js' },
+    // As a library, because Vite adds no preload helper to the dynamic imports of libraries.
+    lib: {
+      entry: resolve(import.meta.dirname, 'loader.ts'),
+      formats: ['iife'],
+      name: 'everdesk',
+      fileName: () => 'widget.js',
     },
   },
 })

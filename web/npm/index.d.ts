@@ -6,9 +6,14 @@ export interface BootOptions {
   /** The widget's language, such as `en` or `zh-CN`. Default: the page's language, or else the browser's. */
   locale?: string
   theme?: 'light' | 'dark' | 'auto'
-  /** The color (`#rrggbb`) and position to use until the site's settings have loaded. */
+  /** The bubble's color (`#rrggbb`) and side. They override the site's settings, like the next three options. */
   color?: string
   corner?: 'left' | 'right'
+  /** The bubble's distance from the side and from the bottom of the window, in CSS pixels. Default: 20. */
+  offsetX?: number
+  offsetY?: number
+  /** A text next to the bubble's icon. */
+  label?: string
   /** Fallback nodes to use if the server is unreachable, such as `https://chat2.example/`. */
   nodes?: string[]
   /** The name or ID of the team that handles the conversation. */
@@ -17,7 +22,7 @@ export interface BootOptions {
   facts?: Record<string, string>
   /** The visitor's identity, signed by your server. */
   identity?: Identity
-  /** Shows triggers and invitations to visitors who have never sent a message. Nothing is stored on their device. */
+  /** Connects visitors who have never written, for triggers and invitations. Default: true if the site has triggers. */
   proactive?: boolean
   /** With `memory`, nothing is stored on the device, and reloading the page starts a new chat. */
   storage?: 'device' | 'memory'
@@ -32,7 +37,7 @@ export interface Commands {
   boot: [options: BootOptions]
   /** Verifies the visitor's identity, which makes their conversations available on every device. */
   identify: [identity: Identity]
-  /** Changes `facts`, `team`, `locale`, `theme`, `color` or `corner`. */
+  /** Changes `facts`, `team`, `locale`, `theme` or the bubble's options. */
   update: [options: Partial<BootOptions>]
   /** Signs the visitor out on this device and removes the widget. */
   shutdown: []
@@ -74,7 +79,15 @@ export interface Events {
   /** Whether the site is within its business hours, and when it opens next. */
   availability: { isOpen: boolean; opens: number | null }
   rating: { score: number }
-  error: { reason: 'identity_required' | 'no_site' | 'identity_refused' | 'message_refused' }
+  error: {
+    reason:
+      | 'identity_required'
+      | 'no_site'
+      | 'identity_refused'
+      | 'message_refused'
+      | 'unavailable'
+      | 'unsupported_browser'
+  }
 }
 
 export type EventName = keyof Events

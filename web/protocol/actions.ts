@@ -55,7 +55,9 @@ export interface ChatActions {
 
   /** What was said, as a page to print or save, or as data. Rejects when there is no connection. */
   transcript(format: 'html' | 'json'): Promise<Blob>
-  /** Sends it to the visitor's proved address. */
+  /** Whether the site sends email and the visitor has a verified address. Rejects when there is no connection. */
+  canMailTranscript(): Promise<boolean>
+  /** Sends it to the visitor's verified address. */
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'>
 }
 

@@ -90,9 +90,15 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     isLoaded: true,
     isOpen: told.open !== false,
     opens: told.opens ?? null,
-    appearance: told.appearance ?? {},
+    appearance: { ...told.appearance, logo: resolveUrl(alive, told.appearance?.logo) },
     teams: told.teams ?? [],
     agents: (told.agents ?? []).map((agent: Agent) => ({ ...agent, picture: resolveUrl(alive, agent.picture) })),
     replyMinutes: told.reply_minutes ?? null,
+    isAvailable: told.available,
+    hasBot: told.bot,
+    hasTriggers: told.triggers,
+    canChooseTeam: told.choose_team,
+    emailsReplies: told.email_replies,
+    emailsTranscripts: told.email_transcripts,
   }
 }

@@ -259,6 +259,30 @@ describe('facts that are set while identify is pending', () => {
     nextPage.stop()
   })
 
+  test.each([
+    ['reach only the new user', undefined],
+    ['are discarded if the identity is rejected', 401],
+  ])('page views and the team also %s', async (_, status) => {
+    const chat = await openAsAnn()
+    delayRequests(status)
+    chat.identify(identityOf('bob')).catch(() => {})
+    chat.visit({ url: 'https://shop.example/bob', title: 'Bob' })
+    chat.setTeam('t3')
+    await settle()
+    if (status) chat.visit({ url: 'https://shop.example/ann', title: 'Ann' })
+    await settle()
+    const receivedBy = (user: string) => {
+      const frames = cluster.received.filter(
+        ({ about, visit }) => (about ?? visit) && (about ?? visit)?.session === cluster.users.get(user)?.id,
+      )
+      return [
+        ...new Set(frames.flatMap(({ about, visit }) => about?.team ?? visit?.trail.map(page => page.title) ?? [])),
+      ]
+    }
+    expect(['ann', 'bob'].map(receivedBy)).toEqual(status ? [['Ann'], []] : [[], ['t3', 'Bob']])
+    chat.stop()
+  })
+
   test('are sent if the user is the same', async () => {
     const chat = await openAsAnn()
     void chat.identify(identityOf('ann'))
@@ -267,6 +291,35 @@ describe('facts that are set while identify is pending', () => {
     expect(emailsOf('ann')).toEqual(['ann@shop.example', 'ann@work.example'])
     chat.stop()
   })
+})
+
+test('the host page keeps only an anonymous visitor that was created on it', async () => {
+  begin(12)
+  const open = async (device: Store, saved: string | null) => {
+    const backup = {
+      saved,
+      save(account: string | null | undefined) {
+        if (account !== undefined) backup.saved = account
+      },
+    }
+    const chat = new Chat({ base: 'http://node/', site: 'demo', store: device, connect: cluster.connect, backup })
+    await chat.start()
+    chat.send('Hello')
+    await vi.advanceTimersByTimeAsync(1000)
+    return { chat, backup }
+  }
+  const first = await open(store, null)
+  const otherPage = await open(store, null)
+  const afterQuit = await open(memoryStore(), first.backup.saved)
+  const damaged = await open(memoryStore(), '{"token":7')
+  expect(otherPage.backup.saved).toBeNull()
+  expect(afterQuit.chat.state.visitor).toEqual(first.chat.state.visitor)
+  expect(cluster.sessions.size).toBe(2)
+  void afterQuit.chat.identify({ hmac: { user: 'ann', hash: '00' } })
+  void damaged.chat.logout()
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([afterQuit.backup.saved, damaged.backup.saved]).toEqual([null, null])
+  for (const { chat } of [first, otherPage, afterQuit, damaged]) chat.stop()
 })
 
 test('a page may call a team by its name before the site has said which teams it has', async () => {

@@ -4,7 +4,6 @@
 import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
 import type { SendBody, SessionEvent } from './frames.ts'
-import { clearVisitor } from './logout.ts'
 import { Observable } from './observable.ts'
 import type { Online } from './online.ts'
 import { Outbox, randomId } from './outbox.ts'
@@ -27,13 +26,22 @@ export interface ChatOptions {
   locale?: string
   /** `device` keeps what is needed to go on after a reload; `memory` keeps nothing. Falls back to `memory` where browsers forbid it. */
   storage?: 'device' | 'memory'
-  /** Connects before the visitor acts, so that triggers and invitations reach them. Nothing is kept of it on the device. */
+  /** Connects before the visitor acts, so that triggers and invitations reach them. Default: if the site has triggers. */
   isProactive?: boolean
+  /** A second copy of an anonymous visitor's account, for browsers that clear the store. */
+  backup?: AccountBackup
   /** Set when an earlier page did not finish a logout. The chat finishes it before it reads the store, then calls this. */
   onLogoutFinished?: () => void
   /** Another way to the node, another place to keep things. */
   connect?: Connect
   store?: Store
+}
+
+export interface AccountBackup {
+  /** The saved account as JSON, if there is one. */
+  saved: string | null
+  /** Called when the device may keep the visitor. Null deletes the copy, and undefined leaves it unchanged. */
+  save(account: string | null | undefined): void
 }
 
 /** Messages that may wait for a network. */
@@ -97,7 +105,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#options = options
     this.#nodes = [base, ...nodes]
     const device = store ?? (storage === 'memory' ? memoryStore() : deferredStore(openStore()))
-    const forgetting = onLogoutFinished && clearVisitor(device, this.#nodes, site).then(onLogoutFinished)
+    const forgetting =
+      onLogoutFinished &&
+      loadOnline()
+        .then(({ clearVisitor }) => clearVisitor(device, this.#nodes, site))
+        .then(onLogoutFinished)
     this.#store = forgetting ? deferredStore(forgetting.then(() => device)) : device
     this.#whenOnline = new Promise(resolve => {
       this.#setOnline = resolve
@@ -115,7 +127,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   async start(): Promise<void> {
     this.#stopWaking = onWake(() => this.#wake())
     void this.#loadSite()
-    const { Online } = await import('./online.ts').catch(reload)
+    const { Online } = await loadOnline()
     const parts = { ...this.#options, nodes: this.#nodes, store: this.#store, outbox: this.#outbox }
     const online = new Online(parts, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
     this.#draft ||= (await this.#store.get<string>(this.#draftKey).catch(() => undefined)) ?? ''
@@ -123,7 +135,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#online = online
     this.#setOnline(online)
     await online.start()
-    if (this.#options.isProactive) void online.ensureVisitor()
+    if (this.#options.isProactive) void online.connectEarly()
   }
 
   /** Ends everything; the state stays as it is. */
@@ -280,6 +292,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   about(facts: Facts): void {
     this.#withOnline(({ profile }) => profile.setFacts(facts))
+    this.#changed()
   }
 
   /** By its id, or by its name in any letter case once the site has said which teams it has. */
@@ -296,6 +309,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (team === undefined) return
     this.#team = undefined
     this.#withOnline(({ profile }) => profile.setTeam(team))
+    this.#changed()
   }
 
   /** The page that the visitor looks at now. */
@@ -310,6 +324,10 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   async transcript(format: 'html' | 'json'): Promise<Blob> {
     return (await this.#whenOnline).transcript(format)
+  }
+
+  async canMailTranscript(): Promise<boolean> {
+    return (await this.#whenOnline).canMailTranscript()
   }
 
   async mailTranscript(): Promise<'sent' | 'no_address' | 'later'> {
@@ -331,6 +349,11 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   // --- the page and the site
 
+  /** Loads the site's status past the browser's cache, because agents come and go. */
+  refreshSite(): void {
+    if (this.#site.isLoaded) void this.#loadSite({ cache: 'no-cache' })
+  }
+
   #wake() {
     this.#online?.wake()
     if (Date.now() - this.#siteAt > SITE_STALE_MS) void this.#loadSite()
@@ -344,11 +367,14 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.onLive(event)
   }
 
-  async #loadSite(): Promise<void> {
+  async #loadSite(init?: RequestInit): Promise<void> {
     clearTimeout(this.#siteTimer)
     this.#siteAt = Date.now()
     try {
-      this.#site = await loadSite(this.#nodes, this.#options.site)
+      const isFirst = !this.#site.isLoaded
+      this.#site = await loadSite(this.#nodes, this.#options.site, init)
+      if (isFirst && this.#site.hasTriggers && this.#options.isProactive !== false)
+        this.#withOnline(online => online.connectEarly())
       this.#applyTeam()
       this.#hasSite = true
       const opensIn = (this.#site.opens ?? 0) - Date.now()
@@ -363,3 +389,4 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
 /** A part of this page is not to be had any more, or the network went away just now: what was sent is on the device. */
 const reload = () => new Promise<never>(() => setTimeout(() => location.reload(), AGAIN_MS))
+export const loadOnline = () => import('./online.ts').catch(reload)

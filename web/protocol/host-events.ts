@@ -1,12 +1,14 @@
 // What happens in a chat, as events for the page around it. History is not told, only what happens now.
 import type { Events } from '../npm/index.d.ts'
-import type { Chat } from './chat.ts'
+import { UNKNOWN_SITE } from './api.ts'
+import type { Chat, ChatState } from './chat.ts'
 
 type Emit = <E extends keyof Events>(event: E, detail: Events[E]) => void
 
 export function reportEvents(chat: Chat, tell: Emit): void {
-  let before = chat.state
-  chat.subscribe(state => {
+  // The site may have loaded before this code did.
+  let before: ChatState = { ...chat.state, site: UNKNOWN_SITE, refused: null }
+  const report = (state: ChatState) => {
     const { site, unread, queue, refused } = state
     if (site.isLoaded && !before.site.isLoaded) tell('ready', undefined)
     if (site.isOpen !== before.site.isOpen || site.isLoaded !== before.site.isLoaded) {
@@ -23,7 +25,9 @@ export function reportEvents(chat: Chat, tell: Emit): void {
       tell('error', { reason: 'message_refused' })
     }
     before = state
-  })
+  }
+  report(chat.state)
+  chat.subscribe(report)
   chat.onLive = event => {
     const { kind, text = '', from, agent = '', score = 0 } = event
     if (kind === 'message' && from?.kind === 'visitor') {

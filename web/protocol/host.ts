@@ -1,11 +1,13 @@
 // The panel's side of the talk with the page that it is on: what the page wants goes to the chat, what happens in the chat
 // is told to the page. The page's side is loader/.
 
-import { type EarlyStart, HELLO, type ToLoader, type ToPanel } from '../loader/messages.ts'
+import { type EarlyStart, HELLO, type Look, type ToLoader, type ToPanel } from '../loader/messages.ts'
 import type { BootOptions } from '../npm/index.d.ts'
-import { Chat } from './chat.ts'
-import { reportEvents } from './host-events.ts'
+import { Chat, loadOnline } from './chat.ts'
 import { Observable } from './observable.ts'
+
+/** How often an open panel checks whether an agent is online. */
+const REFRESH_MS = 30_000
 
 /** What the page around the panel wants. */
 export interface HostState {
@@ -13,6 +15,14 @@ export interface HostState {
   view: 'closed' | 'card' | 'open'
   /** The panel covers the whole screen, as on phones. */
   isFullScreen: boolean
+  /** The panel was open on the previous page, so it does not take the focus. */
+  isRestored?: boolean
+  /** The panel is a page of its own, and cannot be closed. */
+  isStandalone?: boolean
+  /** Nothing may be stored on the device. */
+  isEphemeral?: boolean
+  /** Counts the messages that have arrived while this page was open. */
+  received?: number
   locale: string
   theme: 'light' | 'dark' | 'auto'
   /** A text for the composer, from `prefill`. `count` grows with each, so that the same text can come twice. */
@@ -28,8 +38,8 @@ export interface HostActions {
   open(): void
   /** Shows the panel's document as a card of this height in CSS pixels above the bubble; null takes it away. Does nothing while the panel is open. */
   showCard(height: number | null): void
-  /** What the bubble is called for those who cannot see it. */
-  setBubbleLabels(open: string, close: string): void
+  /** The bubble appears after the first call. */
+  setLook(look: Look): void
 }
 
 /**
@@ -37,8 +47,13 @@ export interface HostActions {
  * its options; the chat is started, what the page says goes to it, and what happens is told to the page.
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
-  // On a page of its own the panel is open: `/widget/?site=demo`.
-  if (parent === window) return startChat({}, null)
+  if (parent === window) {
+    const { options, page, text } = (await import('./chat-link.ts')).readChatLink(location)
+    const begun = startChat(options, null)
+    begun.chat.visit(page)
+    if (text) begun.host.handleCommand(['prefill', text])
+    return begun
+  }
   let early: EarlyStart | undefined
   const port = await new Promise<MessagePort>(resolve => {
     addEventListener('message', ({ data, source, ports: [port] }) => {
@@ -49,7 +64,7 @@ export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> 
   })
   const hello = () => port.postMessage(['hello'] satisfies ToLoader)
   if (early) {
-    const begun = startChat(early[1], port, early[2])
+    const begun = startChat(early[1], port, early[2], early[3])
     hello()
     return begun
   }
@@ -76,17 +91,26 @@ function startChat(
   options: Omit<BootOptions, 'site'>,
   port: MessagePort | null,
   hasPendingLogout = false,
+  storedVisitor?: string | null,
 ): { chat: Chat; host: Host } {
   const { nodes, storage, proactive, facts, team, identity } = options
   const site = siteFromUrl()
   const onLogoutFinished = hasPendingLogout ? () => host.post('logged out') : undefined
   const locale = options.locale || navigator.language
   const base = new URL('..', location.href).href
-  const chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished })
-  const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto' })
-  if (facts) chat.about(facts)
+  const isEphemeral = storage === 'memory'
+  const backup =
+    storedVisitor === undefined || isEphemeral
+      ? undefined
+      : { saved: storedVisitor, save: (account?: string | null) => host.post('visitor', account) }
+  const chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished, backup })
+  const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
+  // Transcripts and emails use the visitor's clock.
+  chat.about({ timezone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...facts })
   if (team) chat.setTeam(team)
-  reportEvents(chat, (event, detail) => host.post(...(['event', event, detail] as ToLoader)))
+  void loadOnline().then(({ reportEvents }) =>
+    reportEvents(chat, (event, detail) => host.emit(...(['event', event, detail] as ToLoader))),
+  )
   void chat.start()
   if (identity) host.handleCommand(['identify', identity])
   return { chat, host }
@@ -103,23 +127,22 @@ class Host extends Observable<HostState> implements HostActions {
   #chat: Chat
   #port: MessagePort | null
 
-  constructor(chat: Chat, port: MessagePort | null, { locale, theme }: Pick<HostState, 'locale' | 'theme'>) {
+  constructor(chat: Chat, port: MessagePort | null, first: Pick<HostState, 'locale' | 'theme' | 'isEphemeral'>) {
     super()
     this.#chat = chat
     this.#port = port
-    this.state = { view: port ? 'closed' : 'open', isFullScreen: !port, locale, theme, prefill: null }
+    this.state = { view: port ? 'closed' : 'open', isFullScreen: !port, isStandalone: !port, prefill: null, ...first }
     if (port) port.onmessage = ({ data }) => this.handleCommand(data)
-    let told = ''
-    const tellLook = () => {
-      const { color, corner } = chat.state.site.appearance
-      if (chat.state.site.isLoaded && told !== `${color}${corner}`) this.post('look', { color, corner })
-      told = `${color}${corner}`
-    }
-    chat.subscribe(tellLook)
+    setInterval(() => this.state.view === 'open' && !document.hidden && chat.refreshSite(), REFRESH_MS)
   }
 
   post(...message: ToLoader): void {
     this.#port?.postMessage(message)
+  }
+
+  emit(...event: ToLoader): void {
+    if (event[1] === 'message:received') this.#set({ received: (this.state.received ?? 0) + 1 })
+    this.post(...event)
   }
 
   close(): void {
@@ -134,8 +157,8 @@ class Host extends Observable<HostState> implements HostActions {
     this.post('card', height)
   }
 
-  setBubbleLabels(open: string, close: string): void {
-    this.post('look', { labels: [open, close] })
+  setLook(look: Look): void {
+    this.post('look', look)
   }
 
   #set(change: Partial<HostState>) {
@@ -150,7 +173,10 @@ class Host extends Observable<HostState> implements HostActions {
   }
 
   #commands: Commands = {
-    view: (view, isNarrow) => this.#set({ view, isFullScreen: isNarrow && view === 'open' }),
+    view: (view, isSmall, isRestored) => {
+      if (view === 'open' && this.state.view !== view) this.#chat.refreshSite()
+      this.#set({ view, isFullScreen: isSmall && view === 'open', isRestored })
+    },
     visit: page => this.#chat.visit(page),
     scroll: percent => this.#chat.scrolled(percent),
     send: text => void this.#chat.send(text),

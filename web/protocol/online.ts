@@ -1,6 +1,8 @@
 // Who the visitor is, and everything that talks with a node for them. Pages load it behind their first screen, which does
 // not need it.
+import { AccountStore } from './account-store.ts'
 import { ApiError, retryAfterMs } from './api.ts'
+import type { AccountBackup } from './chat.ts'
 import { Connection } from './connection.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
@@ -16,6 +18,10 @@ import { buildTimeline, eventOf, type MergedHistory } from './timeline.ts'
 import type { Connect } from './transport.ts'
 import { Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
+
+// The first screen needs neither of these, so they load with this module.
+export { reportEvents } from './host-events.ts'
+export { clearVisitor }
 
 const AGAIN_MS = 2000
 const LONG_WAIT_MS = 10_000
@@ -37,6 +43,7 @@ export interface OnlineOptions {
   outbox: Outbox
   storage?: 'device' | 'memory'
   connect?: Connect
+  backup?: AccountBackup
 }
 
 export interface OnlineEvents {
@@ -55,6 +62,7 @@ export class Online {
   #options: OnlineOptions
   #events: OnlineEvents
   #api: VisitorApi
+  #accounts: AccountStore
   #fallback: Fallback
   #connection: Connection
   #stopNetwork = () => {}
@@ -78,6 +86,7 @@ export class Online {
     this.#options = parts
     this.#events = events
     this.#api = new VisitorApi(nodes, site)
+    this.#accounts = new AccountStore(store, site, parts.backup)
     this.#fallback = new Fallback({
       mayStore: () => this.profile.isPersistent && storage !== 'memory',
       onBetter: () => this.#connection.restartWhenIdle(),
@@ -110,7 +119,7 @@ export class Online {
   async #resume(): Promise<void> {
     const { store, site, outbox } = this.#options
     const [account, earlier] = await Promise.all([
-      this.#loadAccount(),
+      this.#accounts.restore(),
       store.get<MergedHistory>(['earlier', site]).catch(() => undefined),
       this.profile.load(),
       outbox.adopt(),
@@ -137,7 +146,7 @@ export class Online {
     void this.#options.outbox.adopt()
     // Another tab may have made the visitor meanwhile, or said who they are.
     const logouts = this.#logouts
-    void this.#loadAccount().then(account => {
+    void this.#accounts.load().then(account => {
       if (logouts === this.#logouts && account && account.session !== this.account?.session)
         void this.#setAccount(account)
     })
@@ -158,9 +167,15 @@ export class Online {
       this.profile.isPersistent = true
       this.profile.save()
       this.#fallback.store()
-      if (this.account) void this.#saveAccount(this.account)
+      if (this.account) void this.#accounts.save(this.account)
     }
     void this.ensureVisitor()
+  }
+
+  /** Connects before the visitor acts. A pending `identify` comes first, or an anonymous visitor could replace its user. */
+  async connectEarly(): Promise<void> {
+    await this.#identifying
+    await this.ensureVisitor()
   }
 
   /** Sees to it that there is a visitor. */
@@ -181,8 +196,8 @@ export class Online {
     try {
       // Two tabs with their first messages are one visitor.
       await withLock(`account.${this.#options.site}`, async () => {
-        const account = (await this.#loadAccount()) ?? (await this.#api.visitor(this.#identity))
-        if (logouts === this.#logouts) await this.#setAccount(account)
+        const account = (await this.#accounts.load()) ?? (await this.#createVisitor())
+        if (logouts === this.#logouts && !this.account) await this.#setAccount(account)
       })
     } catch (error) {
       const isFinal = error instanceof ApiError && !error.isTemporary
@@ -193,15 +208,21 @@ export class Online {
     }
   }
 
-  /** Calls run in order. Facts that are set meanwhile are held back from any other verified user's session. */
+  async #createVisitor(): Promise<Account> {
+    const account = await this.#api.visitor(this.#identity)
+    if (!this.#identity) this.#accounts.allowBackup(account)
+    return account
+  }
+
+  /** Calls run in order. Facts, page views and the team that are set meanwhile are held back from any other verified user's session. */
   identify(identity: Identity): Promise<void> {
     const logouts = this.#logouts
     const user = userOf(identity)
-    const held = this.profile.holdFacts()
+    const held = this.profile.hold()
     const releaseIfSameUser = () => {
       // An anonymous session is merged into the user's, so it is the same person.
       const isSame = !this.account?.user || this.account.user === user
-      if (isSame && logouts === this.#logouts) this.profile.releaseFacts(held)
+      if (isSame && logouts === this.#logouts) this.profile.release(held)
     }
     const previous = this.#identifying
     // Synchronously if possible, so that the facts arrive before the next message.
@@ -215,7 +236,7 @@ export class Online {
         if (logouts === this.#logouts) await this.#switchUser(identity, user)
       } finally {
         releaseIfSameUser()
-        this.profile.discardFacts(held)
+        this.profile.discard(held)
         if (this.#identifying === settled) this.#identifying = null
       }
     }
@@ -269,7 +290,7 @@ export class Online {
     this.refused = null
     this.#isUnavailable = false
     // Before anything is sent: the same visitor has to send it again after a reload.
-    if (this.profile.isPersistent) await this.#saveAccount(account)
+    if (this.profile.isPersistent) await this.#accounts.save(account)
     if (this.account === account) await this.#options.outbox.identify(account)
     if (this.#ready === null || this.account !== account) return
     this.restart()
@@ -311,13 +332,17 @@ export class Online {
     this.#identity = undefined
     this.#isUnavailable = false
     this.#setStatus('idle')
-    if ((await this.#loadAccount())?.token === token) await this.#saveAccount(undefined)
+    if ((await this.#accounts.load())?.token === token) await this.#accounts.save(undefined)
   }
 
   // --- what the visitor does
 
   transcript(format: 'html' | 'json'): Promise<Blob> {
     return this.#api.transcript(this.account?.token ?? '', format)
+  }
+
+  canMailTranscript(): Promise<boolean> {
+    return this.#api.canMailTranscript(this.account?.token ?? '')
   }
 
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'> {
@@ -379,6 +404,9 @@ export class Online {
       refused,
       isUnavailable: this.#isUnavailable,
       visitor: account && { visitor: account.visitor, session: account.session },
+      isIdentified: account?.user !== undefined,
+      email: this.profile.email,
+      team: this.profile.team,
       hasEarlier: (session?.log.first ?? 1) > 1,
       isLoadingEarlier: session?.isLoading ?? false,
       uploads: this.uploads.list,
@@ -464,15 +492,6 @@ export class Online {
   async #saveEarlier(earlier: MergedHistory | undefined): Promise<void> {
     this.#earlier = earlier
     await this.#options.store.write([[['earlier', this.#options.site], earlier]]).catch(() => {})
-  }
-
-  /** A device that does not give it has not kept it. */
-  #loadAccount(): Promise<Account | undefined> {
-    return this.#options.store.get<Account>(['account', this.#options.site]).catch(() => undefined)
-  }
-
-  #saveAccount(account: Account | undefined): Promise<void> {
-    return this.#options.store.write([[['account', this.#options.site], account]]).catch(() => {})
   }
 }
 

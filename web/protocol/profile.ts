@@ -35,9 +35,18 @@ interface StartedConversation {
   team: string
 }
 
-/** Facts for the user of a pending `identify`. They are neither sent nor stored until they are released. */
-export interface HeldFacts {
+/** What the page has set for the user of a pending `identify`. It is not sent until it is released. */
+export interface Held {
   facts: Facts
+  team?: string | null
+  /** Page views from this time on belong to that user. */
+  since: number
+}
+
+/** Splits off the facts that describe the page. They stay when the user changes. */
+function splitFacts(facts: Facts): [ofPage: Facts, personal: Facts] {
+  const { language, timezone, ...personal } = facts
+  return [{ ...(language && { language }), ...(timezone && { timezone }) }, personal]
 }
 
 export class Profile {
@@ -49,9 +58,9 @@ export class Profile {
   #request: SendRequest
   #session: string | null = null
   #about: About = { facts: {} }
-  /** The facts that this page set before its first `identify`; null after that call. */
-  #earlyFacts: Facts | null = {}
-  #held: HeldFacts | null = null
+  /** What this page set before its first `identify`; null after that call. */
+  #early: Held | null = { facts: {}, since: Date.now() }
+  #held: Held | null = null
   #begun: StartedConversation | undefined
   /** Nodes know something of it, so they must hear that there is nothing any more. */
   #hasSentAbout = false
@@ -85,15 +94,14 @@ export class Profile {
   }
 
   setFacts(facts: Facts): void {
-    // The language describes the page, not the user, so it is never held.
-    const { language, ...personal } = facts
-    this.#earlyFacts &&= sanitizeFacts({ ...this.#earlyFacts, ...personal })
+    const [ofPage, personal] = splitFacts(facts)
+    if (this.#early) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
       this.#addFacts(facts)
       return
     }
     this.#held.facts = sanitizeFacts({ ...this.#held.facts, ...personal })
-    if (language) this.#addFacts({ language })
+    if (Object.keys(ofPage).length > 0) this.#addFacts(ofPage)
   }
 
   #addFacts(facts: Facts) {
@@ -101,7 +109,21 @@ export class Profile {
     this.#sendAbout()
   }
 
+  get email(): string | undefined {
+    return this.#about.facts.email
+  }
+
+  get team(): string | undefined {
+    return this.#about.team
+  }
+
   setTeam(team: string | null): void {
+    if (this.#early) this.#early.team = team
+    if (this.#held) this.#held.team = team
+    else this.#applyTeam(team)
+  }
+
+  #applyTeam(team: string | null) {
     const { team: _, ...others } = this.#about
     this.#about = { ...others, ...(team && { team }) }
     this.#sendAbout()
@@ -142,41 +164,50 @@ export class Profile {
     this.#store.write(rows).catch(() => {})
   }
 
-  /** Holds back new facts. The first call also takes the facts that this page set earlier, such as boot options. */
-  holdFacts(): HeldFacts {
-    const early = this.#earlyFacts ?? {}
-    this.#earlyFacts = null
-    const others = Object.entries(this.#about.facts).filter(([name]) => !Object.hasOwn(early, name))
+  /** Holds back what the page sets from now on. The first call also takes what it set earlier, such as boot options. */
+  hold(): Held {
+    const held = this.#early ?? { facts: {}, since: Date.now() }
+    this.#early = null
+    const others = Object.entries(this.#about.facts).filter(([name]) => !Object.hasOwn(held.facts, name))
     this.#about = { ...this.#about, facts: Object.fromEntries(others) }
-    this.#held = { facts: early }
-    return this.#held
+    if (held.team) delete this.#about.team
+    this.#held = held
+    return held
   }
 
-  /** Adds the held facts to the current visitor. */
-  releaseFacts(held: HeldFacts): void {
-    const { facts } = held
-    this.discardFacts(held)
+  /** Gives what was held to the current visitor. */
+  release(held: Held): void {
+    const { facts, team } = held
+    Object.assign(held, { facts: {}, team: undefined })
+    if (team !== undefined) this.#applyTeam(team)
     if (Object.keys(facts).length > 0) this.#addFacts(facts)
+    if (this.#held !== held) return
+    this.#held = null
+    this.#sendVisit()
   }
 
-  discardFacts(held: HeldFacts): void {
-    held.facts = {}
-    if (this.#held === held) this.#held = null
+  /** Drops what was held and not released. */
+  discard(held: Held): void {
+    Object.assign(held, { facts: {}, team: undefined })
+    if (this.#held !== held) return
+    this.#held = null
+    const trail = this.#visit?.trail.filter(({ at }) => at < held.since) ?? []
+    this.#visit = this.#visit && trail.length > 0 ? { ...this.#visit, trail } : undefined
+    this.save()
   }
 
-  /** Another person uses the chat now. They keep the page's language and team, but not the previous visitor's facts. */
+  /** Another person uses the chat now. They keep the page's facts and team, but not the previous visitor's facts. */
   replaceVisitor(): void {
-    const { language } = this.#about.facts
-    const { team } = this.#about
-    this.#about = { facts: language ? { language } : {}, ...(team && { team }) }
-    this.#earlyFacts &&= {}
+    const { team, facts } = this.#about
+    this.#about = { facts: splitFacts(facts)[0], ...(team && { team }) }
+    if (this.#early) this.#early.facts = {}
     this.#visit &&= { ...this.#visit, trail: this.#visit.trail.slice(-1) }
     this.#session = null
     this.save()
   }
 
   clear(): void {
-    this.#earlyFacts &&= {}
+    this.#early &&= { facts: {}, since: Date.now() }
     this.#held = null
     this.#about = { facts: {} }
     this.#visit = this.#begun = undefined
@@ -202,7 +233,7 @@ export class Profile {
   }
 
   #sendVisit() {
-    if (!this.#visit) return
+    if (!this.#visit || this.#held) return
     this.save()
     this.triggers.setVisit(this.#visit)
     const { trail, referrer, visits } = this.#visit

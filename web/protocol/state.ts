@@ -15,6 +15,12 @@ export interface ChatState {
   site: SiteInfo
   /** Null until the visitor acts or is known from an earlier visit. */
   visitor: { visitor: string; session: string } | null
+  /** The site has verified who the visitor is. */
+  isIdentified?: boolean
+  /** The address that the visitor or the page has given. */
+  email?: string | undefined
+  /** The team that is chosen for the next conversation. */
+  team?: string | undefined
   /** Oldest first; what is not sent yet stands at the end. */
   items: readonly TimelineItem[]
   /** False once `items` begins with the first event of the session. */
@@ -57,6 +63,16 @@ export interface SiteInfo {
   agents: readonly Agent[]
   /** The usual time to an answer. */
   replyMinutes: number | null
+  /** False if no agent is online. Older nodes send none of the following. */
+  isAvailable?: boolean
+  /** A bot answers first. */
+  hasBot?: boolean
+  hasTriggers?: boolean
+  /** The site has listed teams for visitors to choose from. */
+  canChooseTeam?: boolean
+  /** The site can send missed replies, and transcripts, by email. */
+  emailsReplies?: boolean
+  emailsTranscripts?: boolean
 }
 
 /** Every part may be missing: the site has not set it. */
@@ -65,12 +81,29 @@ export interface Appearance {
   /** `#rrggbb` */
   color?: string
   corner?: 'left' | 'right'
-  /** By language, e.g. `en`, `zh-CN`; `localized()` picks one. */
-  greeting?: Readonly<Record<string, string>>
+  offset_x?: number
+  offset_y?: number
+  /** The bubble's text. */
+  label?: Translations
+  /** An absolute URL. */
+  logo?: string | null
+  hide_branding?: boolean
+  greeting?: Translations
   topics?: Readonly<Record<string, readonly string[]>>
   /** Asked before the first message. `name` is `name`, `email`, or whatever the site wants to know. */
-  fields?: readonly { name: string; required?: boolean }[]
+  fields?: readonly FormField[]
   privacy_url?: string
+}
+
+/** By language, such as `en` or `zh-CN`. `localized()` picks one. */
+export type Translations = Readonly<Record<string, string>>
+
+export interface FormField {
+  name: string
+  required?: boolean
+  type?: 'text' | 'email' | 'phone' | 'select' | 'textarea' | null
+  label?: Translations
+  options?: readonly { value: string; label?: Translations }[]
 }
 
 export interface Team {
@@ -107,9 +140,9 @@ export interface MessageItem extends Item {
   from: 'visitor' | 'agent' | 'system'
   /** Who, when `from` is `agent`. */
   agent: Agent | null
-  /** The bot that wrote it. Only its messages are Markdown. */
+  /** The bot that wrote it. */
   bot?: Bot
-  /** Text, not markup. Empty with `files`, or when it was recalled. */
+  /** Markdown if a bot or an agent wrote it. Empty with `files`, or when it was recalled. */
   text: string
   files: readonly FileInfo[]
   /** The seq of the message that this one answers. */
@@ -179,7 +212,7 @@ export interface Upload {
   state: 'uploading' | 'waiting' | 'done' | 'failed'
   /** It is `waiting` because of a rate limit. */
   isLimited?: boolean
-  /** `too_large`: above 10 MiB. `quota`: too many files today. `storage_full`: the site's quota or the disk is full. `empty`: no bytes. */
+  /** `too_large`: above 10 MiB or a proxy's limit. `quota`: too many files today. `storage_full`: the site's quota or the disk is full. `empty`: no bytes. */
   failure: 'too_large' | 'quota' | 'storage_full' | 'empty' | 'refused' | null
   /** Once it is `done`. */
   file: FileInfo | null
@@ -224,17 +257,3 @@ export type Identity = { token: string } | { hmac: { user: string; hash: string 
 
 /** What the page knows of its visitor: up to 32 facts. */
 export type Facts = Readonly<Record<string, string>>
-
-/** Picks the text for a language: the same, the same without region, another region of it, English, any. */
-export function localized<T>(texts: Readonly<Record<string, T>> | undefined, locale: string): T | undefined {
-  if (!texts) return undefined
-  const language = (tag: string) => tag.toLowerCase().split('-')[0]
-  const tags = Object.keys(texts)
-  const found =
-    tags.find(tag => tag.toLowerCase() === locale.toLowerCase()) ??
-    tags.find(tag => tag.toLowerCase() === language(locale)) ??
-    tags.find(tag => language(tag) === language(locale)) ??
-    tags.find(tag => language(tag) === 'en') ??
-    tags[0]
-  return found === undefined ? undefined : texts[found]
-}

@@ -1,6 +1,6 @@
 // Turns the events of a session, and what is not sent yet, into what a screen shows. Pure: the same events make the same
 // timeline, in whatever order they came.
-import { toPlainText } from '../ui/markdown-parser.ts'
+import { plainTextOf } from '../ui/markdown-parser.ts'
 import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
 import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
@@ -40,7 +40,7 @@ export interface Timeline {
   count: number
 }
 
-/** How much of a bot's message is converted to plain text for lists. */
+/** How much of a message is converted to plain text for lists. */
 const PREVIEW_CHARS_MAX = 600
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
@@ -201,10 +201,11 @@ class TimelineBuilder {
   }
 
   /** Keeps the conversation's last words; a visitor's message opens one when none is open. */
-  #recordMessage({ key, from, at, text, files, bot }: MessageItem) {
+  #recordMessage(item: MessageItem) {
+    const { key, from, at, text, files } = item
     if (from === 'visitor') this.#ensureOpen(key, at)
     const last = this.#last
-    const words = bot ? toPlainText(text.slice(0, PREVIEW_CHARS_MAX)) : text
+    const words = plainTextOf({ ...item, text: text.slice(0, PREVIEW_CHARS_MAX) })
     if (last) Object.assign(last, { lastAt: at, lastText: words || (files[0]?.name ?? '') })
   }
 

@@ -6,7 +6,11 @@ vi.mock('./shrink-photo.ts', () => ({ shrinkPhoto: vi.fn() }))
 
 /** What went to the node: the name in the address, and the file. */
 let sent: { name: string | null; body: File }[] = []
+let requests: Request[] = []
 class Request {
+  status = 0
+  onloadend = () => {}
+  getResponseHeader = () => 'text/html'
   upload = {}
   #name: string | null = null
   open(_: string, address: string) {
@@ -14,6 +18,7 @@ class Request {
   }
   setRequestHeader() {}
   send(body: File) {
+    requests.push(this)
     sent.push({ name: this.#name, body })
   }
 }
@@ -32,9 +37,11 @@ function makesLater(): () => void {
 
 beforeEach(() => {
   sent = []
+  requests = []
   vi.stubGlobal('XMLHttpRequest', Request)
 })
 afterEach(() => {
+  vi.useRealTimers()
   vi.unstubAllGlobals()
   vi.mocked(shrinkPhoto).mockReset()
 })
@@ -79,4 +86,23 @@ it('other files go as they are, or are refused at once', () => {
   expect(uploads.list.map(({ failure }) => failure)).toEqual([null, 'too_large', 'too_large'])
   expect(sent).toEqual([{ name: 'a.jpg', body: whole }])
   expect(shrinkPhoto).not.toHaveBeenCalled()
+})
+
+it.each([
+  [413, 1, { state: 'failed', failure: 'too_large' }],
+  [403, 5, { state: 'failed', failure: 'refused' }],
+  [200, 20, { state: 'uploading', failure: null }],
+  [502, 20, { state: 'uploading', failure: null }],
+])('an HTML page with status %i is tried %i times of 20', (status, tries, outcome) => {
+  vi.useFakeTimers()
+  const uploads = start()
+  uploads.add('a', small)
+  let answered = 0
+  for (let request = requests.pop(); request && answered < 20; request = requests.pop()) {
+    request.status = status
+    request.onloadend()
+    answered++
+    vi.runOnlyPendingTimers()
+  }
+  expect([answered, uploads.list]).toMatchObject([tries, [outcome]])
 })

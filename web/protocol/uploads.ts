@@ -8,7 +8,7 @@ export const FILE_BYTES_MAX = 10 << 20
 /** Photos that are made smaller when they are above the limit, where the browser can read them. */
 const PHOTO = /^image\/(jpe?g|png|webp|hei[cf]|avif)$/
 const RETRY_MS = 3000
-/** So often the code that makes photos smaller may fail to load. After an upgrade of the nodes an old page's is gone. */
+/** How often a proxy may reject a file, or the code that shrinks photos may fail to load, as it does after an upgrade. */
 const MISSES_MAX = 5
 const FAILURES: Record<number, Upload['failure']> = { 413: 'too_large', 422: 'quota', 507: 'storage_full' }
 
@@ -126,9 +126,11 @@ export class Uploads {
 
   #end(upload: ActiveUpload, request: XMLHttpRequest, base: string) {
     const { shown } = upload
-    // A captive portal answers in the node's stead, with a page.
+    // An HTML page comes from a captive portal, which passes, or from a proxy that rejects the file every time.
     const isPage = request.getResponseHeader('Content-Type')?.startsWith('text/html')
-    const status = isPage ? 0 : request.status
+    const isRejected = () =>
+      request.status === 413 || (request.status >= 400 && request.status < 500 && ++upload.misses >= MISSES_MAX)
+    const status = isPage && !isRejected() ? 0 : request.status
     upload.request = null
     if (status === 200) {
       upload.sent = JSON.parse(request.responseText) as WireFile

@@ -36,6 +36,11 @@ export class VisitorApi {
     return (await requestAnyNode(this.#nodes, path, { headers: { Authorization: `Bearer ${token}` } })).blob()
   }
 
+  async canMailTranscript(token: string): Promise<boolean> {
+    const headers = { Authorization: `Bearer ${token}` }
+    return (await (await requestAnyNode(this.#nodes, 'visitors/transcript/status', { headers })).json()).can_email
+  }
+
   mailTranscript(token: string): Promise<'sent' | 'no_address' | 'later'> {
     return requestAnyNode(this.#nodes, 'visitors/transcript/mail', post({}, token)).then(
       () => 'sent' as const,

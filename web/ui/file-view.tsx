@@ -3,6 +3,8 @@ import type { FileInfo } from '../protocol/state.ts'
 import { file as fileIcon } from './action-icons.ts'
 import './file-view.css'
 import { Icon } from './icon.tsx'
+import { ImageViewer, type ViewedImage } from './image-viewer.tsx'
+import { isPlayable, MediaPlayer } from './media-player.tsx'
 import { fileKind, fileSize } from './sizes.ts'
 import { safeHref, sanitizeName } from './text.ts'
 import { useTranslator } from './translator.ts'
@@ -12,27 +14,48 @@ const WIDTH_MAX = 212
 const CARD_WIDTH_MAX = 248
 const HEIGHT_MAX = 260
 
-/** A file of a message: pictures are shown, everything else is saved. */
+/** A file of a message: images are shown, audio and video are played, and everything else is downloaded. */
 export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: boolean }) {
   const say = useTranslator()
   const [isBroken, setBroken] = useState(false)
+  const [viewed, setViewed] = useState<{ images: ViewedImage[]; first: number } | null>(null)
   const href = safeHref(file.url) ?? undefined
   const name = sanitizeName(file.name)
   if (file.image && href && !isBroken) {
     const { width, height, thumbnail } = file.image
     // Its room is kept before it arrives, so that nothing moves while somebody reads.
     const scale = Math.min(1, (isCard ? CARD_WIDTH_MAX : WIDTH_MAX) / width, HEIGHT_MAX / height)
+    const view = (event: MouseEvent) => {
+      // With a modifier key it is an ordinary link.
+      if (event.ctrlKey || event.metaKey || event.shiftKey) return
+      event.preventDefault()
+      setViewed(imagesAround(event.currentTarget as HTMLAnchorElement))
+    }
     return (
-      <a class="picture" href={href} target="_blank" rel="noopener noreferrer">
-        <img
-          src={safeHref(thumbnail) ?? href}
-          alt={say('file.image', { name })}
-          width={Math.max(48, Math.round(width * scale))}
-          height={Math.max(32, Math.round(height * scale))}
-          onError={() => setBroken(true)}
-        />
-      </a>
+      <>
+        <a
+          class="picture"
+          href={href}
+          target="_blank"
+          rel="noopener noreferrer"
+          data-name={name}
+          aria-haspopup="dialog"
+          onClick={view}
+        >
+          <img
+            src={safeHref(thumbnail) ?? href}
+            alt={say('file.image', { name })}
+            width={Math.max(48, Math.round(width * scale))}
+            height={Math.max(32, Math.round(height * scale))}
+            onError={() => setBroken(true)}
+          />
+        </a>
+        {viewed && <ImageViewer {...viewed} onClose={() => setViewed(null)} />}
+      </>
     )
+  }
+  if (isPlayable(file) && href && !isBroken) {
+    return <MediaPlayer type={file.type} href={href} name={name} onError={() => setBroken(true)} />
   }
   return (
     <a class="document" href={href} target="_blank" rel="noopener noreferrer" download={name}>
@@ -42,6 +65,12 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
       />
     </a>
   )
+}
+
+/** The images of the log that contains `link`, and its position among them. */
+function imagesAround(link: HTMLAnchorElement) {
+  const links = [...(link.closest('.log')?.querySelectorAll<HTMLAnchorElement>('a.picture') ?? [link])]
+  return { images: links.map(({ href, dataset }) => ({ href, name: dataset.name ?? '' })), first: links.indexOf(link) }
 }
 
 export function DocumentLines({ name, below }: { name: string; below: string }) {

@@ -7,7 +7,7 @@ import { consoleEn } from './words/console-en.ts'
 import { consoleZhCN } from './words/console-zh-CN.ts'
 import { en } from './words/en.ts'
 import { zhCN } from './words/zh-CN.ts'
-import { createTranslator, loadTranslator, resolveLanguage, type Word } from './words.ts'
+import { createTranslator, resolveLanguage, type Word } from './words.ts'
 
 const places = (word: Word) => {
   const text = typeof word === 'string' ? word : word.other
@@ -46,11 +46,5 @@ describe('speaker', () => {
     expect(say('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
     expect(say('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')
     expect(say('talk.typing', { name: '$& {n} <b>' })).toBe('$& {n} <b> is typing')
-  })
-
-  it('keeps dates in the region of the reader', async () => {
-    expect((await loadTranslator('en-GB')).locale).toBe('en-GB')
-    expect((await loadTranslator('fr-CA')).locale).toBe('en')
-    expect((await loadTranslator('not a locale')).locale).toBe('en')
   })
 })

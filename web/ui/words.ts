@@ -1,5 +1,4 @@
-// One language at a time: `words/` has a file for each, and only the reader's is loaded. A new language is a new file
-// there and a line in `loaders`.
+// Translation. `languages.ts` loads the widget's languages; the pages for staff are in English and Chinese.
 import { createCache } from './cache.ts'
 import type { en } from './words/en.ts'
 
@@ -9,24 +8,12 @@ export type Key = keyof typeof en
 /** Every word of the widget: a language in which one is missing does not compile. */
 export type Words = { readonly [key in Key]: Word }
 
-const loaders = {
-  en: () => import('./words/en.ts').then(file => file.en),
-  'zh-CN': () => import('./words/zh-CN.ts').then(file => file.zhCN),
-} satisfies Record<string, () => Promise<Words>>
-export type Language = keyof typeof loaders
+/** A language of the pages for staff. */
+export type Language = 'en' | 'zh-CN'
 
 const RIGHT_TO_LEFT = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/i
 
-/** The language that is spoken to a reader of `locale`: the same, another region's, or English. */
-export function resolveLanguage(locale: string): Language {
-  const known = Object.keys(loaders) as Language[]
-  const base = (tag: string) => tag.toLowerCase().split('-')[0]
-  return (
-    known.find(tag => tag.toLowerCase() === locale.toLowerCase()) ??
-    known.find(tag => base(tag) === base(locale)) ??
-    'en'
-  )
-}
+export const resolveLanguage = (locale: string): Language => (/^zh\b/i.test(locale) ? 'zh-CN' : 'en')
 
 /** Says things in one language. */
 export interface Translator<Known extends string = Key> {
@@ -54,12 +41,6 @@ export function createTranslator<Known extends string>(
     })
   }
   return Object.assign(say, { language, locale, direction: directionOf(language) })
-}
-
-/** Loads the words for a reader. */
-export async function loadTranslator(locale: string): Promise<Translator> {
-  const language = resolveLanguage(locale)
-  return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
 /** The reader's region, where it fits the words. */

@@ -2,18 +2,24 @@ import { Fragment } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ChatActions } from '../protocol/actions.ts'
 import type { HostActions, HostState } from '../protocol/host.ts'
+import type { ChatState } from '../protocol/state.ts'
 import '../ui/tokens.css'
 import '../ui/ui.css'
 import { brandOf } from '../ui/brand.ts'
+import { loadTranslator } from '../ui/languages.ts'
 import { lazy } from '../ui/lazy.tsx'
+import { localized } from '../ui/locale.ts'
 import { useStore } from '../ui/store.ts'
 import { setTranslator } from '../ui/translator.ts'
-import { loadTranslator, type Translator } from '../ui/words.ts'
+import type { Translator } from '../ui/words.ts'
 import { agentName } from './agent-name.ts'
 import { Panel, type Screen } from './panel.tsx'
 import './widget.css'
 
-const ProactiveCard = lazy(() => import('./card.tsx').then(file => file.ProactiveCard))
+const Alerts = lazy(() => import('./alerts.tsx').then(file => file.Alerts))
+
+/** If the site's settings take longer than this, the bubble appears in the default color. */
+const LOOK_WITHIN_MS = 3000
 
 interface AppOptions {
   chat: ChatActions
@@ -29,22 +35,31 @@ export function App({ chat, host, first, words }: AppOptions) {
   const page = useStore(host)
   const say = useLoadedTranslator(page.locale, words)
   useColors(page.theme, state.site.appearance.color)
-  useEffect(() => {
-    if (!say) return
-    host.setBubbleLabels(say('bubble.open'), say('bubble.close'))
-    document.title = say('talk.title', { name: agentName(null, state.site, say) })
-  }, [say, host, state.site])
+  useLook(host, state, page, say)
   if (!say) return null
   setTranslator(say)
-  const isCard = page.view !== 'open' && state.card !== null
   return (
     <Fragment key={say.language}>
-      {isCard && state.card && (
-        <ProactiveCard card={state.card} chat={chat} host={host} isSeen={page.view === 'card'} />
-      )}
-      <Panel state={state} chat={chat} host={host} page={page} first={first} isHidden={isCard} />
+      {(state.items.length > 0 || state.card) && <Alerts state={state} chat={chat} host={host} page={page} />}
+      <Panel state={state} chat={chat} host={host} page={page} first={first} isHidden={page.view === 'card'} />
     </Fragment>
   )
+}
+
+/** Sends the bubble its settings and texts, and sets the document's title. */
+function useLook(host: HostActions, { site, refused, unread }: ChatState, page: HostState, say: Translator | null) {
+  const count = page.isStandalone ? unread : 0
+  useEffect(() => {
+    if (!say) return undefined
+    const { color, corner, offset_x: offsetX, offset_y: offsetY, label } = site.appearance
+    const title = say('talk.title', { name: agentName(null, site, say) })
+    const labels = [say('bubble.open'), say('bubble.close')] as const
+    document.title = count ? `(${count}) ${title}` : title
+    const send = () =>
+      host.setLook({ color, corner, offsetX, offsetY, label: localized(label, page.locale), labels, title })
+    const timer = setTimeout(send, site.isLoaded || refused ? 0 : LOOK_WITHIN_MS)
+    return () => clearTimeout(timer)
+  }, [say, site, refused, count])
 }
 
 function useLoadedTranslator(locale: string, first: Translator | undefined): Translator | null {

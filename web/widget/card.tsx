@@ -1,7 +1,6 @@
 import { useEffect, useRef } from 'preact/hooks'
-import type { ChatActions } from '../protocol/actions.ts'
 import type { HostActions } from '../protocol/host.ts'
-import type { Card } from '../protocol/state.ts'
+import type { Card, SiteInfo } from '../protocol/state.ts'
 import { Avatar } from '../ui/avatar.tsx'
 import { Icon } from '../ui/icon.tsx'
 import { close } from '../ui/icons.ts'
@@ -12,12 +11,21 @@ import { agentName } from './agent-name.ts'
 
 const FIRST_GUESS = 92
 
-/** What a trigger or an agent says before the visitor has written, above the bubble. */
-export function ProactiveCard(props: { card: Card; chat: ChatActions; host: HostActions; isSeen: boolean }) {
-  const { card, chat, host, isSeen } = props
+export type CardContent = Pick<Card, 'text' | 'name' | 'agent'>
+
+interface MessageCardProps {
+  content: CardContent
+  site: SiteInfo
+  host: HostActions
+  isSeen: boolean
+  onDismiss: () => void
+}
+
+/** A message above the bubble, while the panel is closed. */
+export function MessageCard({ content: card, site, host, isSeen, onDismiss }: MessageCardProps) {
   const say = useTranslator()
   const root = useRef<HTMLDivElement>(null)
-  const name = card.name ?? card.agent?.name ?? chat.state.site.appearance.name ?? null
+  const name = card.name ?? card.agent?.name ?? site.appearance.name ?? null
 
   // It can only be measured once the page shows it.
   useEffect(() => {
@@ -34,7 +42,7 @@ export function ProactiveCard(props: { card: Card; chat: ChatActions; host: Host
 
   return (
     <main ref={root} class="proactive">
-      <h1 class="sr">{say('talk.title', { name: agentName(null, chat.state.site, say) })}</h1>
+      <h1 class="sr">{say('talk.title', { name: agentName(null, site, say) })}</h1>
       <button type="button" class="proactive-open" onClick={() => host.open()}>
         <Avatar name={name} picture={card.agent?.picture} id={card.agent?.agent} />
         <span class="proactive-said">
@@ -44,7 +52,7 @@ export function ProactiveCard(props: { card: Card; chat: ChatActions; host: Host
           </span>
         </span>
       </button>
-      <button type="button" class="ib small" aria-label={say('close')} onClick={() => chat.dismissCard()}>
+      <button type="button" class="ib small" aria-label={say('close')} onClick={onDismiss}>
         <Icon path={close} size={14} />
       </button>
     </main>

@@ -35,7 +35,7 @@ export function Header(props: HeaderProps) {
         {props.below && <p class="header-below cut">{props.below}</p>}
       </div>
       {props.menu}
-      <button type="button" class="ib" aria-label={say('close')} onClick={props.onClose}>
+      <button type="button" class="ib close" aria-label={say('close')} onClick={props.onClose}>
         <Icon path={close} />
       </button>
     </header>

@@ -1,22 +1,25 @@
 import { useEffect, useRef } from 'preact/hooks'
 import type { ChatState } from '../protocol/state.ts'
-import { localized } from '../protocol/state.ts'
 import { Avatar } from '../ui/avatar.tsx'
 import { Icon } from '../ui/icon.tsx'
 import { close, desk, next } from '../ui/icons.ts'
+import { lazy } from '../ui/lazy.tsx'
+import { localized } from '../ui/locale.ts'
 import { sanitizeName } from '../ui/text.ts'
-import { timeFormats } from '../ui/times.ts'
 import { useTranslator } from '../ui/translator.ts'
-import { agentName } from './agent-name.ts'
-import { describeOpening } from './opening.ts'
+import { awayPromise, isAway, replyMinutes } from './availability.ts'
+
+const LastConversation = lazy(() => import('./last-conversation.tsx').then(file => file.LastConversation))
+const Opening = lazy(() => import('./opening.ts').then(file => file.Opening))
 
 const FACES_MAX = 3
 const TOPICS_MAX = 4
 
 interface HomeProps {
   state: ChatState
-  /** The panel is on the screen: its first words are read out. */
-  isOpen: boolean
+  locale: string
+  /** The greeting takes the focus, so that it is read out. */
+  takesFocus: boolean
   onClose: () => void
   /** Begins a conversation, perhaps with one of the site's topics. */
   onStart: (topic?: string) => void
@@ -29,22 +32,23 @@ export function Home(props: HomeProps) {
   const title = useRef<HTMLHeadingElement>(null)
   const { site, conversation, conversations, hasEarlier } = props.state
   const { appearance } = site
-  const topics = localized(appearance.topics, say.locale)?.slice(0, TOPICS_MAX) ?? []
+  const topics = localized(appearance.topics, props.locale)?.slice(0, TOPICS_MAX) ?? []
   useEffect(() => {
-    if (props.isOpen) title.current?.focus()
-  }, [props.isOpen, site.isLoaded])
+    if (props.takesFocus) title.current?.focus()
+  }, [props.takesFocus, site.isLoaded])
   return (
     <main class={`home ${site.isLoaded || props.state.refused ? '' : 'is-loading'}`}>
       <header class="hero">
         <p class="hero-top">
+          {appearance.logo && <img class="logo" src={appearance.logo} alt="" />}
           <span class="cut">{sanitizeName(appearance.name ?? '')}</span>
-          <button type="button" class="ib" aria-label={say('close')} onClick={props.onClose}>
+          <button type="button" class="ib close" aria-label={say('close')} onClick={props.onClose}>
             <Icon path={close} />
           </button>
         </p>
         {site.isLoaded && (
           <h1 ref={title} tabIndex={-1} dir="auto">
-            {localized(appearance.greeting, say.locale) || say('home.title')}
+            {localized(appearance.greeting, props.locale) || say('home.title')}
           </h1>
         )}
       </header>
@@ -69,10 +73,12 @@ export function Home(props: HomeProps) {
           </section>
         )}
       </div>
-      <p class="made-by">
-        <Icon path={desk} size={14} />
-        Everdesk
-      </p>
+      {site.isLoaded && !appearance.hide_branding && (
+        <p class="made-by">
+          <Icon path={desk} size={14} />
+          Everdesk
+        </p>
+      )}
     </main>
   )
 }
@@ -81,7 +87,8 @@ function Start({ state, onStart }: HomeProps) {
   const say = useTranslator()
   const { site, refused } = state
   if (refused) return <p class="card start">{say(refused === 'no_site' ? 'net.no_site' : 'net.identity')}</p>
-  const minutes = site.replyMinutes && Math.max(1, Math.round(site.replyMinutes))
+  const minutes = replyMinutes(site)
+  const away = isAway(site)
   return (
     <section class="card start">
       <div class="start-who">
@@ -93,45 +100,13 @@ function Start({ state, onStart }: HomeProps) {
           </span>
         )}
         <div>
-          <h2>{site.isOpen ? say('home.here') : describeOpening(site.opens, say)}</h2>
-          {site.isOpen ? minutes && <p>{say('home.pace', { n: minutes })}</p> : <p>{say('shut.how')}</p>}
+          <h2>{away ? <Opening opens={site.opens} until={<span>{say('shut.now')}</span>} /> : say('home.here')}</h2>
+          {away ? <p>{say(awayPromise(site))}</p> : minutes && <p>{say('home.pace', { n: minutes })}</p>}
         </div>
       </div>
       <button type="button" class="btn main" onClick={() => onStart()}>
-        {say(site.isOpen ? 'home.start' : 'shut.title')}
+        {say(site.isOpen || !away ? 'home.start' : 'shut.title')}
       </button>
     </section>
-  )
-}
-
-function LastConversation({ state, onContinue }: HomeProps) {
-  const say = useTranslator()
-  const { conversation, unread, site, isAgentOnline } = state
-  if (!conversation) return null
-  const name = agentName(conversation.agent, site, say)
-  return (
-    <button type="button" class="card last-conversation" onClick={onContinue}>
-      <Avatar
-        id={conversation.agent?.agent}
-        name={conversation.agent?.name ?? site.appearance.name ?? null}
-        picture={conversation.agent?.picture}
-        isOnline={conversation.state === 'open' && isAgentOnline === true}
-      />
-      <span class="last-said">
-        <span class="last-who">
-          <b class="cut">{name}</b>
-          <span class="quiet">{timeFormats(say.locale).ago(conversation.lastAt, say('now'))}</span>
-        </span>
-        <span class="cut" dir="auto">
-          {conversation.lastText.slice(0, 200) || say('talk.file')}
-        </span>
-      </span>
-      {unread > 0 && (
-        <span class="count">
-          <span aria-hidden="true">{unread > 9 ? '9+' : unread}</span>
-          <span class="sr">{say('home.unread', { n: unread })}</span>
-        </span>
-      )}
-    </button>
   )
 }

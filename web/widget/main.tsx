@@ -1,7 +1,7 @@
 // The visitor's panel: what the iframe beside the bubble shows.
 import { render } from 'preact'
 import { connectHost } from '../protocol/host.ts'
-import { loadTranslator } from '../ui/words.ts'
+import { loadTranslator } from '../ui/languages.ts'
 import { App } from './app.tsx'
 
 // Most pages speak the visitor's own language, so its words come while the page around says what it wants.

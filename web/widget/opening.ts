@@ -1,5 +1,6 @@
 import type { SiteInfo } from '../protocol/state.ts'
 import { timeFormats } from '../ui/times.ts'
+import { useTranslator } from '../ui/translator.ts'
 import type { Translator } from '../ui/words.ts'
 
 /** When a closed site is back, or that it is closed. `opens` is null or 0 when nobody knows. */
@@ -8,3 +9,6 @@ export function describeOpening(opens: SiteInfo['opens'], say: Translator): stri
   const { day, clock } = timeFormats(say.locale)
   return say('shut.until', { day: day(opens), time: clock(opens) })
 }
+
+/** The same as a component, so that the first screen can load the date formats on demand. */
+export const Opening = ({ opens }: Pick<SiteInfo, 'opens'>) => describeOpening(opens, useTranslator())

@@ -2,10 +2,12 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import type { ChatActions } from '../protocol/actions.ts'
 import type { HostActions, HostState } from '../protocol/host.ts'
 import type { ChatState } from '../protocol/state.ts'
+import { isComposing } from '../ui/keys.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { useTranslator } from '../ui/translator.ts'
 import { agentName } from './agent-name.ts'
 import type { ConversationSelection } from './conversation/conversation.tsx'
+import { takesFocus } from './focus.ts'
 import { Header } from './header.tsx'
 import { Home } from './home.tsx'
 
@@ -15,7 +17,7 @@ const EarlierConversations = lazy(() => import('./earlier.tsx').then(file => fil
 
 export type Screen =
   | { name: 'home' }
-  | { name: 'talk'; shown: ConversationSelection; answerTo?: string }
+  | { name: 'talk'; shown: ConversationSelection }
   /** Fields before the first message, or the form while the site is closed. */
   | { name: 'write' }
   | { name: 'earlier' }
@@ -60,11 +62,14 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
     else if (!hasChosen.current && (isTalking || hasUnreadAnswer)) go({ name: 'talk', shown: 'unread' })
     else if (!hasChosen.current && state.card) go({ name: 'talk', shown: { next: true } })
   }, [isOpen, isTalking, hasUnreadAnswer])
+  // The site's settings decide whether a form comes first.
+  const prefill = state.site.isLoaded ? page.prefill : null
   useEffect(() => {
-    if (!page.prefill) return
-    chat.typing([state.draft, page.prefill.text].filter(Boolean).join('\n'))
+    if (!prefill) return
+    // A chat link has the same text after every reload.
+    if (!state.draft.includes(prefill.text)) chat.typing([state.draft, prefill.text].filter(Boolean).join('\n'))
     start()
-  }, [page.prefill?.count])
+  }, [prefill?.count])
   useEffect(() => {
     const timer = setTimeout(() => ConversationScreen.preload(), 300)
     return () => clearTimeout(timer)
@@ -81,17 +86,19 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
       class="panel"
       hidden={isHidden}
       data-view={page.view}
+      data-standalone={page.isStandalone || undefined}
       role="dialog"
       aria-modal={page.isFullScreen}
       aria-label={say('talk.title', { name: agentName(null, state.site, say) })}
       onKeyDown={event => {
-        if (event.key === 'Escape' && !event.isComposing) onClose()
+        if (event.key === 'Escape' && !isComposing(event)) onClose()
       }}
     >
       {screen.name === 'home' && (
         <Home
           state={state}
-          isOpen={isOpen}
+          locale={page.locale}
+          takesFocus={takesFocus(page)}
           onClose={onClose}
           onStart={start}
           onContinue={() => go({ name: 'talk', shown: 'unread' })}
@@ -105,7 +112,6 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           chat={chat}
           page={page}
           shown={screen.shown}
-          answerTo={screen.answerTo}
           onBack={onBack}
           onClose={onClose}
           onNew={() => start()}
@@ -119,7 +125,8 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
           chat={chat}
           onBack={onBack}
           onClose={onClose}
-          onSent={answerTo => go({ name: 'talk', shown: { next: true }, answerTo })}
+          locale={page.locale}
+          onSent={() => go({ name: 'talk', shown: { next: true } })}
         />
       )}
       {screen.name === 'earlier' && (
@@ -138,7 +145,7 @@ export function Panel({ state, chat, host, page, isHidden, first }: PanelProps) 
 
 /** A closed site asks where to answer; an open one asks for its fields once, before a visitor's first message. */
 export function needsForm({ site, conversation, hasEarlier }: ChatState): boolean {
-  if (!site.isOpen) return true
+  if (!site.isOpen && !site.hasBot) return true
   const isFirst = conversation === null && !hasEarlier
   return isFirst && (site.appearance.fields?.length ?? 0) > 0
 }

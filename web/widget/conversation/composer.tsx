@@ -6,12 +6,14 @@ import type { ChatState, MessageItem } from '../../protocol/state.ts'
 import { camera, clip, file, image, send as sendIcon, smile } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { isSendKey } from '../../ui/keys.ts'
+import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { lazy } from '../../ui/lazy.tsx'
 import { plainTextOf } from '../../ui/markdown-parser.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { useTranslator } from '../../ui/translator.ts'
+import { VoiceRecorder } from '../../ui/voice-recorder.tsx'
 import { agentName } from '../agent-name.ts'
+import { takesFocus } from '../focus.ts'
 import './composer.css'
 import type { Files } from '../../ui/use-files.ts'
 import { remainingChars } from './draft.ts'
@@ -52,7 +54,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
     if (target) field.current?.focus()
   }, [target])
   useEffect(() => {
-    if (page.view === 'open' && !page.isFullScreen) field.current?.focus()
+    if (takesFocus(page) && !page.isFullScreen) field.current?.focus()
   }, [page.view, page.isFullScreen])
   useLayoutEffect(() => autosize(field.current), [text])
 
@@ -134,7 +136,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
           if (isSendKey(event)) {
             event.preventDefault()
             send()
-          } else if (event.key === 'Escape' && target) {
+          } else if (event.key === 'Escape' && target && !isComposing(event)) {
             event.stopPropagation()
             onTarget(null)
           }
@@ -151,6 +153,9 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         >
           <Icon path={smile} />
         </button>
+        {!edited && uploads.length < FILES_MAX && (
+          <VoiceRecorder onRecorded={file => chat.upload(file)} isHidden={page.view !== 'open'} />
+        )}
         <span class="gap" role="status">
           {room !== null && (
             <span class={`hint ${room < 0 ? 'bad' : ''}`}>

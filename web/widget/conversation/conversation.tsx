@@ -10,6 +10,7 @@ import { last } from '../../ui/list.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import { agentName } from '../agent-name.ts'
+import { takesFocus } from '../focus.ts'
 import { Header } from '../header.tsx'
 import { lastEnd, type ThreadAnchor, threadAt, unreadAnchor } from './anchor.ts'
 import { Composer, type Target } from './composer.tsx'
@@ -29,8 +30,6 @@ interface ConversationScreenProps {
   chat: ChatActions
   page: HostState
   shown: ConversationSelection
-  /** The e-mail address that was left with the message while the site was closed. */
-  answerTo?: string | undefined
   onBack: () => void
   onClose: () => void
   onNew: () => void
@@ -43,7 +42,6 @@ export function ConversationScreen({
   chat,
   page,
   shown,
-  answerTo,
   onBack,
   onClose,
   onNew,
@@ -63,7 +61,7 @@ export function ConversationScreen({
   const onTarget = useRef((kind: Target['kind'], item: MessageItem) => setTarget({ kind, item })).current
   const field = useRef<HTMLTextAreaElement>(null)
   const files = useFiles(chat, state.uploads)
-  const transcript = useTranscript(chat)
+  const transcript = useTranscript(chat, state)
   const agent = conversation?.agent ?? null
   const bot = conversation?.bot
   const handOff = () => {
@@ -104,11 +102,13 @@ export function ConversationScreen({
           )
         }
         menu={
-          conversation && <ConversationMenu chat={chat} transcript={transcript} isOver={isOver} onEarlier={onEarlier} />
+          conversation && (
+            <ConversationMenu chat={chat} page={page} transcript={transcript} isOver={isOver} onEarlier={onEarlier} />
+          )
         }
         onBack={onBack}
         onClose={onClose}
-        takesFocus={page.view === 'open' && (page.isFullScreen || isOver)}
+        takesFocus={takesFocus(page) && (page.isFullScreen || isOver)}
       />
       <ConnectionBanner connection={state.connection} isUnavailable={state.isUnavailable} />
       <div role="status">{transcript.told && <p class="told">{say(transcript.told)}</p>}</div>
@@ -118,7 +118,6 @@ export function ConversationScreen({
         thread={thread}
         conversation={conversation}
         isNewest={isNewest}
-        answerTo={answerTo}
         isOpen={page.view === 'open'}
         onTarget={onTarget}
         field={page.isFullScreen ? null : field}

@@ -1,14 +1,19 @@
 import type { ChatActions } from '../../protocol/actions.ts'
+import type { HostState } from '../../protocol/host.ts'
 import { bubble, clock, mail, more, save, stop } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Translator } from '../../ui/words.ts'
+import { preference, setPreference } from '../preferences.ts'
 import type { Transcript } from './use-transcript.ts'
+
+const BELL = 'M5 13.6V9a5 5 0 0 1 10 0v4.6l1.2 1.4H3.8ZM8.4 17.4h3.2'
 
 /** What a conversation's header has behind "More". */
 export function ConversationMenu(props: {
   chat: ChatActions
+  page: HostState
   transcript: Transcript
   isOver: boolean
   onEarlier: () => void
@@ -22,8 +27,13 @@ export function ConversationMenu(props: {
           <MenuItem icon={save} onPick={() => transcript.save(fileName(say))}>
             {say('end.copy')}
           </MenuItem>
-          <MenuItem icon={mail} onPick={transcript.mail}>
-            {say('end.mail')}
+          {transcript.mail && (
+            <MenuItem icon={mail} onPick={transcript.mail}>
+              {say('end.mail')}
+            </MenuItem>
+          )}
+          <MenuItem icon={BELL} onPick={() => setPreference('muted', preference('muted') ? '' : '1', props.page)}>
+            {say(preference('muted') ? 'talk.unmute' : 'talk.mute')}
           </MenuItem>
           <MenuItem icon={clock} onPick={onEarlier}>
             {say('home.earlier')}

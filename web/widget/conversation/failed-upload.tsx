@@ -1,5 +1,6 @@
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { Upload } from '../../protocol/state.ts'
+import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
 import { DocumentLines } from '../../ui/file-view.tsx'
 import { fileSize } from '../../ui/sizes.ts'
 import { sanitizeName } from '../../ui/text.ts'
@@ -19,6 +20,7 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
   const say = useTranslator()
   const forget = () => chat.cancelUpload(upload.key)
   const name = sanitizeName(upload.name)
+  const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
   return (
     <li class="said me is-first is-last">
       <div class="said-row">
@@ -29,7 +31,7 @@ export function FailedUpload({ upload, chat, onPick }: { upload: Upload; chat: C
         </div>
       </div>
       <p class="below is-bad" role="alert">
-        {say(WHY[upload.failure ?? 'refused'])}
+        {say(isProxyLimit ? 'file.big_proxy' : WHY[upload.failure ?? 'refused'])}
         <button
           type="button"
           onClick={() => {

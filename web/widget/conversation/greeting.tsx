@@ -1,13 +1,15 @@
 import type { SiteInfo } from '../../protocol/state.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { useTranslator } from '../../ui/translator.ts'
+import { awayPromise, isAway, replyMinutes } from '../availability.ts'
+import { describeOpening } from '../opening.ts'
 
 const FACES_MAX = 3
 
 /** Who will answer, and how soon, before anything was said. */
 export function Greeting({ site }: { site: SiteInfo }) {
   const say = useTranslator()
-  const minutes = site.replyMinutes && Math.max(1, Math.round(site.replyMinutes))
+  const minutes = replyMinutes(site)
   return (
     <li class="hello">
       {site.agents.length > 0 && (
@@ -17,7 +19,8 @@ export function Greeting({ site }: { site: SiteInfo }) {
           ))}
         </span>
       )}
-      <p>{say('talk.hello')}</p>
+      {isAway(site) && <strong>{describeOpening(site.opens, say)}</strong>}
+      <p>{say(isAway(site) ? awayPromise(site) : 'talk.hello')}</p>
       {minutes ? <p class="quiet">{say('home.pace', { n: minutes })}</p> : null}
     </li>
   )

@@ -10,6 +10,7 @@ import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import { agentName } from '../agent-name.ts'
+import { TeamChoice } from '../team-choice.tsx'
 import { Choices } from './choices.tsx'
 import type { Target } from './composer.tsx'
 import { FailedUpload } from './failed-upload.tsx'
@@ -30,7 +31,6 @@ interface LogProps {
   thread: readonly TimelineItem[]
   conversation: Conversation | null
   isNewest: boolean
-  answerTo: string | undefined
   isOpen: boolean
   onTarget: (kind: Target['kind'], item: MessageItem) => void
   /** Takes the focus when a choice was made and its button is gone. Not on phones: their keyboard would come up. */
@@ -54,6 +54,10 @@ export function Log(props: LogProps) {
     if (!chat.send(choice, { replyTo })) return
     // Whatever was being written is another matter.
     if (draft) chat.typing(draft)
+    ;(props.field ?? scroll.log).current?.focus()
+  }
+  const saveEmail = (email: string) => {
+    chat.about({ email })
     ;(props.field ?? scroll.log).current?.focus()
   }
   const isNotOnButton = (choice: string) => conversation?.state !== 'bot' || choice !== say('talk.person')
@@ -113,11 +117,14 @@ export function Log(props: LogProps) {
       ))}
       {typing && <Typing agent={typing} />}
       {botDraft && <BotTyping draft={botDraft} />}
-      {isWaiting && (
-        <QueuePosition queue={state.queue} answerTo={props.answerTo} hasDelivered={thread.some(isDelivered)} />
-      )}
+      {isWaiting && <QueuePosition state={state} onEmail={saveEmail} hasDelivered={thread.some(isDelivered)} />}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
         <Rating chat={chat} given={conversation.rating} />
+      )}
+      {state.site.canChooseTeam && thread.every(item => item.kind === 'prompt') && (
+        <li class="choices-now">
+          <TeamChoice teams={state.site.teams} chosen={state.team} onChoose={team => chat.setTeam(team)} />
+        </li>
       )}
       {choices && (
         <li class="choices-now">

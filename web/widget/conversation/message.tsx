@@ -94,7 +94,11 @@ function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | und
           {quoted.slice(0, 200)}
         </blockquote>
       )}
-      {item.bot ? <Markdown text={item.text} /> : <RichText text={item.text} />}
+      {item.bot || item.from === 'agent' ? (
+        <Markdown text={item.text} isTyped={!item.bot} />
+      ) : (
+        <RichText text={item.text} />
+      )}
       {item.isEdited && <small class="edited"> {say('talk.edited')}</small>}
     </div>
   )

@@ -4,23 +4,29 @@ import { Icon } from '../../ui/icon.tsx'
 import { desk } from '../../ui/icons.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Translator } from '../../ui/words.ts'
+import { isUnstaffed } from '../availability.ts'
 import { describeOpening } from '../opening.ts'
+import { EmailRequest } from './email-request.tsx'
 import './queue-position.css'
 
 const BEFORE_MAX = 5
 const AFTER = 2
 
 interface QueuePositionProps {
-  queue: ChatState['queue']
-  answerTo?: string | undefined
+  state: ChatState
+  onEmail: (email: string) => void
   /** Until a message is delivered, the visitor has no place in the queue to keep. */
   hasDelivered: boolean
 }
 
-/** The place in the line as dots and words, and that one may leave. */
-export function QueuePosition({ queue, answerTo, hasDelivered }: QueuePositionProps) {
+/** The place in the line as dots and words, and that one may leave. While nobody is online, it asks for an address. */
+export function QueuePosition({ state, onEmail, hasDelivered }: QueuePositionProps) {
   const say = useTranslator()
-  const isClosed = queue !== null && queue.opens !== null
+  const { queue, site, email } = state
+  // At position 0 an agent is being asked, whatever the site's last status was.
+  const isClosed = queue
+    ? queue.opens !== null || (site.isAvailable === false && queue.position > 0)
+    : isUnstaffed(site)
   const before = Math.min((queue?.position ?? 1) - 1, BEFORE_MAX)
   return (
     // A bot may be about to answer, so the card waits a moment unless the position is known.
@@ -42,14 +48,17 @@ export function QueuePosition({ queue, answerTo, hasDelivered }: QueuePositionPr
           </div>
         )}
         <div>
-          <strong>{isClosed ? describeOpening(queue.opens, say) : describePosition(queue, say)}</strong>
+          <strong>{isClosed ? describeOpening(queue?.opens ?? site.opens, say) : describePosition(queue, say)}</strong>
           {!isClosed && queue?.waitMs && queue.position > 0 && (
             <p>{say('queue.wait', { n: minutesOf(queue.waitMs) })}</p>
           )}
-          {isClosed && <p>{answerTo ? say('shut.done', { email: answerTo }) : say('shut.here')}</p>}
+          {isClosed && <p>{email && site.emailsReplies ? say('shut.done', { email }) : say('shut.here')}</p>}
           {!isClosed && hasDelivered && <p>{say('queue.leave')}</p>}
         </div>
       </div>
+      {isClosed && !email && !state.isIdentified && (
+        <EmailRequest isAutomatic={site.emailsReplies === true} onSave={onEmail} />
+      )}
     </li>
   )
 }

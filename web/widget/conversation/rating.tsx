@@ -15,12 +15,17 @@ const FACES: readonly { score: number; word: Key; path: string }[] = [
   { score: 5, word: 'rate.5', path: `${EYES}M11 20h14c-.6 3.6-3.3 5.8-7 5.8s-6.4-2.2-7-5.8Z` },
 ]
 
-/** How good the conversation was: five faces and a comment. It can be said again, the last one counts. */
+/** How good the conversation was: five faces and a comment. A face counts when it is pressed, and the last rating wins. */
 export function Rating({ chat, given }: { chat: ChatActions; given: Conversation['rating'] }) {
   const say = useTranslator()
   const [score, setScore] = useState(given?.score ?? 0)
   const [comment, setComment] = useState(given?.comment ?? '')
   const [isChanging, setChanging] = useState(false)
+  const choose = (next: number) => {
+    setScore(next)
+    setChanging(true)
+    chat.rate(next, given?.comment || undefined)
+  }
   if (given && !isChanging) {
     return (
       <li class="rating is-given">
@@ -37,7 +42,7 @@ export function Rating({ chat, given }: { chat: ChatActions; given: Conversation
       <form
         onSubmit={event => {
           event.preventDefault()
-          if (score) chat.rate(score, comment.trim() || undefined)
+          if (comment.trim() !== (given?.comment ?? '')) chat.rate(score, comment.trim() || undefined)
           setChanging(false)
         }}
       >
@@ -51,7 +56,7 @@ export function Rating({ chat, given }: { chat: ChatActions; given: Conversation
                   name="score"
                   value={face.score}
                   checked={face.score === score}
-                  onChange={() => setScore(face.score)}
+                  onChange={() => choose(face.score)}
                 />
                 <Face path={face.path} />
                 {say(face.word)}

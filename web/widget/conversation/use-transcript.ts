@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
+import type { ChatState } from '../../protocol/state.ts'
 import { saveFile } from '../../ui/save-file.ts'
 import type { Key } from '../../ui/words.ts'
 
@@ -9,23 +10,30 @@ export interface Transcript {
   /** What came of it, for a few seconds. */
   told: Key | null
   save: (name: string) => void
-  mail: () => void
+  /** Null unless the site sends email and the visitor has a verified address. */
+  mail: (() => void) | null
 }
 
-/** Gives the visitor what was said: as a page to keep, or by e-mail. */
-export function useTranscript(chat: ChatActions): Transcript {
+/** Gives the visitor what was said: as a page to keep, or by email. */
+export function useTranscript(chat: ChatActions, { site, visitor, conversation }: ChatState): Transcript {
+  const [canMail, setCanMail] = useState(false)
   const [told, setTold] = useState<Key | null>(null)
   useEffect(() => {
     const timer = setTimeout(() => setTold(null), TOLD_MS)
     return () => clearTimeout(timer)
   }, [told])
+  // An agent may add the address during the conversation, so the end of one asks again.
+  useEffect(() => {
+    if (site.emailsTranscripts && visitor) chat.canMailTranscript().then(setCanMail, () => {})
+  }, [site.emailsTranscripts, visitor?.session, conversation?.state])
   const later = () => setTold('end.later')
+  const mail = () =>
+    void chat.mailTranscript().then(result => {
+      setTold(result === 'sent' ? 'end.mailed' : result === 'no_address' ? 'end.no_address' : 'end.later')
+    }, later)
   return {
     told,
     save: name => void chat.transcript('html').then(page => saveFile(name, page), later),
-    mail: () =>
-      void chat.mailTranscript().then(result => {
-        setTold(result === 'sent' ? 'end.mailed' : result === 'no_address' ? 'end.no_address' : 'end.later')
-      }, later),
+    mail: canMail ? mail : null,
   }
 }

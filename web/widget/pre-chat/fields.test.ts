@@ -1,7 +1,7 @@
 import { describe as about, expect, it } from 'vitest'
 import { en } from '../../ui/words/en.ts'
 import { createTranslator } from '../../ui/words.ts'
-import { describe, fieldsOf, validateField } from './fields.ts'
+import { describe, factsOf, fieldsOf, validateField } from './fields.ts'
 
 const say = createTranslator(en, 'en')
 
@@ -15,7 +15,7 @@ about('faultOf', () => {
       null,
     ])
     expect(['wren', 'wren@mail', 'wren@mail.', '@mail.example', 'a@b@c.example'].map(fault)).toEqual([
-      'pre.no_at',
+      'pre.bad_email',
       'pre.bad_email',
       'pre.bad_email',
       'pre.bad_email',
@@ -47,4 +47,21 @@ it('calls a field by our word or by the site’s own', () => {
   expect(describe({ name: 'email' }, say).label).toBe('Email')
   expect(describe({ name: 'order_number' }, say).label).toBe('Order number')
   expect(describe({ name: 'constructor' }, say).label).toBe('Constructor')
+})
+
+it('validates a custom field by its type, and labels it by language', () => {
+  const mobile = { name: 'mobile', type: 'phone', label: { en: 'Mobile', it: 'Cellulare' } } as const
+  expect(['+49 (30) 1234-56', '１３８００１３８０００', 'call me'].map(value => validateField(mobile, value))).toEqual([
+    null,
+    null,
+    'pre.bad_phone',
+  ])
+  expect(validateField({ name: 'billing', type: 'email' }, 'wren')).toBe('pre.bad_email')
+  expect(['it-CH', 'fr'].map(locale => describe(mobile, say, locale).label)).toEqual(['Cellulare', 'Mobile'])
+})
+
+it('turns answers into single-line facts, and omits empty ones', () => {
+  expect(factsOf(new Map(Object.entries({ address: ' 1 Main St\n\tLeeds', order: ' ' })))).toEqual({
+    address: '1 Main St Leeds',
+  })
 })

@@ -1,31 +1,40 @@
-// What is wrong with what somebody put into a field, in words that say how to mend it.
-import type { Appearance } from '../../protocol/state.ts'
+// The fields of the form before the first message: their labels, types and validation.
+import type { Facts, FormField as Field } from '../../protocol/state.ts'
+import { localized } from '../../ui/locale.ts'
 import type { Key, Translator } from '../../ui/words.ts'
 
-export type Field = NonNullable<Appearance['fields']>[number]
-export type Values = Readonly<Record<string, string>>
+/** By the field's name. */
+export type Values = ReadonlyMap<string, string>
 
-type InputType = 'text' | 'email' | 'tel'
-const KNOWN: Readonly<Record<string, { word: Key; type?: InputType; autocomplete?: string }>> = {
-  name: { word: 'pre.name', autocomplete: 'name' },
-  email: { word: 'pre.email', type: 'email', autocomplete: 'email' },
-  phone: { word: 'pre.phone', type: 'tel', autocomplete: 'tel' },
-  company: { word: 'pre.company', autocomplete: 'organization' },
-}
+const KNOWN = new Map<string, { word: Key; type?: Field['type']; autocomplete: string }>([
+  ['name', { word: 'pre.name', autocomplete: 'name' }],
+  ['email', { word: 'pre.email', type: 'email', autocomplete: 'email' }],
+  ['phone', { word: 'pre.phone', type: 'phone', autocomplete: 'tel' }],
+  ['company', { word: 'pre.company', autocomplete: 'organization' }],
+])
+const PHONE_DIGITS_MIN = 5
 const BYTES_MAX = 1024
 /** Characters that fit whatever they are. */
 export const VALUE_MAX = Math.floor(BYTES_MAX / 4)
 
-/** What a field is called: our word for it, or the site's own. */
-export function describe({ name }: Field, say: Translator): { label: string; type: InputType; autocomplete: string } {
-  const known = Object.hasOwn(KNOWN, name) ? KNOWN[name] : undefined
-  const own = name.replace(/[_-]+/g, ' ').trim()
+const typeOf = ({ name, type }: Field) => type ?? KNOWN.get(name)?.type ?? 'text'
+
+/** The label is the site's own, or else the widget's word for a known name, or else the name. */
+export function describe(field: Field, say: Translator, locale = say.locale) {
+  const known = KNOWN.get(field.name)
+  const name = field.name.replace(/[_-]+/g, ' ').trim()
   return {
-    label: known ? say(known.word) : own.charAt(0).toUpperCase() + own.slice(1),
-    type: known?.type ?? 'text',
+    label: localized(field.label, locale) ?? (known ? say(known.word) : name.charAt(0).toUpperCase() + name.slice(1)),
+    type: typeOf(field),
     autocomplete: known?.autocomplete ?? 'off',
   }
 }
+
+/** Facts are single lines, so line breaks and tabs become spaces. */
+export const factsOf = (values: Values): Facts =>
+  Object.fromEntries(
+    Array.from(values, ([name, value]) => [name, value.replace(/\s+/g, ' ').trim()]).filter(([, value]) => value),
+  )
 
 /** Asked while the site is closed, whatever else it asks for: the answer needs somewhere to go. */
 export const fieldsOf = (fields: readonly Field[] = [], isOpen: boolean): readonly Field[] => {
@@ -37,7 +46,9 @@ export const fieldsOf = (fields: readonly Field[] = [], isOpen: boolean): readon
 export function validateField(field: Field, value = ''): Key | null {
   const text = value.trim()
   if (!text) return field.required ? 'pre.needed' : null
-  if (field.name !== 'email') return null
-  if (!text.includes('@')) return 'pre.no_at'
+  const type = typeOf(field)
+  // Phone numbers are written in too many ways for a stricter check.
+  if (type === 'phone') return (text.match(/\p{Nd}/gu)?.length ?? 0) < PHONE_DIGITS_MIN ? 'pre.bad_phone' : null
+  if (type !== 'email') return null
   return /^[^\s@]+@[^\s@.]+(\.[^\s@.]+)+$/.test(text) ? null : 'pre.bad_email'
 }

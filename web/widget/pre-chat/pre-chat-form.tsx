@@ -7,9 +7,12 @@ import { byteLength } from '../../ui/sizes.ts'
 import { safeHref } from '../../ui/text.ts'
 import { useTranslator } from '../../ui/translator.ts'
 import type { Key } from '../../ui/words.ts'
+import { awayPromise, isAway, replyMinutes } from '../availability.ts'
 import { Header } from '../header.tsx'
 import { describeOpening } from '../opening.ts'
-import { describe, fieldsOf, VALUE_MAX, type Values, validateField } from './fields.ts'
+import { TeamChoice } from '../team-choice.tsx'
+import { CustomField } from './custom-field.tsx'
+import { factsOf, fieldsOf, type Values, validateField } from './fields.ts'
 import { FormField } from './form-field.tsx'
 import './pre-chat.css'
 
@@ -18,48 +21,47 @@ interface PreChatFormProps {
   chat: ChatActions
   onBack: () => void
   onClose: () => void
-  onSent: (email: string) => void
+  locale: string
+  onSent: () => void
 }
 
 /** What the site asks for before the first message, which is one of the fields; and the form while the site is closed. */
-export function PreChatForm({ state, chat, onBack, onClose, onSent }: PreChatFormProps) {
+export function PreChatForm({ state, chat, locale, onBack, onClose, onSent }: PreChatFormProps) {
   const say = useTranslator()
   const { site } = state
   const form = useRef<HTMLFormElement>(null)
-  const [values, setValues] = useState<Values>({})
-  const [team, setTeam] = useState<string | null>(null)
+  const [values, setValues] = useState<Values>(new Map(state.email ? [['email', state.email]] : []))
+  const [team, setTeam] = useState(state.team)
   // Faults are told after the first try, then while they are mended.
   const [isTried, setTried] = useState(false)
   const message = state.draft
-  const fields = fieldsOf(site.appearance.fields, site.isOpen)
+  const isOpen = !isAway(site)
+  const fields = fieldsOf(site.appearance.fields, isOpen)
   const messageFault: Key | null = !message.trim()
     ? 'pre.needed'
     : byteLength(message.trim()) > TEXT_BYTES_MAX
       ? 'talk.too_long'
       : null
   const privacy = safeHref(site.appearance.privacy_url ?? '')
-  const minutes = site.replyMinutes && Math.max(1, Math.round(site.replyMinutes))
+  const minutes = replyMinutes(site)
 
   const submit = () => {
     setTried(true)
-    if (messageFault || fields.some(field => validateField(field, values[field.name]))) {
+    if (messageFault || fields.some(field => validateField(field, values.get(field.name)))) {
       requestAnimationFrame(() => form.current?.querySelector<HTMLElement>('[aria-invalid=true]')?.focus())
       return
     }
-    const facts = Object.fromEntries(
-      Object.entries(values).flatMap(([name, value]) => (value.trim() ? [[name, value.trim()]] : [])),
-    )
-    if (Object.keys(facts).length > 0) chat.about(facts)
-    if (team) chat.setTeam(team)
-    if (chat.send(message.trim())) onSent(facts.email ?? '')
+    chat.about(factsOf(values))
+    if (team && team !== state.team) chat.setTeam(team)
+    if (chat.send(message.trim())) onSent()
   }
 
   return (
     <main class="write">
       <Header
-        title={say(site.isOpen ? 'home.start' : 'shut.title')}
+        title={say(isOpen ? 'home.start' : 'shut.title')}
         below={
-          site.isOpen ? (
+          isOpen ? (
             minutes ? (
               say('home.pace', { n: minutes })
             ) : undefined
@@ -82,57 +84,31 @@ export function PreChatForm({ state, chat, onBack, onClose, onSent }: PreChatFor
           submit()
         }}
       >
-        {!site.isOpen && (
+        {!isOpen && (
           <div class="closed">
             <Icon path={moon} />
             <p>
               <b>{describeOpening(site.opens, say)}</b>
-              {say('shut.how')}
+              {say(awayPromise(site))}
             </p>
           </div>
         )}
-        {site.teams.length > 1 && (
-          <fieldset class="field">
-            <legend class="label">{say('pre.about')}</legend>
-            <div class="picks">
-              {site.teams.map(each => (
-                <label key={each.team} class={each.team === team ? 'on' : ''}>
-                  <input type="radio" name="team" checked={each.team === team} onChange={() => setTeam(each.team)} />
-                  {each.name}
-                </label>
-              ))}
-            </div>
-          </fieldset>
-        )}
-        {fields.map(field => {
-          const { label, type, autocomplete } = describe(field, say)
-          return (
-            <FormField
-              key={field.name}
-              id={`field-${field.name}`}
-              label={label}
-              isOptional={!field.required}
-              fault={isTried ? validateField(field, values[field.name]) : null}
-            >
-              {common => (
-                <input
-                  {...common}
-                  // Preact's types tell inputs apart by one literal, not by three.
-                  type={type as 'text'}
-                  autocomplete={autocomplete}
-                  maxLength={VALUE_MAX}
-                  value={values[field.name] ?? ''}
-                  onInput={event => setValues({ ...values, [field.name]: event.currentTarget.value })}
-                />
-              )}
-            </FormField>
-          )
-        })}
+        {site.teams.length > 1 && <TeamChoice teams={site.teams} chosen={team} onChoose={setTeam} />}
+        {fields.map(field => (
+          <CustomField
+            key={field.name}
+            field={field}
+            locale={locale}
+            value={values.get(field.name) ?? ''}
+            fault={isTried ? validateField(field, values.get(field.name)) : null}
+            onChange={value => setValues(before => new Map(before).set(field.name, value))}
+          />
+        ))}
         <FormField id="message" label={say('pre.message')} fault={isTried ? messageFault : null}>
           {common => (
             <textarea
               {...common}
-              rows={site.isOpen ? 4 : 5}
+              rows={isOpen ? 4 : 5}
               placeholder={say('pre.ask')}
               value={message}
               onInput={event => chat.typing(event.currentTarget.value)}
@@ -141,7 +117,7 @@ export function PreChatForm({ state, chat, onBack, onClose, onSent }: PreChatFor
         </FormField>
         <div class="write-foot">
           <button type="submit" class="btn main">
-            {say(site.isOpen ? 'pre.go' : 'shut.go')}
+            {say(isOpen ? 'pre.go' : 'shut.go')}
           </button>
           <p class="hint">
             {say('pre.why')}{' '}

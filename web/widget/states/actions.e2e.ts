@@ -66,7 +66,7 @@ it('Escape closes the menu first, and then the panel', async () => {
   await more.press('Enter')
   await page.getByRole('menu').waitFor()
   await page.keyboard.press('ArrowDown')
-  expect(await page.evaluate(() => document.activeElement?.textContent)).toBe('Email transcript')
+  expect(await page.evaluate(() => document.activeElement?.textContent)).toBe('Turn sound off')
   await page.keyboard.press('Escape')
   expect(await page.getByRole('menu').count()).toBe(0)
   expect(await more.evaluate(button => button === document.activeElement)).toBe(true)

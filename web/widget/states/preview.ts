@@ -3,7 +3,7 @@
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostActions, HostState } from '../../protocol/host.ts'
 import { Observable } from '../../protocol/observable.ts'
-import type { ChatState, MessageItem } from '../../protocol/state.ts'
+import type { ChatState, Facts, MessageItem } from '../../protocol/state.ts'
 import { message, waiting } from './fixtures.ts'
 
 class PreviewStore<State extends object> extends Observable<State> {
@@ -21,7 +21,7 @@ class PreviewStore<State extends object> extends Observable<State> {
 export class PreviewHost extends PreviewStore<HostState> implements HostActions {
   close = () => this.set({ view: 'closed' })
   open = () => this.set({ view: 'open' })
-  setBubbleLabels = () => {}
+  setLook = () => {}
   showCard = (height: number | null) => {
     if (this.state.view !== 'open') this.set({ view: height === null ? 'closed' : 'card' })
   }
@@ -126,10 +126,17 @@ export class PreviewChat extends PreviewStore<ChatState> implements ChatActions 
     this.set({ hasEarlier: false })
     return Promise.resolve()
   }
-  about() {}
-  setTeam() {}
+  about({ email }: Facts) {
+    if (email) this.set({ email })
+  }
+  setTeam(team: string | null) {
+    this.set({ team: team ?? undefined })
+  }
   transcript() {
     return Promise.resolve(new Blob(['<h1>Transcript</h1>'], { type: 'text/html' }))
+  }
+  canMailTranscript() {
+    return Promise.resolve(true)
   }
   mailTranscript() {
     return Promise.resolve('no_address' as const)

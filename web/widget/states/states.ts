@@ -154,6 +154,61 @@ export const states: Record<string, (locale: string) => Shown> = {
     }
   },
 
+  'custom-fields'(locale) {
+    const appearance = {
+      ...shop(locale).appearance,
+      fields: [
+        { name: 'mobile', type: 'phone', label: { en: 'Mobile', 'zh-CN': '手机号' } },
+        { name: 'size', type: 'select', required: true, options: [{ value: 'S' }, { value: 'M' }] },
+        { name: 'address', type: 'textarea' },
+      ] as const,
+    }
+    return { chat: state({ site: shop(locale, { appearance }) }), first: { name: 'write' } }
+  },
+
+  'home-away': locale => ({
+    chat: state({
+      site: shop(locale, {
+        isAvailable: false,
+        emailsReplies: true,
+        appearance: { name: 'Pinemoss', logo: picture, hide_branding: true },
+      }),
+    }),
+  }),
+
+  'waiting-away': locale =>
+    talk(
+      locale,
+      [message('visitor', says(locale, 'Is anyone there?', '有人在吗？'), noon())],
+      {
+        site: shop(locale, { isAvailable: false, emailsReplies: true }),
+        queue: { position: 1, waitMs: null, opens: null },
+      },
+      { state: 'waiting', agent: null },
+    ),
+
+  'new-teams'(locale) {
+    const teams = [says(locale, 'Orders', '订单'), says(locale, 'Advice', '选购建议')].map(name => ({
+      team: name,
+      name,
+    }))
+    return {
+      chat: state({ site: shop(locale, { teams, canChooseTeam: true }) }),
+      first: { name: 'talk', shown: 'newest' },
+    }
+  },
+
+  preview: locale => ({
+    ...talk(
+      locale,
+      [message('agent', says(locale, 'It ships **today**.', '**今天**发货。'), noon(), { agent: fern })],
+      {
+        unread: 1,
+      },
+    ),
+    view: 'card',
+  }),
+
   closed: locale => ({
     chat: state({ site: shop(locale, { isOpen: false, opens: noon() + 19 * 60 * MINUTE }) }),
     first: { name: 'write' },

@@ -1,0 +1,141 @@
+// A site's settings take effect in the widget of a shop on another origin, against a real node with no agent online.
+import type { Page } from 'playwright-core'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { AgentAtWork } from './agent.ts'
+import { until } from './cluster.ts'
+import { removeDemoBot } from './demo-bot.ts'
+import { Front } from './front.ts'
+import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+
+const POLL = { timeout: WITHIN_MS }
+
+const node = new SingleNode()
+let shop: Front
+
+beforeAll(async () => {
+  await node.start()
+  node.front.servesDist = true
+  await removeDemoBot(node.base, node.token)
+  shop = await Front.start()
+  shop.pages['/'] = {
+    body: `<!doctype html><title>Shop</title><script async src="${node.base}widget.js" data-site="demo"></script>`,
+  }
+})
+afterEach(() => Promise.all(node.browser.contexts().map(context => context.close())))
+afterAll(async () => {
+  shop?.stop()
+  await node.stop()
+})
+
+/** Opens the shop once the node, which caches for a few seconds, returns these settings. */
+async function openShop(settings: object): Promise<Page> {
+  await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject(settings)
+  const context = await node.browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 } })
+  context.setDefaultTimeout(WITHIN_MS)
+  const page = await context.newPage()
+  await page.goto(shop.origin)
+  return page
+}
+
+async function factsOf(page: Page): Promise<Record<string, string>> {
+  const account = await until('there is a visitor', WITHIN_MS, () =>
+    page.evaluate(() => Object.values(localStorage)[0]),
+  )
+  const path = `conversations/${JSON.parse(account).session}`
+  const { facts } = await node.api<{ facts: { name: string; value: string }[] }>('GET', path)
+  return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
+}
+
+test('with nobody online the widget is away, asks for an address, and promises no email without a mail server', async () => {
+  const page = await openShop({ available: false, bot: false, email_replies: false })
+  const panel = await openWidget(page)
+  await panel.getByRole('heading', { name: "We're away right now" }).waitFor()
+  await panel.getByText("Leave a message and we'll reply here.").waitFor()
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  await writeInWidget(panel, 'Anyone there?')
+  await panel.getByText('Delivered').waitFor()
+  await panel.getByLabel('Leave your email so we can reach you').fill('wren@mail.example')
+  await panel.getByRole('button', { name: 'Save' }).click()
+  await expect.poll(() => factsOf(page), POLL).toMatchObject({ email: 'wren@mail.example' })
+  expect(await panel.getByRole('log').textContent()).not.toMatch(/in line|wren@|Leave your email/)
+  await panel.getByRole('button', { name: 'More', exact: true }).click()
+  expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
+})
+
+test('a voice message is recorded, sent and played', async () => {
+  const page = await openShop({})
+  const panel = await openWidget(page)
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  await panel.getByRole('button', { name: 'Record a voice message' }).click()
+  await panel.getByRole('timer').filter({ hasNotText: '0:00' }).waitFor()
+  await panel.getByRole('button', { name: 'Stop recording' }).click()
+  await panel.getByRole('button', { name: /Remove Voice message/ }).waitFor()
+  await panel.getByRole('button', { name: 'Send', exact: true }).click()
+  await panel.getByText('Delivered').waitFor()
+  const player = panel.locator('audio')
+  await player.evaluate((audio: HTMLAudioElement) => audio.play())
+  await expect.poll(() => player.evaluate((audio: HTMLAudioElement) => audio.currentTime), POLL).toBeGreaterThan(0)
+})
+
+test('the listed teams can be chosen while an agent is online', async () => {
+  const teams = ['t8', 't9']
+  for (const [at, name] of ['Sales', 'Returns'].entries()) await node.api('PUT', `teams/${teams[at]}`, { name })
+  await node.api('PUT', 'appearance', { teams })
+  const agent = new AgentAtWork([node.base], node.token)
+  try {
+    const page = await openShop({ available: true, choose_team: true })
+    const panel = await openWidget(page)
+    await panel.getByRole('heading', { name: "We're online" }).waitFor()
+    await panel.getByRole('button', { name: 'Send us a message' }).click()
+    await panel.getByRole('radio', { name: 'Returns' }).check()
+    await writeInWidget(panel, 'For Returns')
+    await expect
+      .poll(async () => (await node.api<{ lines: object[] }>('GET', `inbox?team=${teams[1]}`)).lines, POLL)
+      .toHaveLength(1)
+  } finally {
+    agent.stop()
+  }
+})
+
+test("the bubble, logo, branding and form follow the site's appearance", async () => {
+  const options = [{ value: 'returns', label: { en: 'A return' } }, { value: 'Other' }]
+  const fields = [
+    { name: 'topic', required: true, type: 'select', label: { en: 'Reason' }, options },
+    { name: 'address', type: 'textarea' },
+  ]
+  const appearance = { color: '#ff8800', label: { en: 'Ask us' }, offset_x: 40, offset_y: 90, hide_branding: true }
+  await node.api('PUT', 'appearance', { ...appearance, fields })
+  const logo = await (await node.open('/')).screenshot({ clip: { x: 0, y: 0, width: 96, height: 32 } })
+  const headers = { Authorization: `Bearer ${node.token}` }
+  await fetch(`${node.base}v1/appearance/logo`, { method: 'PUT', headers, body: new Uint8Array(logo) })
+
+  const page = await openShop({ appearance: { ...appearance, logo: expect.any(String) } })
+  const first = await page.getByRole('button', { name: 'Ask us' }).evaluate(bubble => {
+    const { right, bottom } = bubble.getBoundingClientRect()
+    return [getComputedStyle(bubble).backgroundColor, innerWidth - right, innerHeight - bottom]
+  })
+  expect(first).toEqual(['rgb(255, 136, 0)', 40, 90])
+  const panel = await openWidget(page)
+  await expect
+    .poll(() => panel.locator('.logo').evaluate((image: HTMLImageElement) => image.naturalWidth), POLL)
+    .toBe(96)
+  expect(await panel.getByText('Everdesk').count()).toBe(0)
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  await panel.getByLabel('Reason').selectOption('A return')
+  await panel.getByLabel(/^Address/).fill('1 Main St\nLeeds')
+  await panel.getByLabel('Message', { exact: true }).fill('With a form')
+  await panel.getByRole('button', { name: /Start chat|Send message/ }).click()
+  await expect.poll(() => factsOf(page), POLL).toMatchObject({ topic: 'returns', address: '1 Main St Leeds' })
+})
+
+test('a trigger reaches a new visitor with the plain snippet, and stores nothing', async () => {
+  await node.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: {} })
+  const agent = new AgentAtWork([node.base], node.token)
+  try {
+    const page = await openShop({ triggers: true })
+    await page.frameLocator('iframe').getByRole('button', { name: 'Can we help?' }).waitFor()
+    expect(await page.evaluate(() => localStorage.length + sessionStorage.length)).toBe(0)
+  } finally {
+    agent.stop()
+  }
+})

@@ -1,0 +1,17 @@
+// While the panel covers the screen it has a history entry of its own, so that Back closes it instead of leaving the page.
+
+const hasEntry = () => history.state?.everdesk === true
+
+/** Returns a function to call with each state of the panel. */
+export function closeOnBack(close: () => void, signal: AbortSignal) {
+  let wasCovering = false
+  addEventListener('popstate', () => wasCovering && !hasEntry() && close(), { signal })
+  return (isCovering: boolean, isByVisitor: boolean) => {
+    if (isCovering === wasCovering) return
+    wasCovering = isCovering
+    // The page's router keeps its own data in the state.
+    if (isCovering && !hasEntry()) history.pushState({ ...history.state, everdesk: true }, '')
+    // A page that closes the chat may be about to navigate, and going back would cancel that.
+    else if (!isCovering && isByVisitor && hasEntry()) history.back()
+  }
+}

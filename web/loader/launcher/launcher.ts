@@ -1,0 +1,82 @@
+// launcher.js: what visitors see on the host page. It draws the bubble and positions the panel's frame.
+import { brandOf } from '../../ui/brand.ts'
+import { unreadBadge, unreadTitle } from '../../ui/unread-title.ts'
+import { closeOnBack } from './back-button.ts'
+import { css } from './style.ts'
+import type { LauncherState, Mount } from './types.ts'
+import { fitToViewport } from './viewport.ts'
+
+const DEFAULT_COLOR = '#0f6b4f'
+const DEFAULT_OFFSET = 20
+
+export const mount: Mount = (stage, frame, show) => {
+  const shadow = stage.parentNode as ShadowRoot
+  const life = new AbortController()
+  const create = <Tag extends keyof HTMLElementTagNameMap>(tag: Tag) => document.createElement(tag)
+  const [button, label, badge] = [create('button'), create('span'), create('b')]
+  const setUnread = unreadTitle()
+  const fit = fitToViewport(stage, life.signal)
+  const setCovering = closeOnBack(() => show('closed'), life.signal)
+  let wasOpen = false
+
+  addStyles(shadow)
+  label.dir = 'auto'
+  button.append(create('i'), label, badge)
+  button.onclick = () => show(wasOpen ? 'closed' : 'open')
+  button.hidden = true
+  stage.prepend(button)
+  frame.hidden = false
+
+  function drawBubble(state: LauncherState, isOpen: boolean) {
+    const { labels = ['Open chat', 'Close chat'], unread } = state
+    label.textContent = isOpen ? '' : (state.label ?? '')
+    badge.textContent = unreadBadge(unread)
+    const name = [label.textContent, labels[isOpen ? 1 : 0]].filter(Boolean).join(': ')
+    button.setAttribute('aria-label', unread ? `${name} (${badge.textContent})` : name)
+    button.setAttribute('aria-expanded', String(isOpen))
+    button.hidden = !state.isReady || !!state.hidden
+  }
+
+  return state => {
+    setUnread(state?.unread ?? 0)
+    if (!state) {
+      life.abort()
+      return button.remove()
+    }
+    const { isReady, isSmall, cause } = state
+    const view = isReady ? state.view : 'closed'
+    const isOpen = view === 'open'
+    const hadFocus = document.activeElement === shadow.host
+    stage.className = `${view} ${state.corner === 'left' ? 'left' : ''} ${isSmall ? 'small' : ''}`
+    setVariables(stage, state)
+    drawBubble(state, isOpen)
+    frame.title = state.title ?? 'Chat'
+    frame.style.height = view === 'card' ? `${state.cardHeight}px` : ''
+    fit(isSmall, isOpen)
+    setCovering(isOpen && isSmall, cause === 'visitor')
+    if (isOpen && !wasOpen && cause !== 'restored') frame.focus()
+    // A page that closes the chat may have put the focus elsewhere.
+    if (!isOpen && wasOpen && hadFocus) button.focus()
+    wasOpen = isOpen
+  }
+}
+
+function addStyles(shadow: ShadowRoot) {
+  try {
+    // A page's Content-Security-Policy can forbid a <style> element, but not this.
+    const sheet = new CSSStyleSheet()
+    sheet.replaceSync(css)
+    shadow.adoptedStyleSheets = [sheet]
+  } catch {
+    shadow.appendChild(document.createElement('style')).textContent = css
+  }
+}
+
+function setVariables({ style }: HTMLElement, { color, offsetX, offsetY }: LauncherState) {
+  const brand = brandOf(color, 'light')
+  const pixels = (offset = DEFAULT_OFFSET) => `${offset >= 0 ? offset : DEFAULT_OFFSET}px`
+  style.setProperty('--color', brand?.brand ?? DEFAULT_COLOR)
+  style.setProperty('--ink', brand?.onBrand ?? '#fff')
+  style.setProperty('--x', pixels(offsetX))
+  style.setProperty('--y', pixels(offsetY))
+}

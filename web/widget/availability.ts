@@ -1,0 +1,15 @@
+import type { SiteInfo } from '../protocol/state.ts'
+import type { Key } from '../ui/words.ts'
+
+/** No person can answer now: the site is closed, or no agent is online. */
+export const isUnstaffed = (site: SiteInfo) => !site.isOpen || site.isAvailable === false
+
+/** Neither a person nor a bot will answer a first message now. */
+export const isAway = (site: SiteInfo) => isUnstaffed(site) && !site.hasBot
+
+/** Mentions email only if the site can send it. */
+export const awayPromise = (site: SiteInfo): Key => (site.emailsReplies ? 'shut.how' : 'shut.how_here')
+
+/** The usual reply time in whole minutes, unless it would mislead. */
+export const replyMinutes = (site: SiteInfo) =>
+  site.replyMinutes && !isUnstaffed(site) ? Math.max(1, Math.round(site.replyMinutes)) : null

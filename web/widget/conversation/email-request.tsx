@@ -1,0 +1,52 @@
+import { useState } from 'preact/hooks'
+import { useTranslator } from '../../ui/translator.ts'
+import { VALUE_MAX, validateField } from '../pre-chat/fields.ts'
+import { FormField } from '../pre-chat/form-field.tsx'
+
+interface EmailRequestProps {
+  /** The site sends missed replies by email. Otherwise only an agent can use the address. */
+  isAutomatic: boolean
+  onSave: (email: string) => void
+}
+
+/** Asks a visitor who waits while nobody is online for their address. */
+export function EmailRequest({ isAutomatic, onSave }: EmailRequestProps) {
+  const say = useTranslator()
+  const [email, setEmail] = useState('')
+  const [isTried, setTried] = useState(false)
+  const fault = validateField({ name: 'email', required: true }, email)
+  return (
+    <form
+      class="email-request"
+      noValidate
+      onSubmit={event => {
+        event.preventDefault()
+        setTried(true)
+        if (!fault) onSave(email.trim())
+      }}
+    >
+      <FormField
+        id="away-email"
+        label={say(isAutomatic ? 'shut.ask' : 'shut.ask_contact')}
+        fault={isTried ? fault : null}
+      >
+        {common => (
+          <div class="email-row">
+            <input
+              {...common}
+              type="email"
+              autocomplete="email"
+              maxLength={VALUE_MAX}
+              placeholder={say('pre.email')}
+              value={email}
+              onInput={event => setEmail(event.currentTarget.value)}
+            />
+            <button type="submit" class="btn main">
+              {say('shut.save')}
+            </button>
+          </div>
+        )}
+      </FormField>
+    </form>
+  )
+}

@@ -1,0 +1,38 @@
+import type { ChatState } from '../protocol/state.ts'
+import { Avatar } from '../ui/avatar.tsx'
+import { timeFormats } from '../ui/times.ts'
+import { useTranslator } from '../ui/translator.ts'
+import { agentName } from './agent-name.ts'
+
+/** The newest conversation, on the first screen. */
+export function LastConversation({ state, onContinue }: { state: ChatState; onContinue: () => void }) {
+  const say = useTranslator()
+  const { conversation, unread, site, isAgentOnline } = state
+  if (!conversation) return null
+  const name = agentName(conversation.agent, site, say)
+  return (
+    <button type="button" class="card last-conversation" onClick={onContinue}>
+      <Avatar
+        id={conversation.agent?.agent}
+        name={conversation.agent?.name ?? site.appearance.name ?? null}
+        picture={conversation.agent?.picture}
+        isOnline={conversation.state === 'open' && isAgentOnline === true}
+      />
+      <span class="last-said">
+        <span class="last-who">
+          <b class="cut">{name}</b>
+          <span class="quiet">{timeFormats(say.locale).ago(conversation.lastAt, say('now'))}</span>
+        </span>
+        <span class="cut" dir="auto">
+          {conversation.lastText.slice(0, 200) || say('talk.file')}
+        </span>
+      </span>
+      {unread > 0 && (
+        <span class="count">
+          <span aria-hidden="true">{unread > 9 ? '9+' : unread}</span>
+          <span class="sr">{say('home.unread', { n: unread })}</span>
+        </span>
+      )}
+    </button>
+  )
+}

@@ -1,0 +1,26 @@
+import type { Team } from '../protocol/state.ts'
+import { useTranslator } from '../ui/translator.ts'
+import './team-choice.css'
+
+interface TeamChoiceProps {
+  teams: readonly Team[]
+  chosen: string | undefined
+  onChoose: (team: string) => void
+}
+
+export function TeamChoice({ teams, chosen, onChoose }: TeamChoiceProps) {
+  const say = useTranslator()
+  return (
+    <fieldset class="field team-choice">
+      <legend class="label">{say('pre.about')}</legend>
+      <div class="picks">
+        {teams.map(({ team, name }) => (
+          <label key={team} class={team === chosen ? 'on' : ''}>
+            <input type="radio" name="team" checked={team === chosen} onChange={() => onChoose(team)} />
+            {name}
+          </label>
+        ))}
+      </div>
+    </fieldset>
+  )
+}
