@@ -1,0 +1,1 @@
+var e=new Map,t=e=>e===`muted`?localStorage:sessionStorage;function n(n){try{return e.get(n)??t(n).getItem(`everdesk.${n}`)??``}catch{return``}}function r(n,r,{isEphemeral:i}){e.set(n,r);try{i||t(n).setItem(`everdesk.${n}`,r)}catch{}}export{r as n,n as t};

@@ -1,1 +1,0 @@
-import{t as e}from"./code-B8dU_Qij.js";import{t}from"./sheet-BVOUSM5S.js";import{A as n,B as r}from"./admin-B6FQkhuv.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

@@ -1,1 +1,0 @@
-import{U as e}from"./admin-B6FQkhuv.js";var t=()=>e();export{t};
