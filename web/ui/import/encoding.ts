@@ -32,13 +32,13 @@ export function detectEncoding(bytes: Uint8Array): Encoding {
   const [first, second] = bytes
   if (first === 0xff && second === 0xfe) return 'utf-16le'
   if (first === 0xfe && second === 0xff) return 'utf-16be'
-  // In UTF-16, Latin letters, commas and line breaks contain a zero byte. No other encoding has one.
+  // In UTF-16, Latin letters, commas and line breaks contain a zero byte. Other files have a stray one at most.
   const zeros = [0, 0]
   bytes.subarray(0, SAMPLE_BYTES).forEach((byte, at) => {
     if (byte === 0) zeros[at % 2] = (zeros[at % 2] ?? 0) + 1
   })
   const [even = 0, odd = 0] = zeros
-  if (even + odd > 0) return odd >= even ? 'utf-16le' : 'utf-16be'
+  if (even + odd > 1) return odd >= even ? 'utf-16le' : 'utf-16be'
   if (canDecode(bytes, 'utf-8')) return 'utf-8'
 
   const start = bytes.findIndex(byte => byte >= 0x80)

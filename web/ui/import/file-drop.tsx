@@ -8,7 +8,7 @@ export function FileDrop({ label, accept, onFile }: { label: string; accept?: st
   const choose = (files: FileList | null | undefined) => files?.[0] && onFile(files[0])
   return (
     <label
-      class={`drop ${isOver ? 'is-over' : ''}`}
+      class={`file-drop ${isOver ? 'is-over' : ''}`}
       onDragOver={event => {
         event.preventDefault()
         setOver(true)

@@ -1,5 +1,6 @@
 // Reads a CSV file as spreadsheets save it: with any common delimiter, title rows, empty rows and a totals row.
 import type { importEn } from '../words/import-en.ts'
+import { yieldEvery } from './yield.ts'
 
 export interface Column<Key extends string = string> {
   key: Key
@@ -25,6 +26,11 @@ export interface TableError<Text extends string = keyof typeof importEn> {
 export interface Table<Key extends string = string> {
   rows: readonly Row<Key>[]
   faults: readonly TableError[]
+  delimiter: string
+  /** The header cell of each column that was found. */
+  headers: ReadonlyMap<Key, string>
+  /** The header cells that match no column. */
+  ignored: readonly string[]
 }
 
 /** The first cell of a totals row. */
@@ -51,7 +57,7 @@ const FORMULA_GUARD = /^'(?=[=+\-@＝＋－＠])/
 export const toHalfWidth = (text: string) => text.normalize('NFKC')
 
 /** Returns only the letters and digits of a header, in lowercase and half width. */
-const normalizeHeader = (text: string) =>
+export const normalizeHeader = (text: string) =>
   toHalfWidth(text)
     .toLowerCase()
     .replace(/[^\p{L}\p{N}]/gu, '')
@@ -68,15 +74,23 @@ export async function readTable<Key extends string>(
     delimiter,
     ...findHeader(split(delimiter, HEADER_ROW_MAX).data, columns),
   })).reduce((a, b) => (b.places.size > a.places.size ? b : a))
-  if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }] }
+  const taken = new Set(header.places.values())
+  const layout = {
+    delimiter: header.delimiter,
+    headers: new Map(Array.from(header.places, ([key, place]) => [key, header.cells[place]?.trim() ?? ''])),
+    ignored: header.cells.map(cell => cell.trim()).filter((cell, place) => cell && !taken.has(place)),
+  }
+  if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }], ...layout }
 
   const { data, errors } = split(header.delimiter)
-  const width = data[header.at]?.length ?? 0
+  const width = header.cells.length
+  const pause = yieldEvery()
   const badQuotes = new Set(errors.filter(({ type }) => type === 'Quotes').map(({ row = 0 }) => row))
   const rows: Row<Key>[] = []
   const faults: TableError[] = []
   for (const [at, cells] of data.entries()) {
     const row = at + 1
+    if (row % 256 === 0) await pause()
     if (badQuotes.has(at)) faults.push({ row, text: 'csv.quote' })
     else if (at <= header.at || !cells.some(cell => cell.trim())) continue
     else if (cells.slice(width).some(cell => cell.trim()))
@@ -93,11 +107,12 @@ export async function readTable<Key extends string>(
     faults.push({ row: last.row, text: 'csv.total', places: { name: label } })
   }
   if (rows.length === 0 && faults.length === 0) faults.push({ row: null, text: 'csv.empty' })
-  return { rows, faults }
+  return { rows, faults, ...layout }
 }
 
-/** Finds the first row that names all required columns (or any column, if none is required), and their positions. */
+/** Finds the first row that names the most columns, including all required ones, and their positions. */
 function findHeader<Key extends string>(rows: readonly (readonly string[])[], columns: readonly Column<Key>[]) {
+  let best = { at: -1, cells: [] as readonly string[], places: new Map<Key, number>() }
   for (const [at, cells] of rows.entries()) {
     const names = cells.map(normalizeHeader)
     const places = new Map<Key, number>()
@@ -107,7 +122,8 @@ function findHeader<Key extends string>(rows: readonly (readonly string[])[], co
       const place = found.find(each => each >= 0)
       if (place !== undefined) places.set(key, place)
     }
-    if (places.size > 0 && columns.every(({ key, isNeeded }) => !isNeeded || places.has(key))) return { at, places }
+    const isComplete = columns.every(({ key, isNeeded }) => !isNeeded || places.has(key))
+    if (isComplete && places.size > best.places.size) best = { at, cells, places }
   }
-  return { at: -1, places: new Map<Key, number>() }
+  return best
 }
