@@ -1,24 +1,31 @@
 import { useState } from 'preact/hooks'
 import type { AttributeView, ConversationView, OnlineView } from '../../api/types.ts'
-import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
+import type { ConsoleTranslator } from '../../ui/console-words.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import { attributeTitle } from '../attribute-title.ts'
 import type { Conversation } from '../desk/conversation.ts'
 import { channelName } from '../list/chips.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
+import { type FormField, inLanguage, useFormFields } from './form-fields.ts'
+import { useVisitorWords, type VisitorKey } from './words.ts'
 
-/** Said elsewhere on the panel. */
-const KNOWN = new Set(['name', 'email', 'user', 'language', 'country', 'channel'])
+/** These have their own place on the panel. */
+const KNOWN = new Set(['name', 'email', 'phone', 'user', 'language', 'country', 'channel'])
+const FACT_TITLES = new Map<string, VisitorKey>([
+  ['company', 'pre.company'],
+  ['timezone', 'contact.zone'],
+])
 
 /** What is known of the visitor and the conversation. Attributes can be changed in place. */
 export function Details(props: { view: ConversationView; online: OnlineView | null; talk: Conversation }) {
   const { view, online, talk } = props
-  const say = useWords()
-  const screen = useScreen()
-  const { attributes } = useDesk()
+  const say = useVisitorWords()
+  const { attributes: defined, me } = useDesk()
+  const attributes = defined.filter(({ whose, name }) => whose !== 'visitor' || name !== 'phone')
+  const fields = useFormFields()
   const [isEditing, setEditing] = useState(false)
-  const rows = rowsOf(view, online, attributes, say)
-  const canEdit = attributes.length > 0 && screen.can('note')
+  const rows = rowsOf(view, online, attributes, fields, say)
+  const canEdit = attributes.length > 0 && me.role !== 'viewer'
   return (
     <section>
       <h3>
@@ -34,8 +41,8 @@ export function Details(props: { view: ConversationView; online: OnlineView | nu
       ) : rows.length > 0 ? (
         <dl class="kv">
           {rows.map(([name, value]) => (
-            <div key={name}>
-              <dt class="cut" dir="auto">
+            <div key={`${name} ${value}`}>
+              <dt dir="auto" title={name}>
                 {name}
               </dt>
               <dd dir="auto">{value}</dd>
@@ -55,7 +62,8 @@ function rowsOf(
   view: ConversationView,
   online: OnlineView | null,
   attributes: readonly AttributeView[],
-  say: ConsoleTranslator,
+  fields: readonly FormField[],
+  say: ReturnType<typeof useVisitorWords>,
 ): (readonly [string, string])[] {
   const fact = (name: string) => view.facts.find(each => each.name === name)?.value
   const region = online?.country ?? fact('country')
@@ -73,8 +81,16 @@ function rowsOf(
   )
   const told = view.facts
     .filter(({ name }) => !KNOWN.has(name))
-    .map(({ name, value }) => [attributeTitle(name, [], say), sanitizeName(value)] as const)
+    .map(({ name, value }) => {
+      const field = fields.find(each => each.name === name)
+      const option = field?.options?.find(each => each.value === value)
+      const key = FACT_TITLES.get(name)
+      const title = inLanguage(field?.label, say.language) ?? (key ? say(key) : attributeTitle(name, [], say))
+      const shown = inLanguage(option?.label, say.language) ?? value
+      return [sanitizeName(title), shown.split('\n').map(sanitizeName).join('\n')] as const
+    })
   const rows = [
+    [say('contact.user'), sanitizeName(view.attributes.visitor.user ?? '')],
     [say('who.place'), place],
     [say('who.device'), device],
     [say('who.language'), language ? languageName('language', language, say) : ''],
@@ -102,7 +118,7 @@ interface FormProps {
 }
 
 function AttributeForm({ view, attributes, talk, onClose }: FormProps) {
-  const say = useWords()
+  const say = useVisitorWords()
   const { api } = useScreen().desk
   const [isRefused, setRefused] = useState(false)
   const save = async (form: HTMLFormElement) => {
@@ -169,7 +185,7 @@ function parseValue({ type }: AttributeView, text: string): string | number | bo
 }
 
 function Value({ attribute: { whose, name, type, options }, value }: { attribute: AttributeView; value: string }) {
-  const say = useWords()
+  const say = useVisitorWords()
   const field = `${whose} ${name}`
   if (type === 'choice' || type === 'boolean') {
     const choices =

@@ -1,25 +1,23 @@
 import type { OnlineView } from '../../api/types.ts'
-import { Avatar } from '../../ui/avatar.tsx'
-import { plus, shield } from '../../ui/console-icons.ts'
-import { useWords } from '../../ui/console-words.ts'
+import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
 import { safeHref, sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { pastConversations } from '../conversation/thread.ts'
-import { factOf, nameOf, rowFromConversation } from '../desk/inbox-row.ts'
 import { formatTimestamp } from '../format-time.ts'
 import { LabelDot } from '../label-dot.tsx'
 import { useNow, useScreen } from '../use-screen.ts'
 import { Details } from './details.tsx'
+import { Profile } from './profile.tsx'
 import { usePresence } from './use-presence.ts'
 import './visitor.css'
+import { useVisitorWords } from './words.ts'
 
-/** Who the visitor is, what they look at, and what was before. */
+/** The visitor's details, current visit and previous conversations. */
 export function VisitorPane({ session }: { session: string }) {
-  const say = useWords()
+  const say = useVisitorWords()
   const screen = useScreen()
   const { hasVisitor } = useStore(screen)
   const talk = screen.desk.conversation(session)
@@ -27,25 +25,14 @@ export function VisitorPane({ session }: { session: string }) {
   const { view } = state
   const online = usePresence(session)
   if (!view || !hasVisitor) return null
-  const name = visitorName(rowFromConversation(view, []), session, say)
-  const email = factOf(view, 'email')
   const past = pastConversations(state.items)
   const canLabel = screen.can('note')
   return (
     <aside class="who" aria-label={say('who.panel')}>
-      <section>
-        <div class="id">
-          <Avatar name={nameOf(view) ?? session.slice(0, 2)} id={view.visitor} size={40} isOnline={Boolean(online)} />
-          <div class="id-lines">
-            <h2 class="cut" dir="auto">
-              {name}
-            </h2>
-            {email && email !== name && (
-              <p class="quiet cut" dir="auto">
-                {sanitizeName(email)}
-              </p>
-            )}
-          </div>
+      <Profile
+        view={view}
+        isOnline={Boolean(online)}
+        corner={
           <button
             type="button"
             class="ib small uncover"
@@ -54,29 +41,28 @@ export function VisitorPane({ session }: { session: string }) {
           >
             <Icon path={close} size={16} />
           </button>
-        </div>
-        <div class="tags">
-          {view.identified ? (
-            <span class="tag ok">
-              <Icon path={shield} size={14} />
-              {say('who.proved')}
-            </span>
-          ) : (
-            <span class="tag">{say('who.unproved')}</span>
-          )}
-          {view.labels.map(label => (
-            <span key={label} class="tag" dir="auto">
-              <LabelDot label={label} />
-              <span class="cut">{sanitizeName(label)}</span>
-            </span>
-          ))}
-          {canLabel && (
-            <button type="button" class="tag" aria-label={say('do.label')} onClick={() => screen.open('labels')}>
-              <Icon path={plus} size={14} />
-            </button>
-          )}
-        </div>
-      </section>
+        }
+        tags={
+          <>
+            {view.labels.map(label => (
+              <span key={label} class="tag" dir="auto">
+                <LabelDot label={label} />
+                <span class="cut">{sanitizeName(label)}</span>
+              </span>
+            ))}
+            {canLabel && (
+              <button type="button" class="tag" aria-label={say('do.label')} onClick={() => screen.open('labels')}>
+                <Icon path={plus} size={14} />
+              </button>
+            )}
+          </>
+        }
+        actions={
+          <a class="btn small" href={`#customers/${session}`}>
+            {say('contact.page')}
+          </a>
+        }
+      />
       {online !== undefined && <Pages online={online} />}
       <Details view={view} online={online ?? null} talk={talk} />
       {(past.length > 0 || state.hasEarlier) && (
@@ -114,7 +100,7 @@ const PAGES_MAX = 6
 
 /** The pages of this visit, the newest first. */
 function Pages({ online }: { online: OnlineView | null }) {
-  const say = useWords()
+  const say = useVisitorWords()
   const now = useNow(30_000)
   if (!online) {
     return (

@@ -1,0 +1,72 @@
+import { useState } from 'preact/hooks'
+import { formatFutureTime } from '../format-time.ts'
+import { useScreen } from '../use-screen.ts'
+import { FormDialog, ProblemAlert } from './form-dialog.tsx'
+import { useAction } from './use-action.ts'
+import { useVisitorWords } from './words.ts'
+
+const DAY_S = 86_400
+const DAYS = [1, 7, 30]
+/** Nodes accept durations of up to ten years, and report a permanent block as a later time. */
+const DURATION_MS_MAX = 3651 * DAY_S * 1000
+
+type BlockEnd = number | null | undefined
+
+const isBlocked = (until: BlockEnd): until is number => (until ?? 0) > Date.now()
+
+export function BlockedTag({ until }: { until: BlockEnd }) {
+  const say = useVisitorWords()
+  if (!isBlocked(until)) return null
+  const isPermanent = until > Date.now() + DURATION_MS_MAX
+  return (
+    <span class="tag danger">
+      {isPermanent ? say('block.is') : say('block.until', { time: formatFutureTime(until, say) })}
+    </span>
+  )
+}
+
+/** Blocks a visitor after a confirmation, or unblocks them. */
+export function BlockButton({ session, name, until }: { session: string; name: string; until: BlockEnd }) {
+  const say = useVisitorWords()
+  const { desk } = useScreen()
+  const [isAsking, setAsking] = useState(false)
+  const { run, problem } = useAction()
+  const write = async (method: 'PUT' | 'DELETE', body?: object) => {
+    await desk.api.write(method, `conversations/${session}/block`, body)
+    await desk.conversation(session).refresh()
+  }
+  return (
+    <>
+      <button
+        type="button"
+        class="btn small"
+        onClick={() => (isBlocked(until) ? void run(() => write('DELETE')) : setAsking(true))}
+      >
+        {say(isBlocked(until) ? 'block.undo' : 'block.go')}
+      </button>
+      <ProblemAlert problem={problem} />
+      {isAsking && (
+        <FormDialog
+          title={say('block.ask', { name })}
+          action={say('block.go')}
+          isDanger
+          onSubmit={data => write('PUT', { for_s: Number(data.get('days')) * DAY_S || null })}
+          onClose={() => setAsking(false)}
+        >
+          <p>{say('block.why')}</p>
+          <label class="field">
+            <span>{say('block.for')}</span>
+            <select class="in" name="days" data-first>
+              <option value="">{say('block.forever')}</option>
+              {DAYS.map(days => (
+                <option key={days} value={days}>
+                  {say('block.days', { n: days })}
+                </option>
+              ))}
+            </select>
+          </label>
+        </FormDialog>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,105 @@
+import type { ComponentChildren } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { pen } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { isSendKey } from '../../ui/keys.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { type ContactName, INPUT_MODES, normalizeContact, VALUE_BYTES_MAX } from './contact.ts'
+import { useAction } from './use-action.ts'
+import { useVisitorWords } from './words.ts'
+
+interface Props {
+  session: string
+  field: ContactName
+  value: string | null
+  /** How the value is shown. */
+  children: ComponentChildren
+}
+
+/** A name, email address or phone number that is edited in place. Enter or leaving the field saves, Escape cancels. */
+export function ContactField({ session, field, value, children }: Props) {
+  const say = useVisitorWords()
+  const { desk } = useScreen()
+  const canEdit = useDesk().me.role !== 'viewer'
+  const [isEditing, setEditing] = useState(false)
+  const { run, problem, setProblem } = useAction()
+  const control = useRef<HTMLElement | null>(null)
+  const isClosing = useRef(false)
+  const returnsFocus = useRef(false)
+  const setControl = (element: HTMLElement | null) => {
+    if (element) control.current = element
+  }
+  useLayoutEffect(() => {
+    if (isEditing || returnsFocus.current) control.current?.focus()
+    if (control.current instanceof HTMLInputElement) control.current.select()
+    isClosing.current = !isEditing
+    returnsFocus.current = false
+  }, [isEditing])
+
+  const close = () => {
+    // Removing the input blurs it, which must not save.
+    isClosing.current = true
+    returnsFocus.current = document.activeElement === control.current
+    setProblem(null)
+    setEditing(false)
+  }
+  const save = async (input: HTMLInputElement) => {
+    if (isClosing.current) return
+    const text = normalizeContact(field, input.value)
+    const write = async () => {
+      await desk.api.write('PUT', `customers/${session}`, { [field]: text })
+      await desk.conversation(session).refresh()
+    }
+    if (text === (value ?? '') || (await run(write))) close()
+  }
+
+  if (isEditing) {
+    return (
+      <div class="contact-edit">
+        <input
+          ref={setControl}
+          class="in"
+          type="text"
+          inputMode={INPUT_MODES[field]}
+          aria-label={say(`contact.${field}`)}
+          aria-invalid={problem !== null}
+          placeholder={say(`contact.${field}`)}
+          maxLength={VALUE_BYTES_MAX}
+          autocomplete="off"
+          dir="auto"
+          defaultValue={value ?? ''}
+          onBlur={event => document.hasFocus() && void save(event.currentTarget)}
+          onKeyDown={event => {
+            if (isSendKey(event)) void save(event.currentTarget)
+            else if (event.key === 'Escape' && !event.isComposing) close()
+            else return
+            event.preventDefault()
+          }}
+        />
+        {problem && (
+          <p class="hint bad" role="alert">
+            {say(problem.text)} {problem.detail}
+          </p>
+        )}
+      </div>
+    )
+  }
+  const edit = { type: 'button', ref: setControl, onClick: () => setEditing(true) } as const
+  if (!value && field !== 'name') {
+    return canEdit ? (
+      <button {...edit} class="contact-add quiet">
+        {say(`contact.add_${field}`)}
+      </button>
+    ) : null
+  }
+  return (
+    <div class="contact">
+      {children}
+      {canEdit && (
+        <button {...edit} class="ib" aria-label={say(`contact.edit_${field}`)}>
+          <Icon path={pen} size={14} />
+        </button>
+      )}
+    </div>
+  )
+}

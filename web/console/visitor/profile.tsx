@@ -1,0 +1,77 @@
+import type { ComponentChildren } from 'preact'
+import type { SiteSchema } from '../../api/schemas.ts'
+import type { ConversationView } from '../../api/types.ts'
+import { Avatar } from '../../ui/avatar.tsx'
+import { shield } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { visitorName } from '../../ui/names.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { factOf, nameOf } from '../desk/inbox-row.ts'
+import { isSupervisor } from '../permissions.ts'
+import { useDesk } from '../use-screen.ts'
+import { BlockButton, BlockedTag } from './block.tsx'
+import { ContactField } from './contact-field.tsx'
+import { useVisitorWords } from './words.ts'
+
+export type ProfileView = ConversationView &
+  Partial<Pick<SiteSchema<'Conversation'>, 'blocked_until_ms' | 'merged' | 'merged_into'>>
+
+export const useIsSupervisor = () => isSupervisor(useDesk().me.role)
+
+interface Props {
+  view: ProfileView
+  isOnline: boolean
+  /** Shown beside the name, after the status tags, and before the block button. */
+  corner?: ComponentChildren
+  tags?: ComponentChildren
+  actions: ComponentChildren
+}
+
+/** A visitor's contact details and status, at the top of the visitor panel and of a customer's page. */
+export function Profile({ view, isOnline, corner, tags, actions }: Props) {
+  const say = useVisitorWords()
+  const canBlock = useIsSupervisor()
+  const { session } = view
+  const name = visitorName({ session, name: nameOf(view) }, session, say)
+  return (
+    <section>
+      <div class="id">
+        <Avatar name={nameOf(view) ?? session.slice(0, 2)} id={view.visitor} size={40} isOnline={isOnline} />
+        <div class="id-lines">
+          <ContactField session={session} field="name" value={factOf(view, 'name')}>
+            <h2 class="cut" dir="auto">
+              {name}
+            </h2>
+          </ContactField>
+          {(['email', 'phone'] as const).map(field => {
+            const value = factOf(view, field)
+            return (
+              <ContactField key={field} session={session} field={field} value={value}>
+                <p class="quiet cut" dir="auto" title={value ?? ''}>
+                  {sanitizeName(value ?? '')}
+                </p>
+              </ContactField>
+            )
+          })}
+        </div>
+        {corner}
+      </div>
+      <div class="tags">
+        {view.identified ? (
+          <span class="tag ok">
+            <Icon path={shield} size={14} />
+            {say('who.proved')}
+          </span>
+        ) : (
+          <span class="tag">{say('who.unproved')}</span>
+        )}
+        <BlockedTag until={view.blocked_until_ms} />
+        {tags}
+      </div>
+      <div class="profile-actions">
+        {actions}
+        {canBlock && <BlockButton session={session} name={name} until={view.blocked_until_ms} />}
+      </div>
+    </section>
+  )
+}

@@ -1,0 +1,21 @@
+// Texts of a part of the console that is loaded on demand, so that they are loaded with its code.
+import { type ConsoleKey, useWords } from './console-words.ts'
+import { createTranslator, type Translator, type Word } from './words.ts'
+
+type Words<Key extends string> = Readonly<Record<Key, Word>>
+
+/** Returns a hook like `useWords` that also knows these texts. */
+export function withWords<Key extends string>(en: Words<Key>, zhCN: Words<Key>): () => Translator<ConsoleKey | Key> {
+  const translators = new WeakMap<object, Translator<ConsoleKey | Key>>()
+  return () => {
+    const base = useWords()
+    const known = translators.get(base)
+    if (known) return known
+    const own = createTranslator(base.language === 'zh-CN' ? zhCN : en, base.language, base.locale)
+    const say = (key: ConsoleKey | Key, places?: Readonly<Record<string, string | number>>) =>
+      key in en ? own(key as Key, places) : base(key as ConsoleKey, places)
+    const translator = Object.assign(say, { language: base.language, locale: base.locale, direction: base.direction })
+    translators.set(base, translator)
+    return translator
+  }
+}

@@ -1,0 +1,32 @@
+import type { Word } from '../words.ts'
+
+/** Texts of the visitor panel, which the customer pages also use. */
+export const visitorEn = {
+  'contact.name': 'Name',
+  'contact.email': 'Email',
+  'contact.phone': 'Phone',
+  'contact.edit_name': 'Edit name',
+  'contact.edit_email': 'Edit email',
+  'contact.edit_phone': 'Edit phone',
+  'contact.add_email': 'Add email',
+  'contact.add_phone': 'Add phone',
+  'contact.needed': 'Enter an email address or a phone number.',
+  'contact.bad_name': 'Enter a shorter name, on one line.',
+  'contact.bad_phone': 'Enter a valid phone number, such as +1 202 555 0147.',
+  'contact.verified_email': "Only a supervisor can change a verified customer's email address.",
+  'contact.page': 'View customer',
+  'contact.user': 'User ID',
+  'contact.zone': 'Time zone',
+  'contact.forbidden': "Your role doesn't allow this.",
+  'contact.failed': 'The request was rejected:',
+
+  'block.go': 'Block',
+  'block.undo': 'Unblock',
+  'block.ask': 'Block {name}?',
+  'block.why': "They won't be able to send messages or files. You can unblock them at any time.",
+  'block.for': 'Duration',
+  'block.days': { one: '1 day', other: '{n} days' },
+  'block.forever': 'Until unblocked',
+  'block.is': 'Blocked',
+  'block.until': 'Blocked until {time}',
+} satisfies Record<string, Word>

@@ -1,0 +1,32 @@
+import type { Word } from '../words.ts'
+import type { visitorEn } from './visitor-en.ts'
+
+export const visitorZhCN: Record<keyof typeof visitorEn, Word> = {
+  'contact.name': '姓名',
+  'contact.email': '邮箱',
+  'contact.phone': '电话',
+  'contact.edit_name': '编辑姓名',
+  'contact.edit_email': '编辑邮箱',
+  'contact.edit_phone': '编辑电话',
+  'contact.add_email': '添加邮箱',
+  'contact.add_phone': '添加电话',
+  'contact.needed': '请填写邮箱或电话',
+  'contact.bad_name': '姓名过长或包含换行，请修改',
+  'contact.bad_phone': '请输入有效的电话号码，例如 138 0013 8000',
+  'contact.verified_email': '该客户身份已验证，只有主管才能修改其邮箱',
+  'contact.page': '查看客户',
+  'contact.user': '用户 ID',
+  'contact.zone': '时区',
+  'contact.forbidden': '你的角色无权执行此操作',
+  'contact.failed': '请求被拒绝：',
+
+  'block.go': '拉黑',
+  'block.undo': '解除拉黑',
+  'block.ask': '拉黑{name}？',
+  'block.why': '拉黑后，对方将无法发送消息和文件。你可以随时解除',
+  'block.for': '时长',
+  'block.days': '{n} 天',
+  'block.forever': '直到手动解除',
+  'block.is': '已拉黑',
+  'block.until': '已拉黑至 {time}',
+}
