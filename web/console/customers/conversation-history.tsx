@@ -1,0 +1,78 @@
+import { useStore } from '../../ui/store.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { TimelineItem } from '../desk/timeline.ts'
+import { stateName } from '../list/chips.ts'
+import { useScreen } from '../use-screen.ts'
+import { useCustomerWords } from './words.ts'
+
+const PREVIEW_CHARS_MAX = 200
+
+interface Summary {
+  /** Of the first message. */
+  seq: number
+  at: number
+  text: string
+  isClosed: boolean
+  score: number | null
+}
+
+/** The conversations in a timeline, newest first. */
+function summarize(items: readonly TimelineItem[]): Summary[] {
+  const all: Summary[] = []
+  for (const item of items) {
+    const last = all[all.length - 1]
+    if (item.kind === 'happened') {
+      if (last && (item.what === 'closed' || item.what === 'reopened')) last.isClosed = item.what === 'closed'
+      if (last && item.what === 'rated') last.score = item.event.score ?? null
+    } else if (item.kind === 'message' && item.seq !== null && (!last || last.isClosed)) {
+      const text = item.text || (item.files[0]?.name ?? '')
+      all.push({ seq: item.seq, at: item.at, text, isClosed: false, score: null })
+    }
+  }
+  return all.reverse()
+}
+
+interface Props {
+  session: string
+  title?: string
+  /** The text for a session without conversations. */
+  empty?: string | null
+}
+
+/** Links to the conversations of a session. */
+export function ConversationHistory({ session, title, empty }: Props) {
+  const say = useCustomerWords()
+  const conversation = useScreen().desk.conversation(session)
+  const { view, items, hasEarlier } = useStore(conversation)
+  if (!view) return null
+  const all = summarize(items)
+  const date = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'short' })
+  if (all.length === 0 && !hasEarlier) return empty ? <p class="quiet">{empty}</p> : null
+  return (
+    <>
+      {title && <h3 class="hint">{title}</h3>}
+      <ul>
+        {all.map(({ seq, at, text, isClosed, score }) => {
+          const state = isClosed ? 'closed' : view.state
+          return (
+            <li key={seq}>
+              <a href={`#all/${session}/${seq}`}>
+                <span class="cut" dir="auto">
+                  {sanitizeName(text.slice(0, PREVIEW_CHARS_MAX))}
+                </span>
+                {score !== null && <span class="tag">{say('con.rated', { n: score })}</span>}
+                <span class={state === 'closed' ? 'tag' : 'tag ok'}>{stateName(state, say)}</span>
+                <span class="hint num">{date.format(at)}</span>
+              </a>
+            </li>
+          )
+        })}
+      </ul>
+      {hasEarlier && (
+        <button type="button" class="btn small" onClick={() => void conversation.loadEarlier()}>
+          {say('who.earlier')}
+        </button>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,179 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { Avatar } from '../../ui/avatar.tsx'
+import { person } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { memo } from '../../ui/memo.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { formatTimestamp } from '../format-time.ts'
+import { useDesk } from '../use-screen.ts'
+import { BlockedTag } from '../visitor/block.tsx'
+import { useIsSupervisor } from '../visitor/profile.tsx'
+import { AddDialog } from './add-dialog.tsx'
+import { type Customer, customerName } from './customer.ts'
+import { ExportDialog } from './export-dialog.tsx'
+import { ImportDialog } from './import-dialog.tsx'
+import { type Results, useCustomers } from './use-customers.ts'
+import { useCustomerWords } from './words.ts'
+
+const PAGE_SIZE = 50
+
+export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSelect: (session: string) => void }) {
+  const say = useCustomerWords()
+  const canAdd = useDesk().me.role !== 'viewer'
+  const isSupervisor = useIsSupervisor()
+  const [query, setQuery] = useState('')
+  /** The cursors of the pages after the first, up to the one that is shown. */
+  const [cursors, setCursors] = useState<readonly string[]>([])
+  const [revision, setRevision] = useState(0)
+  const [dialog, setDialog] = useState<'add' | 'import' | 'export' | null>(null)
+  const results = useCustomers(query, cursors[cursors.length - 1] ?? null, PAGE_SIZE, revision)
+  const scroller = useRef<HTMLDivElement>(null)
+  const reload = () => setRevision(before => before + 1)
+  const goTo = (next: readonly string[]) => {
+    setCursors(next)
+    scroller.current?.scrollTo(0, 0)
+  }
+  useEffect(() => {
+    setDialog(null)
+    // The customer may have been changed or merged by the time the list is shown again.
+    return isHidden ? reload : undefined
+  }, [isHidden])
+  const dialogButton = (name: NonNullable<typeof dialog>, text: string) => (
+    <button type="button" class={name === 'add' ? 'btn main' : 'btn'} onClick={() => setDialog(name)}>
+      {text}
+    </button>
+  )
+  const close = () => setDialog(null)
+  return (
+    <div class="customers" hidden={isHidden}>
+      <header class="bar">
+        <h1>{say('con.customers')}</h1>
+      </header>
+      <div class="customer-tools">
+        <input
+          class="in"
+          type="search"
+          aria-label={say('cust.find')}
+          placeholder={say('cust.find')}
+          dir="auto"
+          value={query}
+          onInput={event => {
+            setQuery(event.currentTarget.value)
+            goTo([])
+          }}
+        />
+        {isSupervisor && dialogButton('import', say('import.go'))}
+        {isSupervisor && dialogButton('export', say('export.go'))}
+        {canAdd && dialogButton('add', say('cust.add'))}
+      </div>
+      {results.isPartial && <p class="strip warn">{say('cust.partial')}</p>}
+      <div ref={scroller} class="customer-rows" aria-busy={results.status === 'loading'}>
+        {results.customers.length > 0 ? (
+          <CustomerTable customers={results.customers} />
+        ) : (
+          <Empty status={results.status} isFiltered={query.trim() !== '' || cursors.length > 0} onRetry={reload} />
+        )}
+      </div>
+      <Pager results={results} cursors={cursors} onChange={goTo} />
+      {dialog === 'add' && <AddDialog onAdded={onSelect} onClose={close} />}
+      {dialog === 'export' && <ExportDialog query={query.trim()} onClose={close} />}
+      {dialog === 'import' && (
+        <ImportDialog
+          onClose={() => {
+            close()
+            goTo([])
+            reload()
+          }}
+        />
+      )}
+    </div>
+  )
+}
+
+const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) => {
+  const say = useCustomerWords()
+  const now = Date.now()
+  return (
+    <table class="customer-table">
+      <thead>
+        <tr>
+          {(['contact.name', 'contact.email', 'contact.phone', 'con.list', 'filter.when'] as const).map(key => (
+            <th key={key}>{say(key)}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {customers.map(customer => (
+          <tr key={customer.session}>
+            <td>
+              <a href={`#customers/${customer.session}`}>
+                <CustomerAvatar customer={customer} />
+                <span class="cut" dir="auto">
+                  {customerName(customer, say)}
+                </span>
+                {customer.identified && <span class="tag ok">{say('who.proved')}</span>}
+                <BlockedTag until={customer.blocked_until_ms} />
+              </a>
+            </td>
+            <td>{sanitizeName(customer.email ?? '')}</td>
+            <td class="num">{sanitizeName(customer.phone ?? '')}</td>
+            <td class="num">{customer.conversations}</td>
+            <td class="num">{formatTimestamp(customer.at_ms, now, say)}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+})
+
+const CustomerAvatar = ({ customer: { name, email, session, visitor } }: { customer: Customer }) => (
+  <Avatar name={name ?? email ?? session.slice(0, 2)} id={visitor} size={24} />
+)
+
+function Empty({ status, isFiltered, onRetry }: { status: Results['status']; isFiltered: boolean; onRetry(): void }) {
+  const say = useCustomerWords()
+  if (status === 'loading') return null
+  const isFailed = status === 'failed'
+  return (
+    <div class="empty">
+      <Icon path={person} />
+      <h2>{say(isFailed ? 'empty.failed' : isFiltered ? 'empty.found' : 'cust.none')}</h2>
+      {!isFailed && !isFiltered && <p>{say('cust.none_why')}</p>}
+      {isFailed && (
+        <button type="button" class="btn" onClick={onRetry}>
+          {say('again')}
+        </button>
+      )}
+    </div>
+  )
+}
+
+function Pager(props: { results: Results; cursors: readonly string[]; onChange(cursors: readonly string[]): void }) {
+  const { results, cursors, onChange } = props
+  const say = useCustomerWords()
+  const isLoading = results.status === 'loading'
+  const skipped = cursors.length * PAGE_SIZE
+  const { length } = results.customers
+  const previous = cursors.length > 0 ? cursors.slice(0, -1) : null
+  const next = results.next === null ? null : [...cursors, results.next]
+  const button = (text: string, target: readonly string[] | null) => (
+    <button
+      type="button"
+      class="btn small"
+      aria-disabled={!target}
+      onClick={() => target && !isLoading && onChange(target)}
+    >
+      {text}
+    </button>
+  )
+  return (
+    <div class="customer-pager">
+      <p class="gap quiet num" role="status">
+        {isLoading && <span class="comes-late">{say('cust.searching')}</span>}
+        {!isLoading && length > 0 && say('cust.range', { from: skipped + 1, to: skipped + length })}
+      </p>
+      {button(say('cust.previous'), previous)}
+      {button(say('cust.next'), next)}
+    </div>
+  )
+}

@@ -1,0 +1,32 @@
+// A customer as the API returns it, and how the pages name and list customers.
+import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteApi } from '../../api/site-api.ts'
+import type { AttributeView } from '../../api/types.ts'
+import type { ConsoleTranslator } from '../../ui/console-words.ts'
+import { visitorName } from '../../ui/names.ts'
+
+export type Customer = SiteResponse<'Customer'>
+export type CustomerPage = SiteResponse<'Customers'>
+
+const QUERY_BYTES_MAX = 128
+
+export const customerName = ({ session, name, email, phone, user }: Customer, say: ConsoleTranslator) =>
+  visitorName({ session, name: name ?? email ?? phone ?? user }, session, say)
+
+/** The site's own visitor attributes. Sites could define `phone` before it was built in. */
+export async function fetchAttributes(api: Pick<SiteApi, 'get'>): Promise<AttributeView[]> {
+  const { attributes } = await api.get<{ attributes: AttributeView[] }>('attributes')
+  return attributes.filter(({ whose, name }) => whose === 'visitor' && name !== 'phone')
+}
+
+/** A short or empty page is the last one only if its `next` is null. */
+export function fetchCustomers(
+  api: Pick<SiteApi, 'get'>,
+  query: string,
+  after: string | null,
+  limit: number,
+): Promise<CustomerPage> {
+  const { read } = new TextEncoder().encodeInto(query, new Uint8Array(QUERY_BYTES_MAX))
+  const q = query.slice(0, read).trim()
+  return api.get(`customers?${new URLSearchParams({ limit: String(limit), ...(q && { q }), ...(after && { after }) })}`)
+}

@@ -1,0 +1,88 @@
+import { useMemo } from 'preact/hooks'
+import { saveFile } from '../../ui/save-file.ts'
+import { sanitizeName, truncate } from '../../ui/text.ts'
+import { writeCsv } from './csv.ts'
+import type { ImportFile, Rejection } from './import-rows.ts'
+import { useCustomerWords } from './words.ts'
+
+const PREVIEW_ROWS = 5
+const IGNORED_CHARS_MAX = 300
+/** The download has all of them. */
+const REJECTED_SHOWN_MAX = 50
+
+/** The first customers as they will be stored, and the columns that are left out. */
+export function ImportPreview({ file: { rows, preview, ignored } }: { file: ImportFile }) {
+  const say = useCustomerWords()
+  if (rows.length === 0) return null
+  const names = truncate(sanitizeName(ignored.join(', ')), IGNORED_CHARS_MAX)
+  return (
+    <>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it */}
+      <section class="import-preview" aria-label={say('import.preview')} tabIndex={0}>
+        <table class="preview-table">
+          <thead>
+            <tr>
+              {preview.map(({ title }) => (
+                <th key={title}>{title}</th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {rows.slice(0, PREVIEW_ROWS).map(({ row, customer }) => (
+              <tr key={row}>
+                {preview.map(({ title, read }) => (
+                  <td key={title} dir="auto">
+                    {sanitizeName(read(customer) ?? '')}
+                  </td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </section>
+      {names && <p class="hint">{say('import.ignored', { names })}</p>}
+    </>
+  )
+}
+
+/** The rows that were rejected while reading the file, and those that the server has `refused`. */
+export function RejectedRows({ file, refused }: { file: ImportFile; refused: readonly Rejection[] }) {
+  const say = useCustomerWords()
+  const all = useMemo(() => [...file.rejected, ...refused].sort((a, b) => (a.row ?? 0) - (b.row ?? 0)), [file, refused])
+  const [first] = all
+  if (!first) return null
+  if (first.row === null) {
+    return (
+      <p class="alarm" role="alert">
+        {say(first.text, first.places)}
+      </p>
+    )
+  }
+  const download = async () => {
+    const header = [...file.headers.values(), say('import.row'), say('import.reason')]
+    const keys = [...file.headers.keys()]
+    const cellsOf = ({ row, cells, text, places }: Rejection) => [
+      ...keys.map(key => cells?.[key]),
+      row,
+      say(text, places),
+    ]
+    saveFile('rejected-customers.csv', await writeCsv(header, all, cellsOf))
+  }
+  const title = say('import.rejected', { n: all.length })
+  return (
+    <div class="import-rejected">
+      <b>{title}</b>
+      <button type="button" class="btn small" onClick={() => void download()}>
+        {say('import.download')}
+      </button>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it */}
+      <ul class="faults" aria-label={title} tabIndex={0}>
+        {all.slice(0, REJECTED_SHOWN_MAX).map(({ row, text, places }) => (
+          <li key={row}>
+            <b>{say('csv.row', { n: row ?? 0 })}</b> {say(text, places)}
+          </li>
+        ))}
+      </ul>
+    </div>
+  )
+}

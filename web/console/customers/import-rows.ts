@@ -1,0 +1,166 @@
+// Turns the text of a CSV file into customers for the import API, and lists the rows that cannot be imported.
+import type { AttributeView } from '../../api/types.ts'
+import { type Column, normalizeHeader, type Row, readTable, type TableError } from '../../ui/import/table.ts'
+import { yieldEvery } from '../../ui/import/yield.ts'
+import { sanitizeName, truncate } from '../../ui/text.ts'
+import { normalizeContact, VALUE_BYTES_MAX } from '../visitor/contact.ts'
+import { expandExponent, parseAttribute } from './import-values.ts'
+import type { CustomerKey } from './words.ts'
+
+/** In the order in which they identify a customer. */
+const IDENTIFIERS = ['session', 'user', 'email', 'phone'] as const
+const FIELDS = ['name', 'email', 'phone', 'user', 'session'] as const
+const TITLES = {
+  name: 'contact.name',
+  email: 'contact.email',
+  phone: 'contact.phone',
+  user: 'contact.user',
+  session: 'cust.session',
+} as const
+
+/** The header names of each field, best first. */
+const HEADERS = {
+  name: 'name fullname customername contactname displayname customer contact 姓名 客户姓名 客户名称 名称 联系人 昵称 称呼',
+  email: 'email emailaddress mail emailadresse primaryemail email1value 邮箱 电子邮箱 邮箱地址 电子邮件 邮件',
+  phone:
+    'phone phonenumber mobile mobilephone mobilenumber telephone tel cell telefon phone1value 电话 手机 手机号 手机号码 电话号码 联系电话',
+  user: 'userid externalid identifier user 用户id',
+  session: 'sessionid session 会话id',
+  given: 'firstname givenname vorname 名 名字',
+  family: 'lastname familyname surname nachname 姓 姓氏',
+}
+
+const EMAIL = /^[^\s@<>,;:]+@[^\s@<>,;.]+(\.[^\s@<>,;.]+)+$/
+/** How spreadsheets save a long number, without its last digits. */
+const ROUNDED = /^\d([.,]\d+)?e\+\d+$/i
+const HAN = /^\p{Script=Han}+$/u
+const SHOWN_CHARS_MAX = 60
+
+export type NewCustomer = { [Field in (typeof FIELDS)[number]]?: string } & { attributes?: Record<string, string> }
+
+export interface ImportRow extends Row {
+  customer: NewCustomer
+}
+
+export interface Rejection extends TableError<CustomerKey> {
+  cells?: Row['cells']
+}
+
+export interface ImportFile {
+  rows: readonly ImportRow[]
+  rejected: readonly Rejection[]
+  /** The header of each column that is imported, by the key of its cells. */
+  headers: ReadonlyMap<string, string>
+  /** The headers of the other columns. */
+  ignored: readonly string[]
+  /** The title and value of each field that the file sets. */
+  preview: readonly { title: string; read(customer: NewCustomer): string | undefined }[]
+}
+
+export const failedFile = (error: Rejection): ImportFile => ({
+  rows: [],
+  rejected: [error],
+  headers: new Map(),
+  ignored: [],
+  preview: [],
+})
+
+const keyOf = ({ name }: AttributeView) => `attribute ${name}`
+
+export async function readCustomers(
+  text: string,
+  attributes: readonly AttributeView[],
+  say: (key: CustomerKey) => string,
+): Promise<ImportFile> {
+  const ownColumns = attributes.map(attribute => ({
+    key: keyOf(attribute),
+    names: [attribute.title, attribute.name].map(normalizeHeader).filter(Boolean),
+  }))
+  // A site's attribute "Mobile" keeps its column, but every field keeps the names that exports use.
+  const ownNames = new Set(ownColumns.flatMap(({ names }) => names))
+  const columns: Column[] = Object.entries(HEADERS).map(([key, names]) => ({
+    key,
+    names: names.split(' ').filter((name, at) => !ownNames.has(name) || (at === 0 && key in TITLES)),
+  }))
+  const { rows: all, faults, headers, ignored, delimiter } = await readTable(text, [...columns, ...ownColumns])
+  if (!IDENTIFIERS.some(key => headers.has(key))) return failedFile({ row: null, text: 'csv.no_header' })
+
+  const used = attributes.filter(attribute => headers.has(keyOf(attribute)))
+  const rows: ImportRow[] = []
+  const rejected: Rejection[] = [...faults]
+  const seen = new Map<string, number>()
+  const pause = yieldEvery()
+  for (const { row, cells } of all) {
+    const result = toCustomer(cells, { headers, attributes: used, delimiter })
+    const fault = 'text' in result ? result : checkIdentity(result, row, seen)
+    if (fault) rejected.push({ row, cells, ...fault })
+    else rows.push({ row, cells, customer: result as NewCustomer })
+    if (row % 256 === 0) await pause()
+  }
+  const hasField = (field: string) => headers.has(field) || (field === 'name' && rows.some(row => row.customer.name))
+  const preview: ImportFile['preview'] = [
+    ...FIELDS.filter(hasField).map(field => ({ title: say(TITLES[field]), read: (each: NewCustomer) => each[field] })),
+    ...used.map(({ name, title }) => ({ title: title || name, read: (each: NewCustomer) => each.attributes?.[name] })),
+  ]
+  return { rows, rejected, headers, ignored, preview }
+}
+
+type Fault = Pick<Rejection, 'text' | 'places'>
+
+interface Layout {
+  headers: ReadonlyMap<string, string>
+  attributes: readonly AttributeView[]
+  delimiter: string
+}
+
+const shorten = (text: string) => truncate(sanitizeName(text), SHOWN_CHARS_MAX)
+const singleLine = (text = '') => text.replace(/\s+/g, ' ')
+const encoder = new TextEncoder()
+const isTooLong = (text: string) => text.length * 3 > VALUE_BYTES_MAX && encoder.encode(text).length > VALUE_BYTES_MAX
+
+function toCustomer(cells: Row['cells'], { headers, attributes, delimiter }: Layout): NewCustomer | Fault {
+  const fault = (text: CustomerKey, key: string): Fault => ({
+    text,
+    places: { name: shorten(headers.get(key) ?? key), value: shorten(cells[key] ?? ''), n: VALUE_BYTES_MAX },
+  })
+  const customer: NewCustomer = {}
+  for (const field of FIELDS) {
+    const value = expandExponent(normalizeContact(field, singleLine(field === 'name' ? fullName(cells) : cells[field])))
+    if (!value) continue
+    if (isTooLong(value)) return fault('import.too_long', field)
+    if (ROUNDED.test(value)) return fault('import.rounded', field)
+    if (field === 'email' && !EMAIL.test(value)) return fault('import.bad_email', field)
+    if (field === 'phone' && value.replace(/\D/g, '').length < 3) return fault('import.bad_phone', field)
+    // Programs that take a phone number for a decimal number append ".0".
+    customer[field] = field === 'phone' ? value.replace(/^(\d+)[.,]00?$/, '$1') : value
+  }
+  for (const attribute of attributes) {
+    const key = keyOf(attribute)
+    const cell = singleLine(cells[key])
+    if (!cell) continue
+    if (isTooLong(cell)) return fault('import.too_long', key)
+    const value = parseAttribute(attribute, cell, delimiter)
+    if (value === null) return fault(`import.bad_${attribute.type}` as CustomerKey, key)
+    customer.attributes = { ...customer.attributes, [attribute.name]: value }
+  }
+  return customer
+}
+
+function fullName({ name, given = '', family = '' }: Row['cells']): string {
+  // Beside a column of first names, "Name" holds the last name.
+  if (name && (!given || family || name.includes(given))) return name
+  const last = family || name || ''
+  return HAN.test(last + given) ? last + given : `${given} ${last}`
+}
+
+/** A second row for the same customer would silently overwrite the first. */
+function checkIdentity(customer: NewCustomer, row: number, seen: Map<string, number>): Fault | null {
+  const field = IDENTIFIERS.find(each => customer[each])
+  if (!field) return { text: 'import.no_identity' }
+  const value = customer[field] ?? ''
+  const key = `${field} ${field === 'email' ? value.toLowerCase() : field === 'phone' ? value.replace(/\D/g, '') : value}`
+  const earlier = seen.get(key)
+  if (earlier) return { text: 'import.duplicate', places: { value: shorten(value), n: earlier } }
+  seen.set(key, row)
+  return null
+}

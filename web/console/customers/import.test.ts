@@ -1,0 +1,197 @@
+import { afterEach, describe, expect, it, vi } from 'vitest'
+import type { AttributeView } from '../../api/types.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { consoleEn } from '../../ui/words/console-en.ts'
+import { consoleZhCN } from '../../ui/words/console-zh-CN.ts'
+import { customersEn } from '../../ui/words/customers-en.ts'
+import { customersZhCN } from '../../ui/words/customers-zh-CN.ts'
+import { visitorEn } from '../../ui/words/visitor-en.ts'
+import { visitorZhCN } from '../../ui/words/visitor-zh-CN.ts'
+import { createTranslator } from '../../ui/words.ts'
+import type { Customer } from './customer.ts'
+import { collectCustomers, customersCsv } from './export.ts'
+import { type ImportRow, type NewCustomer, readCustomers } from './import-rows.ts'
+import { parseAttribute } from './import-values.ts'
+import { Importer } from './importer.ts'
+import type { CustomerTranslator } from './words.ts'
+
+const attribute = (name: string, type: AttributeView['type'], title = '', options: string[] = []): AttributeView => ({
+  whose: 'visitor',
+  name,
+  type,
+  title,
+  options,
+})
+const ATTRIBUTES = [attribute('plan', 'choice', 'Membership', ['Free', 'Pro']), attribute('balance', 'number')]
+
+async function read(text: string) {
+  const file = await readCustomers(text, ATTRIBUTES, key => key)
+  return {
+    customers: file.rows.map(({ customer }) => customer),
+    rejected: file.rejected.map(({ row, text }) => `${row} ${text}`),
+    ignored: file.ignored,
+  }
+}
+
+const customer = (session: string, fields: Partial<Customer> = {}): Customer => ({
+  session,
+  visitor: session,
+  user: null,
+  name: null,
+  email: null,
+  phone: null,
+  identified: false,
+  attributes: {},
+  channel: 'web',
+  state: 'closed',
+  conversations: 0,
+  at_ms: 1_000_000,
+  blocked_until_ms: null,
+  ...fields,
+})
+
+afterEach(() => void vi.useRealTimers())
+
+describe('reading a file', () => {
+  it('finds the columns below a title, and lists those that it ignores', async () => {
+    const text =
+      'Customer\n\nFirst name;Last name;E-Mail;MEMBERSHIP;Fax\nAda;Byron;ａｄａ@home.example;pro;1\n小美;王;mei@home.example;;'
+    expect(await read(text)).toEqual({
+      customers: [
+        { name: 'Ada Byron', email: 'ada@home.example', attributes: { plan: 'Pro' } },
+        { name: '王小美', email: 'mei@home.example' },
+      ],
+      rejected: [],
+      ignored: ['Fax'],
+    })
+  })
+
+  it('rejects each bad row with its cause and keeps the others', async () => {
+    const rows = [
+      'Ada,ada@home.example,,',
+      'Twice,ADA@home.example,,',
+      'Nobody,,,',
+      'Typo,ada@,,',
+      'Rounded,,1.38E+10,',
+      'Gold,gold@home.example,,Gold',
+      `${'长'.repeat(86)},long@home.example,,`,
+      'Mei,,13800138000.0,',
+    ]
+    const { customers, rejected } = await read(['Name,Email,Phone,plan', ...rows].join('\n'))
+    expect(customers).toEqual([
+      { name: 'Ada', email: 'ada@home.example' },
+      { name: 'Mei', phone: '13800138000' },
+    ])
+    const causes = ['duplicate', 'no_identity', 'bad_email', 'rounded', 'bad_choice', 'too_long']
+    expect(rejected).toEqual(causes.map((cause, at) => `${at + 3} import.${cause}`))
+  })
+
+  it('rejects a file without a column that identifies customers', async () => {
+    expect((await read('Name,plan\nAda,Pro')).rejected).toEqual(['null csv.no_header'])
+  })
+
+  it.each([
+    ['number', '1,234.50', ',', '1234.5'],
+    ['number', '1.234,50', ';', '1234.5'],
+    ['number', '−1 234,5', ';', '-1234.5'],
+    ['number', '1.234', ',', '1.234'],
+    ['number', '1.234', ';', null],
+    ['number', '1,234', ',', null],
+    ['number', '12345678901234567890', ',', null],
+    ['number', '-', ',', null],
+    ['number', '(7.25)', ',', '-7.25'],
+    ['number', '7,25-', ';', '-7.25'],
+    ['number', '2.5000E+04', ',', '25000'],
+    ['number', '1.38E+10', ',', null],
+    ['date', '2026/1/31 0:00', ',', '2026-01-31'],
+    ['date', '2026年1月31日', ',', '2026-01-31'],
+    ['date', '01.02.2026', ';', '2026-02-01'],
+    ['date', '1/31/2026', ',', '2026-01-31'],
+    ['date', '5-Dec-2024', ',', '2024-12-05'],
+    ['date', 'March 4, 2025', ',', '2025-03-04'],
+    ['date', '4 Foo 2025', ',', null],
+    ['date', '01/02/2026', ',', null],
+    ['date', '2026-02-30', ',', null],
+    ['boolean', 'TRUE', ',', 'true'],
+    ['boolean', '否', ',', 'false'],
+    ['boolean', 'maybe', ',', null],
+  ] as const)('reads the %s %s in a file with "%s" as %s', (type, cell, delimiter, value) => {
+    expect(parseAttribute(attribute('a', type), cell, delimiter)).toBe(value)
+  })
+})
+
+describe('exporting', () => {
+  it.each([
+    ['en', { ...consoleEn, ...visitorEn, ...customersEn }],
+    ['zh-CN', { ...consoleZhCN, ...visitorZhCN, ...customersZhCN }],
+  ])('writes a file in %s without formulas that imports unchanged', async (language, words) => {
+    const details = { name: '=1+"2", 王', email: 'mei@home.example', phone: '+86 138', user: 'u1' }
+    const attributes = { plan: 'Pro', balance: '-7.5' }
+    const say = createTranslator(words, language) as CustomerTranslator
+    const text = await (await customersCsv([customer('s1', { ...details, attributes })], ATTRIBUTES, say)).text()
+    expect(text).toContain(`"'=1+""2"", 王",mei@home.example,"'+86 138",u1,Pro,-7.5,`)
+    expect((await read(text)).customers).toEqual([{ ...details, attributes, session: 's1' }])
+  })
+
+  it('includes a customer who becomes active during the export', async () => {
+    const pages = [
+      { customers: [customer('a')], next: 'a', partial: false },
+      { customers: [], next: 'b', partial: false },
+      { customers: [customer('c', { at_ms: 1 })], next: null, partial: false },
+      { customers: [customer('b', { at_ms: 2_000_000 }), customer('a'), customer('c', { at_ms: 1 })], next: 'c' },
+    ]
+    const get = async () => pages.shift() as never
+    const found = await collectCustomers({ get }, '', new AbortController().signal, () => {})
+    expect(found.map(({ session }) => session)).toEqual(['a', 'c', 'b'])
+  })
+
+  it('fails instead of leaving out the customers of a missing shard', async () => {
+    vi.useFakeTimers()
+    const get = async () => ({ customers: [customer('a')], next: null, partial: true }) as never
+    const result = collectCustomers({ get }, '', new AbortController().signal, () => {}).catch(error => error.status)
+    await vi.runAllTimersAsync()
+    expect(await result).toBe(503)
+  })
+})
+
+describe('sending', () => {
+  function start(customers: NewCustomer[], respond: (batch: NewCustomer[], importer: Importer) => unknown = () => {}) {
+    const rows: ImportRow[] = customers.map((customer, at) => ({ row: at + 2, cells: {}, customer }))
+    const batches: NewCustomer[][] = []
+    const write = async (_method: string, _path: string, body: unknown) => {
+      const batch = (body as { customers: NewCustomer[] }).customers
+      batches.push(batch)
+      return { rejected: respond(batch, importer) ?? [] } as never
+    }
+    const importer: Importer = new Importer({ write }, rows)
+    return { importer, batches }
+  }
+  const many = (count: number, name = '') => Array.from({ length: count }, (_, at) => ({ user: `u${at}`, name }))
+
+  it('keeps every batch within the byte limit of the API', async () => {
+    const customers = many(600, '长'.repeat(300))
+    const { importer, batches } = start(customers)
+    await importer.run()
+    expect(batches.flat()).toEqual(customers)
+    for (const batch of batches) expect(new Blob([JSON.stringify({ customers: batch })]).size).toBeLessThan(256 * 1024)
+  })
+
+  it('stops after the current batch and resumes with the next', async () => {
+    const { importer, batches } = start(many(700), (_, running) => running.stop())
+    await importer.run()
+    expect(importer.state).toMatchObject({ status: 'stopped', processed: 500, problem: null })
+    await importer.run()
+    expect(importer.state).toMatchObject({ status: 'done', processed: 700 })
+    expect(batches.map(({ length }) => length)).toEqual([500, 200])
+  })
+
+  it('sends a batch again after a temporary failure', async () => {
+    vi.useFakeTimers()
+    const { importer, batches } = start(many(3), () => {
+      if (batches.length === 1) throw new ApiError(503)
+    })
+    await Promise.all([importer.run(), vi.runAllTimersAsync()])
+    expect(batches).toEqual([many(3), many(3)])
+    expect(importer.state).toMatchObject({ status: 'done', processed: 3 })
+  })
+})

@@ -1,0 +1,143 @@
+import { useState } from 'preact/hooks'
+import type { ConversationView } from '../../api/types.ts'
+import { person, search } from '../../ui/console-icons.ts'
+import { Picker } from '../../ui/picker.tsx'
+import { sanitizeName } from '../../ui/text.ts'
+import { attributeTitle } from '../attribute-title.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { CONTACT_FIELDS } from '../visitor/contact.ts'
+import { FormDialog, ProblemAlert } from '../visitor/form-dialog.tsx'
+import { useAction } from '../visitor/use-action.ts'
+import { type Customer, customerName } from './customer.ts'
+import { useCustomers } from './use-customers.ts'
+import { useCustomerWords } from './words.ts'
+
+const CANDIDATES_MAX = 10
+
+/** `stored` are the visitor attributes, without what the visitor has only entered in a form. */
+type Candidate = Customer & { stored: ConversationView['attributes']['visitor'] }
+type Pair = readonly [removed: Candidate, kept: Candidate]
+
+/** Why a node would refuse to merge this customer into another one. */
+function obstacleOf({ identified, user, state }: Customer) {
+  if (identified || user !== null) return 'merge.has_user'
+  return state === 'closed' ? null : 'merge.is_open'
+}
+
+/** Finds a second customer, previews the merge with the customer of `session`, and asks for a confirmation. */
+export function MergeDialog({ session, onClose }: { session: string; onClose: () => void }) {
+  const [pair, setPair] = useState<Pair | null>(null)
+  return pair ? (
+    <MergePreview pair={pair} onSwap={() => setPair([pair[1], pair[0]])} onClose={onClose} />
+  ) : (
+    <CandidatePicker session={session} onPick={setPair} onClose={onClose} />
+  )
+}
+
+function CandidatePicker({ session, onPick, onClose }: { session: string; onPick(pair: Pair): void; onClose(): void }) {
+  const say = useCustomerWords()
+  const { api } = useScreen().desk
+  const [query, setQuery] = useState('')
+  const { customers, status } = useCustomers(query, null, CANDIDATES_MAX)
+  const { run, problem } = useAction()
+  const load = async (id: string): Promise<Candidate> => {
+    const customer = await api.get<Customer>(`customers/${id}`)
+    const { attributes } = await api.get<ConversationView>(`conversations/${customer.session}`)
+    return { ...customer, stored: attributes.visitor }
+  }
+  const pick = async (picked: Customer) => {
+    const [current, other] = await Promise.all([load(session), load(picked.session)])
+    onPick(obstacleOf(other) && !obstacleOf(current) ? [current, other] : [other, current])
+  }
+  const options = customers
+    .filter(customer => customer.session !== session)
+    .map(customer => ({
+      key: customer.session,
+      text: customerName(customer, say),
+      icon: person,
+      hint: sanitizeName(customer.email ?? customer.phone ?? ''),
+      pick: () => void run(() => pick(customer)),
+    }))
+  const empty = ({ loading: 'cust.searching', done: 'empty.found', failed: 'empty.failed' } as const)[status]
+  return (
+    <Picker
+      label={say('merge.find')}
+      icon={search}
+      groups={[{ options }]}
+      query={query}
+      onQuery={setQuery}
+      onPick={option => option.pick()}
+      onClose={onClose}
+    >
+      {options.length === 0 && <p class="empty">{say(empty)}</p>}
+      <ProblemAlert problem={problem} />
+    </Picker>
+  )
+}
+
+function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; onClose(): void }) {
+  const say = useCustomerWords()
+  const { desk } = useScreen()
+  const { attributes } = useDesk()
+  const [removed, kept] = pair
+  const obstacle = obstacleOf(removed)
+  const merge = async () => {
+    const merged = await desk.api.write<Customer>('POST', `customers/${removed.session}/merge`, { into: kept.session })
+    // A node copies stored details, but not always those that the visitor has only entered in a form.
+    const missing = CONTACT_FIELDS.filter(field => removed[field] && !merged[field])
+    const details = Object.fromEntries(missing.map(field => [field, removed[field]]))
+    if (missing.length > 0) await desk.api.write('PUT', `customers/${merged.session}`, details)
+    await Promise.all(pair.map(({ session }) => desk.conversation(session).refresh()))
+  }
+  const row = (title: string, read: (customer: Customer) => string | null | undefined, stored?: string) =>
+    [title, read(removed) ?? '', read(kept) ?? '', stored ?? read(kept) ?? read(removed) ?? ''].map(sanitizeName)
+  const rows = [
+    ...CONTACT_FIELDS.map(field =>
+      row(say(`contact.${field}`), customer => customer[field], kept.stored[field] ?? removed.stored[field]),
+    ),
+    row(say('contact.user'), ({ user }) => user),
+    ...Object.keys({ ...kept.attributes, ...removed.attributes }).map(name =>
+      row(attributeTitle(name, attributes, say), customer => customer.attributes[name]),
+    ),
+    row(say('block.is'), ({ blocked_until_ms }) => ((blocked_until_ms ?? 0) > Date.now() ? say('who.yes') : null)),
+    [say('con.list'), removed.conversations, kept.conversations, removed.conversations + kept.conversations],
+  ].filter(([, , , result]) => result !== '')
+  return (
+    <FormDialog
+      title={say('merge.title')}
+      action={obstacle ? null : say('merge.title')}
+      isDanger
+      isWide
+      onSubmit={merge}
+      onClose={onClose}
+    >
+      <table class="preview-table merge-table">
+        <thead>
+          <tr>
+            {(['merge.field', 'merge.removed', 'merge.kept', 'merge.result'] as const).map(key => (
+              <th key={key}>{say(key)}</th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map(([title, before, other, result]) => (
+            <tr key={title}>
+              <th scope="row">{title}</th>
+              <td dir="auto">{before}</td>
+              <td dir="auto">{other}</td>
+              <td dir="auto">{result}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <p>
+        <button type="button" class="btn small" onClick={onSwap}>
+          {say('merge.swap')}
+        </button>
+      </p>
+      <p class={obstacle ? 'alarm' : ''} role="status">
+        {obstacle ? say(obstacle, { name: customerName(removed, say) }) : say('merge.why')}
+      </p>
+    </FormDialog>
+  )
+}
