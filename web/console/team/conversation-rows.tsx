@@ -1,0 +1,96 @@
+import { createContext } from 'preact'
+import { useContext } from 'preact/hooks'
+import { personName, visitorName } from '../../ui/names.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { formatWait } from '../format-time.ts'
+import { useDesk, useNow, useScreen } from '../use-screen.ts'
+import type { Line, LiveList } from './use-live-list.ts'
+import { useTeamWords } from './words.ts'
+
+const TICK_MS = 5000
+
+export interface RowActions {
+  open(session: string): void
+  assign(session: string): void
+  resolve(session: string, name: string): void
+}
+
+export const RowActionsContext = createContext<RowActions | null>(null)
+
+/** The current time on the server, whose clock the waits and deadlines come from. */
+export const useServerNow = () => useNow(TICK_MS) + useScreen().desk.api.skewMs
+
+/** The first conversations of a list, with a link to all of them in the inbox. */
+export function ConversationRows({ list, empty }: { list: LiveList; empty: string }) {
+  const say = useTeamWords()
+  const now = useServerNow()
+  const { lines, total, query } = list
+  if (!lines) return null
+  if (lines.length === 0) return <p class="live-empty quiet">{empty}</p>
+  return (
+    <>
+      <ul>
+        {lines.map(line => (
+          <Row key={line.session} line={line} now={now} />
+        ))}
+      </ul>
+      {total > lines.length && (
+        <a class="live-more" href={`#${encodeURIComponent(`filter:${query}`)}`}>
+          {say('live.view_all', { n: total })}
+        </a>
+      )}
+    </>
+  )
+}
+
+function Row({ line, now }: { line: Line; now: number }) {
+  const say = useTeamWords()
+  const actions = useContext(RowActionsContext)
+  const { people, site } = useDesk()
+  const { session, waits_since_ms: since, sla } = line
+  const name = visitorName({ session, name: line.name ?? line.email }, session, say)
+  const facts = [
+    line.state === 'waiting' ? say('live.unassigned') : personName(people, line.agent),
+    site?.teams.find(({ team }) => team === line.team)?.name,
+    line.state === 'snoozed' && say('state.snoozed'),
+    since !== null && say('con.waits', { time: formatWait(since, now, say) }),
+  ]
+  return (
+    <li class="live-row">
+      <button type="button" class="live-open" onClick={() => actions?.open(session)}>
+        <span class="live-name">
+          <b class="cut" dir="auto">
+            {name}
+          </b>
+          {line.left_ms && <span class="tag">{say('live.left')}</span>}
+          {sla && now > sla.due_ms && (
+            <span class="tag danger">{say('live.overdue', { time: formatWait(sla.due_ms, now, say) })}</span>
+          )}
+          {sla && now >= sla.warn_ms && now <= sla.due_ms && (
+            <span class="tag warn">{say('live.due', { time: formatWait(now, sla.due_ms, say) })}</span>
+          )}
+        </span>
+        <span class="cut" dir="auto">
+          {sanitizeName(line.text)}
+        </span>
+        <span class="cut hint">{facts.filter(Boolean).join(' · ')}</span>
+      </button>
+      <button
+        type="button"
+        class="btn small"
+        aria-label={say('live.assign_one', { name })}
+        onClick={() => actions?.assign(session)}
+      >
+        {say('live.assign')}
+      </button>
+      <button
+        type="button"
+        class="btn small"
+        aria-label={say('live.resolve_one', { name })}
+        onClick={() => actions?.resolve(session, name)}
+      >
+        {say('do.resolve')}
+      </button>
+    </li>
+  )
+}

@@ -1,0 +1,140 @@
+import { useEffect, useMemo, useState } from 'preact/hooks'
+import { formatWait } from '../format-time.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { FormDialog } from '../visitor/form-dialog.tsx'
+import { AgentList } from './agent-list.tsx'
+import { type Agent, listAgents, totalLoad } from './agents.ts'
+import { ConversationRows, type RowActions, RowActionsContext, useServerNow } from './conversation-rows.tsx'
+import './team.css'
+import { type LiveList, useLiveList } from './use-live-list.ts'
+import { useTeamWords } from './words.ts'
+
+/** Kept while the console is open, so that it survives a look at a conversation. */
+let lastTeam = ''
+
+interface Props {
+  onOpenConversation(session: string): void
+  onAssign(session: string): void
+}
+
+/** The live view for supervisors: agents and their load, the queue, and the conversations that are at risk. */
+export function TeamPage({ onOpenConversation, onAssign }: Props) {
+  const say = useTeamWords()
+  const { desk } = useScreen()
+  const { site, people } = useDesk()
+  const [chosenTeam, setTeam] = useState(lastTeam)
+  const [resolving, setResolving] = useState<{ session: string; name: string } | null>(null)
+  const [revision, reload] = useRevision()
+  const teams = site?.teams ?? []
+  const team = teams.some(each => each.team === chosenTeam) ? chosenTeam : ''
+  const queue = useLiveList({ state: 'waiting', team }, revision)
+  const risk = useLiveList({ sla: 'at_risk', team }, revision)
+  const seats = site?.seats
+  const agents = useMemo(() => listAgents(seats ?? [], people, team, say.locale), [seats, people, team, say])
+  const actions: RowActions = {
+    open: onOpenConversation,
+    assign: onAssign,
+    resolve: (session, name) => setResolving({ session, name }),
+  }
+  const resolve = async (session: string) => {
+    await desk.api.write('POST', `conversations/${session}/close`, {})
+    reload()
+    void desk.refresh()
+  }
+  return (
+    <RowActionsContext.Provider value={actions}>
+      <header class="bar">
+        <h1>{say('con.team')}</h1>
+        <span class="gap" />
+        {teams.length > 0 && (
+          <select
+            class="in live-filter"
+            aria-label={say('live.filter')}
+            value={team}
+            onChange={event => {
+              lastTeam = event.currentTarget.value
+              setTeam(lastTeam)
+            }}
+          >
+            <option value="">{say('live.all_teams')}</option>
+            {teams.map(each => (
+              <option key={each.team} value={each.team}>
+                {each.name}
+              </option>
+            ))}
+          </select>
+        )}
+      </header>
+      <div role="status">{(queue.isStale || risk.isStale) && <p class="strip warn">{say('live.stale')}</p>}</div>
+      <div class="live">
+        <Summary agents={agents} queue={queue} risk={risk} />
+        <div class="live-lists">
+          <ListCard title={say('live.risk')} list={risk} empty={say('live.no_risk')} />
+          <ListCard title={say('con.waiting')} list={queue} empty={say('empty.waiting')} />
+        </div>
+        {site && <AgentList agents={agents} revision={revision} />}
+      </div>
+      {resolving && (
+        <FormDialog
+          title={say('live.resolve_ask', { name: resolving.name })}
+          action={say('do.resolve')}
+          onSubmit={() => resolve(resolving.session)}
+          onClose={() => setResolving(null)}
+        >
+          <p>{say('live.resolve_why')}</p>
+        </FormDialog>
+      )}
+    </RowActionsContext.Provider>
+  )
+}
+
+/** A number that increases when the lists are known to be outdated, such as after an assignment. */
+function useRevision(): [number, () => void] {
+  const { desk } = useScreen()
+  const [revision, setRevision] = useState(0)
+  const reload = () => setRevision(before => before + 1)
+  useEffect(() => {
+    let { site } = desk.state
+    return desk.subscribe(state => {
+      if (site && state.site !== site) reload()
+      site = state.site
+    })
+  }, [desk])
+  return [revision, reload]
+}
+
+function Summary({ agents, queue, risk }: { agents: readonly Agent[]; queue: LiveList; risk: LiveList }) {
+  const say = useTeamWords()
+  const now = useServerNow()
+  const { open, capacity } = totalLoad(agents)
+  const since = queue.lines?.[0]?.waits_since_ms
+  const count = ({ lines, total }: LiveList) => (lines ? total.toLocaleString(say.locale) : '–')
+  const figures = [
+    [say('live.online'), agents.filter(({ status }) => status === 'online').length],
+    [say('live.load'), say('give.room', { n: open, all: capacity })],
+    [say('state.waiting'), count(queue)],
+    [say('live.longest'), since ? formatWait(since, now, say) : '–'],
+    [say('live.risk'), count(risk)],
+  ] as const
+  return (
+    <dl class="live-figures">
+      {figures.map(([title, value]) => (
+        <div key={title} class="live-card">
+          <dt class="hint">{title}</dt>
+          <dd class="num">{value}</dd>
+        </div>
+      ))}
+    </dl>
+  )
+}
+
+function ListCard({ title, list, empty }: { title: string; list: LiveList; empty: string }) {
+  return (
+    <section class="live-card" aria-label={title}>
+      <div class="live-head">
+        <h2>{title}</h2>
+      </div>
+      <ConversationRows list={list} empty={empty} />
+    </section>
+  )
+}

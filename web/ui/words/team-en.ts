@@ -1,0 +1,30 @@
+import type { Word } from '../words.ts'
+
+/** Texts of the console's live team view. */
+export const teamEn = {
+  'live.filter': 'Filter by team',
+  'live.all_teams': 'All teams',
+  'live.online': 'Agents online',
+  'live.load': 'Capacity in use',
+  'live.longest': 'Longest wait',
+  'live.risk': 'SLA at risk',
+  'live.agents': 'Agents',
+  'live.find': 'Find an agent',
+  'live.no_agents': 'No agents found',
+  'live.unreachable': 'Unreachable',
+  'live.unreachable_why': "Connection lost. They won't get new conversations until they reconnect.",
+  'live.offline': 'Offline',
+  'live.no_risk': 'No conversations are at risk',
+  'live.no_open': 'No open conversations',
+  'live.unassigned': 'Unassigned',
+  'live.due': 'Due in {time}',
+  'live.overdue': 'Overdue by {time}',
+  'live.left': 'Left',
+  'live.view_all': 'View all {n}',
+  'live.assign': 'Assign',
+  'live.assign_one': 'Assign the conversation with {name}',
+  'live.resolve_one': 'Resolve the conversation with {name}',
+  'live.resolve_ask': 'Resolve the conversation with {name}?',
+  'live.resolve_why': 'A new conversation starts if they write again.',
+  'live.stale': "Couldn't update everything on this page. Retrying…",
+} satisfies Record<string, Word>

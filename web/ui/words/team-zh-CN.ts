@@ -1,0 +1,30 @@
+import type { Word } from '../words.ts'
+import type { teamEn } from './team-en.ts'
+
+export const teamZhCN: Record<keyof typeof teamEn, Word> = {
+  'live.filter': '按团队筛选',
+  'live.all_teams': '全部团队',
+  'live.online': '在线客服',
+  'live.load': '接待量 / 上限',
+  'live.longest': '最长等待',
+  'live.risk': 'SLA 预警',
+  'live.agents': '客服',
+  'live.find': '搜索客服',
+  'live.no_agents': '没有找到客服',
+  'live.unreachable': '连接中断',
+  'live.unreachable_why': '连接已中断，恢复前不会分配新对话',
+  'live.offline': '离线',
+  'live.no_risk': '没有即将超时的对话',
+  'live.no_open': '没有进行中的对话',
+  'live.unassigned': '未分配',
+  'live.due': '{time}后超时',
+  'live.overdue': '已超时 {time}',
+  'live.left': '已离开',
+  'live.view_all': '查看全部 {n} 个',
+  'live.assign': '分配',
+  'live.assign_one': '分配与{name}的对话',
+  'live.resolve_one': '结束对话：{name}',
+  'live.resolve_ask': '结束与{name}的对话？',
+  'live.resolve_why': '对方再次发消息时，将开始新的对话',
+  'live.stale': '部分数据未能更新，正在重试…',
+}
