@@ -20,6 +20,7 @@ import { currentTheme, toggleTheme } from '../ui/theme.ts'
 import { assistIcon } from './conversation/assist-menu.tsx'
 import { ASSIST_TASKS, type AssistTask } from './conversation/assist-tasks.ts'
 import type { ViewId } from './desk/views.ts'
+import { isSupervisor } from './permissions.ts'
 import type { BulkDialog, Screen } from './screen.ts'
 
 export interface Command {
@@ -167,6 +168,15 @@ export const COMMANDS: readonly Command[] = [
   viewCommand('con.all', layers, 'g a', 'all'),
   viewCommand('con.ratings', star, 'g r', 'ratings'),
   viewCommand('con.visitors', globe, 'g v', 'visitors'),
+  { name: 'con.customers', icon: person, key: 'g c', group: 'go', run: screen => screen.openPage('customers') },
+  {
+    name: 'con.team',
+    icon: eye,
+    key: 'g t',
+    group: 'go',
+    can: ({ desk }) => isSupervisor(desk.state.me.role),
+    run: screen => screen.openPage('team'),
+  },
   { name: 'con.find', icon: search, key: 'ctrl k', group: 'other', run: screen => screen.open('palette') },
   { name: 'keys.all', icon: keys, key: '?', group: 'other', run: screen => screen.open('keys') },
   { name: 'you.title', icon: person, group: 'other', run: screen => screen.open('you') },

@@ -4,6 +4,7 @@ import { useStore } from '../ui/store.ts'
 import '../ui/dialogs.css'
 import { ConversationList } from './list/list.tsx'
 import { useBrowserNotifications } from './notifications/use-browser-notifications.ts'
+import { FullPage } from './page.tsx'
 import type { Dialog, Screen } from './screen.ts'
 import { Sidebar } from './sidebar/sidebar.tsx'
 import { Tabs } from './sidebar/tabs.tsx'
@@ -35,7 +36,7 @@ const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
 
 /** Where, which, what and who: the four columns, and what covers them. */
 export function Workspace({ screen }: { screen: Screen }) {
-  const { chosen, target, dialog, cover } = useStore(screen)
+  const { chosen, target, page, dialog, cover } = useStore(screen)
   useShortcuts(screen)
   useHashRoute(screen)
   useTitle(screen)
@@ -56,8 +57,8 @@ export function Workspace({ screen }: { screen: Screen }) {
     <ScreenContext.Provider value={screen}>
       <div class={`workplace ${chosen ? 'has-talk' : ''} ${cover ? `shows-${cover}` : ''}`}>
         <Sidebar />
-        <ConversationList />
-        {chosen ? <ConversationPane key={chosen} session={chosen} target={target} /> : <NoConversation />}
+        {page ? <FullPage {...page} /> : <ConversationList />}
+        {chosen ? <ConversationPane key={chosen} session={chosen} target={target} /> : !page && <NoConversation />}
         {chosen && <VisitorPane key={chosen} session={chosen} />}
         {cover && (
           <button type="button" class="cover" tabIndex={-1} aria-hidden="true" onClick={() => screen.showCover(null)} />

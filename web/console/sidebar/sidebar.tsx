@@ -1,12 +1,14 @@
 import type { ComponentChildren } from 'preact'
 import { CAPACITY_MAX } from '../../api/people.ts'
 import { clock, moon, robot } from '../../ui/action-icons.ts'
-import { globe, inbox, layers, note, search, star, users } from '../../ui/console-icons.ts'
+import { eye, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { keysOf } from '../../ui/keys.ts'
 import { useStore } from '../../ui/store.ts'
 import type { ViewId } from '../desk/views.ts'
+import { isSupervisor } from '../permissions.ts'
+import { isPage, type Page } from '../route.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { StatusMenu } from './status-menu.tsx'
 import './sidebar.css'
@@ -70,6 +72,14 @@ export function Sidebar() {
         </NavItem>
       ))}
       <span class="gap" />
+      {isSupervisor(me.role) && (
+        <NavItem view="team" icon={eye} count={null}>
+          {say('con.team')}
+        </NavItem>
+      )}
+      <NavItem view="customers" icon={person} count={null}>
+        {say('con.customers')}
+      </NavItem>
       <NavItem view="visitors" icon={globe} count={figures.onSite}>
         {say('con.visitors')}
       </NavItem>
@@ -79,7 +89,7 @@ export function Sidebar() {
 }
 
 interface NavItemProps {
-  view: ViewId
+  view: ViewId | Page
   icon: string
   /** Null: not known. */
   count: number | null
@@ -92,10 +102,12 @@ interface NavItemProps {
 function NavItem({ view, icon, count, isHot, isNew, children }: NavItemProps) {
   const screen = useScreen()
   const say = useWords()
-  const isOn = useStore(screen.lists).view === view
+  const current = useStore(screen.lists).view
+  const isOn = (useStore(screen).page?.name ?? current) === view
+  const open = () => (isPage(view) ? screen.openPage(view) : screen.openView(view))
   const kind = isNew ? 'count' : isHot ? 'num hot' : 'num'
   return (
-    <button type="button" class={`nav ${isOn ? 'on' : ''}`} aria-current={isOn} onClick={() => screen.openView(view)}>
+    <button type="button" class={`nav ${isOn ? 'on' : ''}`} aria-current={isOn} onClick={open}>
       <Icon path={icon} size={16} />
       <span class="cut" dir="auto">
         {children}

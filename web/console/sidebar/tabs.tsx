@@ -16,7 +16,8 @@ const PLACES = [
 export function Tabs() {
   const say = useWords()
   const screen = useScreen()
-  const { view, figures } = useStore(screen.lists)
+  const { view: listView, figures } = useStore(screen.lists)
+  const view = useStore(screen).page ? null : listView
   const { mine, site } = useDesk()
   const news = mine.filter(({ line }) => line && line.unread > 0).length
   const counts: Partial<Record<ViewId, number>> = { mine: news, waiting: figures.site?.waiting ?? site?.queued ?? 0 }

@@ -119,6 +119,7 @@ export const consoleEn = {
   },
   'empty.next': 'Take next conversation',
   'empty.waiting': 'The queue is empty',
+  'empty.team': 'Only supervisors can open this page',
   'empty.bot': 'No conversations are with a bot',
   'empty.mentions': 'No mentions',
   'empty.mentions_why': 'Notes that mention @{name} stay here until you read them.',
@@ -290,6 +291,7 @@ export const consoleEn = {
   'give.full': 'at capacity',
   'give.away': 'away',
   'give.queue': 'Return to queue',
+  'give.failed': "Couldn't assign the conversation. It may have changed, or the teammate is unavailable.",
   'give.note': 'Add a note for the next agent',
 
   'later.title': 'Snooze until…',

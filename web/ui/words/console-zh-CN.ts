@@ -114,6 +114,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'empty.waiting_for': '有 {n} 个对话正在排队',
   'empty.next': '接入下一个',
   'empty.waiting': '暂无排队的对话',
+  'empty.team': '仅主管可以查看此页面',
   'empty.bot': '暂无机器人接待中的对话',
   'empty.mentions': '暂无提到你的未读备注',
   'empty.mentions_why': '提到 @{name} 的未读备注会显示在这里',
@@ -285,6 +286,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'give.full': '已满',
   'give.away': '离开',
   'give.queue': '退回队列',
+  'give.failed': '分配失败，对话状态可能已改变，或该成员当前无法接待',
   'give.note': '填写转接备注',
 
   'later.title': '选择恢复时间…',

@@ -1,0 +1,49 @@
+import { menu } from '../ui/console-icons.ts'
+import { useWords } from '../ui/console-words.ts'
+import { Icon } from '../ui/icon.tsx'
+import { lazy } from '../ui/lazy.tsx'
+import { useStore } from '../ui/store.ts'
+import { ConnectionBanner } from './connection-banner.tsx'
+import { isSupervisor } from './permissions.ts'
+import type { ScreenState } from './screen.ts'
+import { useDesk, useScreen } from './use-screen.ts'
+
+const CustomersPage = lazy(() => import('./customers/customers-page.tsx').then(file => file.CustomersPage))
+const TeamPage = lazy(() => import('./team/team-page.tsx').then(file => file.TeamPage))
+
+/** A page that takes the place of the list and the conversation. */
+export function FullPage({ name, session }: NonNullable<ScreenState['page']>) {
+  const say = useWords()
+  const screen = useScreen()
+  const { refused } = useStore(screen)
+  const { me, isSeated } = useDesk()
+  const open = (conversation: string) => screen.select(conversation)
+  return (
+    <main class="page" aria-label={say(`con.${name}`)}>
+      <button type="button" class="ib to-side" aria-label={say('con.side')} onClick={() => screen.showCover('side')}>
+        <Icon path={menu} />
+      </button>
+      {name === 'customers' && (
+        <CustomersPage
+          session={session}
+          onSelect={next => screen.openPage('customers', next)}
+          onOpenConversation={open}
+        />
+      )}
+      {name === 'team' && isSupervisor(me.role) && (
+        <TeamPage onOpenConversation={open} onAssign={conversation => screen.assign(conversation)} />
+      )}
+      {name === 'team' && isSeated && !isSupervisor(me.role) && (
+        <div class="empty">
+          <h1>{say('empty.team')}</h1>
+        </div>
+      )}
+      <ConnectionBanner />
+      {refused && (
+        <p class="strip warn" role="alert">
+          {say('give.failed')}
+        </p>
+      )}
+    </main>
+  )
+}

@@ -1,0 +1,188 @@
+// The customer pages, the visitor panel and the team view, on a real node.
+import { readFileSync } from 'node:fs'
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { SiteResponse } from '../api/schemas.ts'
+import type { ConversationView } from '../api/types.ts'
+import { axe, barriers } from './screens.ts'
+import { SingleNode, WITHIN_MS } from './single-node.ts'
+
+type Customer = SiteResponse<'Customer'>
+
+const node = new SingleNode()
+let page: Page
+
+beforeAll(async () => {
+  await node.start()
+  await node.api('PUT', 'attributes/visitor/plan', { type: 'choice', title: 'Plan', options: ['Free', 'Pro'] })
+  const options = [{ value: 'ret', label: { en: 'Returns', 'zh-CN': '退货' } }]
+  const label = { en: 'What is it about?', 'zh-CN': '咨询类型' }
+  await node.api('PUT', 'appearance', { fields: [{ name: 'topic', type: 'select', label, options }] })
+  node.front.servesDist = true
+  page = await node.logIn()
+  await page.evaluate(axe)
+})
+afterAll(() => node.stop())
+
+const goTo = (hash: string) => page.evaluate(target => location.assign(target), hash)
+const button = (name: string) => page.getByRole('button', { name, exact: true })
+const dialog = () => page.getByRole('dialog')
+const poll = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: WITHIN_MS })
+const customerOf = (session: string) => node.api<Customer>('GET', `customers/${session}`)
+const conversationOf = (session: string) => node.api<ConversationView>('GET', `conversations/${session}`)
+const names = () => page.locator('.customer-table a > .cut').allTextContents()
+
+async function expectAccessible(name: string) {
+  expect.soft(await barriers(page), name).toEqual([])
+}
+
+async function edit(control: string, text: string, on = page) {
+  await on.getByRole('button', { name: control, exact: true }).click()
+  await on.keyboard.insertText(text)
+  await on.keyboard.press('Enter')
+}
+
+test('contact details are corrected beside a conversation, and a block takes effect', async () => {
+  const { chat, session } = await node.customer('Mia')
+  chat.about({ email: 'mia@hme.example', topic: 'ret' })
+  await poll(async () => (await customerOf(session)).email).toBe('mia@hme.example')
+  await goTo(`#all/${session}`)
+  const panel = page.getByRole('complementary', { name: 'Visitor' })
+  await poll(() => panel.locator('.kv > div').allTextContents()).toContain('What is it about?Returns')
+
+  await edit('Edit email', 'mia@')
+  await panel.getByText('Enter a valid email address.').waitFor()
+  await expectAccessible('panel')
+  await page.keyboard.insertText('home.example')
+  await page.keyboard.press('Enter')
+  await panel.getByText('mia@home.example').waitFor()
+  await edit('Edit name', 'Mia Lund')
+  await panel.getByRole('heading', { name: 'Mia Lund' }).waitFor()
+  await edit('Add phone', '＋47 555 0147')
+  await panel.getByText('+47 555 0147').waitFor()
+  await button('Edit name').click()
+  await page.keyboard.insertText('Discarded')
+  await page.keyboard.press('Escape')
+
+  await button('Block').click()
+  await dialog().getByRole('button', { name: 'Block' }).click()
+  await panel.getByText('Blocked', { exact: true }).waitFor()
+  chat.send('Spam')
+  await poll(async () => chat.state.items).toContainEqual(expect.objectContaining({ text: 'Spam', failure: 'refused' }))
+  await panel.getByRole('link', { name: 'View customer' }).click()
+  await page.getByRole('region', { name: 'Conversations' }).getByRole('link', { name: /Hello/ }).waitFor()
+  await expectAccessible('customer')
+  await button('Unblock').click()
+  await poll(() => customerOf(session)).toMatchObject({
+    name: 'Mia Lund',
+    email: 'mia@home.example',
+    phone: '+47 555 0147',
+    blocked_until_ms: null,
+  })
+})
+
+test('a supervisor imports, finds and exports customers', async () => {
+  const rows = Array.from({ length: 60 }, (_, at) => `Buyer ${at};buyer${at}@home.example;pro;`)
+  const lines = ['Name;E-Mail;Plan;Session ID', ...rows, 'Typo;typo@;;', `Zoë;zoe@home.example;;${'a'.repeat(32)}`]
+  await goTo('#customers')
+  await button('Import').click()
+  const file = { name: 'list.csv', mimeType: 'text/csv', buffer: Buffer.from(lines.join('\r\n'), 'latin1') }
+  await dialog().getByLabel('Choose a CSV file').setInputFiles(file)
+  await dialog().getByText("Row 62 “typo@” isn't a valid email address.").waitFor()
+  await expectAccessible('import')
+  await button('Import 61 customers').click()
+  await dialog().getByText('Imported 61 customers.').waitFor()
+  await button('Done').click()
+
+  await page.getByText('Showing 1–50').waitFor()
+  await expectAccessible('list')
+  await button('Next').click()
+  await page.getByText(/Showing 51–6\d/).waitFor()
+  await page.getByRole('searchbox').fill('zoe')
+  await poll(names).toEqual(['Zoë'])
+
+  await page.getByRole('searchbox').fill('buyer')
+  const [download] = await Promise.all([page.waitForEvent('download'), button('Export').click()])
+  const exported = readFileSync(await download.path(), 'utf8')
+  expect(exported).toMatch(/^\ufeffName,Email,Phone,User ID,Plan,/)
+  expect(exported.match(/^Buyer \d+,buyer\d+@home\.example,,,Pro,/gm)).toHaveLength(60)
+  await page.keyboard.press('Escape')
+})
+
+test('a supervisor adds a customer and merges them with a visitor', async () => {
+  const { session } = await node.customer('Bo')
+  await goTo('#customers')
+  await button('Add customer').click()
+  await dialog().getByLabel('Name').fill('Bo Tamarack')
+  await page.keyboard.press('Enter')
+  await dialog().getByText('Enter an email address or a phone number.').waitFor()
+  await dialog().getByLabel('Email').fill('tamarack@home.example')
+  await page.keyboard.press('Enter')
+  await page.getByText('No conversations yet.').waitFor()
+
+  await button('Merge').click()
+  await dialog().getByRole('combobox').fill('bo')
+  await dialog().getByRole('option', { name: 'Bo', exact: true }).click()
+  // The visitor is kept, because their conversation is open.
+  await button('Keep the other customer').click()
+  await dialog().getByText('Bo has an unresolved conversation.').waitFor()
+  await button('Keep the other customer').click()
+  const preview = await dialog().locator('tbody td:last-child').allTextContents()
+  await expectAccessible('merge')
+  await button('Merge customers').click()
+  await page.waitForURL(`**#customers/${session}`)
+  const { name, email, conversations } = await customerOf(session)
+  expect(email).toBe('tamarack@home.example')
+  expect(preview).toEqual([name, email, String(conversations)])
+
+  const earlier = await node.customer('Bo at work')
+  earlier.chat.about({ name: 'Bo at work', phone: '555 0199' })
+  await poll(() => customerOf(earlier.session)).toMatchObject({ phone: '555 0199' })
+  await node.api('POST', `conversations/${earlier.session}/close`, {})
+  await button('Merge').click()
+  await dialog().getByRole('option', { name: 'Bo at work' }).click()
+  await button('Merge customers').click()
+  await page.getByRole('heading', { name: 'From a merged customer' }).waitFor()
+  await poll(() => customerOf(session)).toMatchObject({ name: 'Bo Tamarack', phone: '555 0199' })
+})
+
+test('the team view follows the queue, and a supervisor assigns and resolves from it', async () => {
+  const { agent } = await node.api<{ agent: { agent: string } }>('GET', 'me').then(me => me.agent)
+  await node.api('PUT', 'me/seat', { state: 'busy' })
+  await node.api('PUT', 'teams/t1', { name: 'Advice' })
+  await node.api('PUT', 'sla', { first_response_seconds: 1 })
+  await goTo('#team')
+  const region = (name: string) => page.getByRole('region', { name })
+  const [queue, risk, agents] = [region('Queue'), region('SLA at risk'), region('Agents')]
+  await agents.getByRole('button', { name: /fern Busy/ }).click()
+  const [ida, spam] = [await node.customer('Ida'), await node.customer('Spammer')]
+  await risk.getByRole('button', { name: /^Spammer.*Overdue/ }).waitFor({ timeout: 2 * WITHIN_MS })
+  await expectAccessible('team')
+
+  await queue.getByRole('button', { name: 'Resolve the conversation with Spammer' }).click()
+  await dialog().getByRole('button', { name: 'Resolve' }).click()
+  await poll(() => conversationOf(spam.session)).toMatchObject({ state: 'closed' })
+  await queue.getByRole('button', { name: 'Assign the conversation with Ida' }).click()
+  await dialog().getByRole('option', { name: 'Assign to me' }).click()
+  await poll(() => conversationOf(ida.session)).toMatchObject({ state: 'open', agent })
+  await queue.getByText('The queue is empty').waitFor()
+  await agents.getByRole('button', { name: /^Ida/ }).waitFor()
+
+  await page.getByLabel('Filter by team').selectOption('Advice')
+  await risk.getByText('No conversations are at risk').waitFor()
+  await page.getByLabel('Filter by team').selectOption('All teams')
+  await risk.getByRole('button', { name: /^Ida/ }).click()
+  await page.waitForURL(`**/${ida.session}`)
+})
+
+test("an agent corrects an email address, but is not offered a supervisor's actions", async () => {
+  await node.cluster.agent('ash')
+  const { session } = await node.api<Customer>('POST', 'customers', { email: 'kim@hme.example' })
+  const agent = await node.logIn(`/desk/console/#customers/${session}`, 'ash')
+  await edit('Edit email', 'kim@home.example', agent)
+  await poll(() => customerOf(session)).toMatchObject({ email: 'kim@home.example' })
+  expect(await agent.getByRole('button', { name: /^(Merge|Block)$/ }).count()).toBe(0)
+  await agent.getByRole('button', { name: 'All customers' }).click()
+  await agent.getByRole('button', { name: 'Add customer' }).waitFor()
+  expect(await agent.getByRole('button', { name: /^(Import|Export|Team overview)$/ }).count()).toBe(0)
+})
