@@ -1,1 +1,0 @@
-import{t as e}from"./code-D5LjEF6P.js";import{t}from"./sheet-BYdDBBS5.js";import{A as n,B as r}from"./admin-BdNmvAp9.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

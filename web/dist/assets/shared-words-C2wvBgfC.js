@@ -1,1 +1,0 @@
-import{U as e}from"./admin-BdNmvAp9.js";var t=()=>e();export{t};

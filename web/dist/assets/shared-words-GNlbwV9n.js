@@ -1,0 +1,1 @@
+import{U as e}from"./admin-D6dlQwoq.js";var t=()=>e();export{t};
