@@ -6,7 +6,7 @@ export default defineConfig({
   // Relative addresses, so that everything works below a sub-path of a proxy.
   base: './',
   build: {
-    // Chrome 94, Firefox 93, Safari 15.4 and newer.
+    // This covers syntax only: `lib` in tsconfig.json limits the built-in methods. README.md lists the oldest browsers.
     target: 'es2022',
     outDir: 'dist',
     emptyOutDir: false,

@@ -1,5 +1,6 @@
 // What operators see in a browser while `make chaos` breaks the cluster under talking people. It takes minutes and needs root:
 // MEASURE=1 npx vitest run --config e2e/vitest.config.ts e2e/chaos
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,6 +8,7 @@ import { dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { findLast } from '../ui/list.ts'
 import { launch, openPage } from './browser.ts'
 import { until } from './cluster.ts'
 import { type Leaders, openCluster, shownLeaders } from './cluster-page.ts'
@@ -43,7 +45,7 @@ class Wrong {
     this.#since.set(key, begun)
     const lasts_ms = Date.now() - begun
     if (lasts_ms <= this.longest_ms) return
-    const fault = said.findLast(line => / #\d+ /.test(line))?.trim()
+    const fault = findLast(said, line => / #\d+ /.test(line))?.trim()
     ;[this.longest_ms, this.what] = [lasts_ms, `${what}, after ${fault}`]
   }
 }

@@ -139,7 +139,7 @@ test('the talk ends, is rated, and is kept as a page', async () => {
   await panel.getByRole('button', { name: 'Transcript' }).click()
   const kept = await readFile(await (await saving).path(), 'utf8')
   const places = said.map(text => kept.indexOf(text))
-  expect(places).toEqual(places.toSorted((a, b) => a - b))
+  expect(places).toEqual([...places].sort((a, b) => a - b))
   expect(places).not.toContain(-1)
   await until('the team sees the rating', 10_000, async () =>
     (await agent.events()).some(({ kind }) => kind === 'rated'),

@@ -1,4 +1,4 @@
-// What arrays of Safari 15.0 and Chrome 94 cannot do yet: the widget is on other people's pages.
+// Array helpers that are missing in the oldest supported browsers.
 
 export const last = <T>(list: readonly T[]): T | undefined => list[list.length - 1]
 

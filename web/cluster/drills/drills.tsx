@@ -27,7 +27,7 @@ export function Drills() {
       <AsyncContent from={answer}>
         {({ drills }) => (
           <ol class="reports">
-            {drills.toReversed().map(report => (
+            {[...drills].reverse().map(report => (
               <DrillReport key={report.started_ms} report={report} />
             ))}
           </ol>

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import { findLast } from '../../ui/list.ts'
 import { ShardMenu } from '../actions/shard-menu.tsx'
 import type { ClusterView, NodeView, ShardView } from '../api/types.ts'
 import { formatNumber, formatShortTime, formatSpan } from '../format.ts'
@@ -132,7 +133,7 @@ function Replica({ shard, node, at, now }: ReplicaProps) {
   const { changes } = useCluster()
   const replica = shard.replicas.find(each => each.node === node.node)
   if (shard.leader === node.node) {
-    const newest = changes.findLast(change => change.shard === shard.shard)
+    const newest = findLast(changes, change => change.shard === shard.shard)
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
     return <span class={`lead ${colorOf(at)} ${isFresh ? 'fresh' : ''}`}>{say('shard.leads')}</span>
   }

@@ -1,5 +1,7 @@
 // A cluster in memory that answers as nodes do below `/admin/v1/`: for the page of states and for tests.
+
 import { sample } from '../../ui/api-reference/sample.ts'
+import { findLast } from '../../ui/list.ts'
 import type { ClusterView, LeaderChange, MetricsSample, NodeView, ShardView, WarningCause } from '../api/types.ts'
 import { responsesAt } from './responses.ts'
 
@@ -86,7 +88,7 @@ export class FakeCluster {
 
   /** Gives a shard another leader. */
   lead(shard: ShardView, leader: string | null, ago_ms = 0, gap_ms = 3): void {
-    const before = this.changes.findLast(change => change.shard === shard.shard)
+    const before = findLast(this.changes, change => change.shard === shard.shard)
     const ended = this.now - ago_ms
     if (before) before.until_ms = ended
     shard.leader = leader

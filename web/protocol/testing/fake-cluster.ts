@@ -1,4 +1,5 @@
 // A cluster for tests: it answers as docs/PROTOCOL.md says, and loses, delays, doubles and refuses by a seed.
+import { findLast } from '../../ui/list.ts'
 import type { Requests, SendBody, ServerFrame, SessionEvent } from '../frames.ts'
 import { eventOf } from '../timeline.ts'
 import type { Connect, TransportEvents } from '../transport.ts'
@@ -205,7 +206,7 @@ export class FakeSocket {
     if (!session) return this.push({ id, error: { code: 'unauthorized', message: '' } })
     this.#session = session
     this.#device = device
-    const opened = session.events.findLast(({ kind }) => kind === 'closed')?.seq ?? 0
+    const opened = findLast(session.events, ({ kind }) => kind === 'closed')?.seq ?? 0
     this.#cursor = resume?.[0]?.seq ?? (session.isOpen ? opened : session.events.length)
     const sessions = [{ session: session.id, head: session.events.length }]
     this.push({ id, welcome: { node: 'n1', ping_s: 15, sessions } })
