@@ -17,9 +17,10 @@ beforeAll(async () => {
   node.front.servesDist = true
   await removeDemoBot(node.base, node.token)
   shop = await Front.start()
-  shop.pages['/'] = {
-    body: `<!doctype html><title>Shop</title><script async src="${node.base}widget.js" data-site="demo"></script>`,
-  }
+  const body = `<!doctype html><title>Shop</title><script async src="${node.base}widget.js" data-site="demo"></script>`
+  shop.pages = { '/': { body }, '/offers': { body } }
+  // Before the first visit, which makes the node cache the site's triggers for a few seconds.
+  await node.api('PUT', 'triggers/offers', { text: 'Can we help?', when: { page: ['*/offers'] } })
 })
 afterEach(() => Promise.all(node.browser.contexts().map(context => context.close())))
 afterAll(async () => {
@@ -28,12 +29,12 @@ afterAll(async () => {
 })
 
 /** Opens the shop once the node, which caches for a few seconds, returns these settings. */
-async function openShop(settings: object): Promise<Page> {
+async function openShop(settings: object, path = '/'): Promise<Page> {
   await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject(settings)
   const context = await node.browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 } })
   context.setDefaultTimeout(WITHIN_MS)
   const page = await context.newPage()
-  await page.goto(shop.origin)
+  await page.goto(shop.origin + path)
   return page
 }
 
@@ -129,13 +130,7 @@ test("the bubble, logo, branding and form follow the site's appearance", async (
 })
 
 test('a trigger reaches a new visitor with the plain snippet, and stores nothing', async () => {
-  await node.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: {} })
-  const agent = new AgentAtWork([node.base], node.token)
-  try {
-    const page = await openShop({ triggers: true })
-    await page.frameLocator('iframe').getByRole('button', { name: 'Can we help?' }).waitFor()
-    expect(await page.evaluate(() => localStorage.length + sessionStorage.length)).toBe(0)
-  } finally {
-    agent.stop()
-  }
+  const page = await openShop({ triggers: true }, '/offers')
+  await page.frameLocator('iframe').getByRole('button', { name: 'Can we help?' }).waitFor()
+  expect(await page.evaluate(() => localStorage.length + sessionStorage.length)).toBe(0)
 })
