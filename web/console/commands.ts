@@ -1,5 +1,5 @@
 // Everything that an agent can do by a key or in the palette, in one table.
-import { check, checks, clock, moon, pen, robot, undo as undoIcon } from '../ui/action-icons.ts'
+import { check, checks, clock, moon, pen, robot, undo as undoIcon, warn } from '../ui/action-icons.ts'
 import {
   eye,
   filter,
@@ -162,6 +162,7 @@ export const COMMANDS: readonly Command[] = [
   },
   viewCommand('con.mine', inbox, 'g m', 'mine'),
   viewCommand('con.waiting', clock, 'g w', 'waiting'),
+  { ...viewCommand('con.risk', warn, 'g x', 'risk'), can: ({ desk }) => desk.state.hasSla },
   viewCommand('con.bot', robot, 'g b', 'bot'),
   viewCommand('con.mentions', note, 'g n', 'mentions'),
   viewCommand('con.snoozed', moon, 'g s', 'snoozed'),

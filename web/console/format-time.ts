@@ -38,6 +38,13 @@ export function formatWait(since: number, now: number, say: ConsoleTranslator): 
   return inUnits(count, unit, say.locale)
 }
 
+/** The time until a response target, or since it passed: `4 min left`, `2 hr overdue`. */
+export function formatSla(due: number, now: number, say: ConsoleTranslator): string {
+  const distance = Math.abs(due - now)
+  const time = distance < 60_000 ? `<${inUnits(1, 'minute', say.locale)}` : formatWait(0, distance, say)
+  return say(now > due ? 'sla.overdue' : 'sla.left', { time })
+}
+
 /** A time to come: `14:00`, `tomorrow 09:00`, `12 January 09:00`. */
 export function formatFutureTime(at: number, say: ConsoleTranslator, now = Date.now()): string {
   const { clock, day } = timeFormats(say.locale)

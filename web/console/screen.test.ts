@@ -67,3 +67,14 @@ test('who has no room for one more is told so', async () => {
   await vi.advanceTimersByTimeAsync(10_000)
   expect(screen.state.refused).toBe('full')
 })
+
+test('resolving an answered conversation opens the one that has waited longest', async () => {
+  for (const [session, ago_ms] of Object.entries({ oldest: 3000, newer: 2000, answered: 4000 })) {
+    site.visitor(session, 'Hello', ago_ms)
+    site.assign(session)
+  }
+  site.agent('answered', 'Done')
+  await show('answered')
+  screen.resolve()
+  expect(screen.state.chosen).toBe('oldest')
+})

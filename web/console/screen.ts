@@ -174,7 +174,7 @@ export class Screen extends Observable<ScreenState> {
   }
 
   /** The next or previous conversation of the list; the first when none is open. */
-  moveSelection(by: 1 | -1): void {
+  moveSelection(by: 1 | -1, withFocus = false): void {
     const { chosen } = this.#state
     const { entries, done } = this.lists.state
     const rows = [...entries, ...done]
@@ -182,7 +182,8 @@ export class Screen extends Observable<ScreenState> {
     const at = rows.findIndex(({ session }) => session === chosen)
     // A conversation can have several rows among the mentions.
     const next = at < 0 ? (entries[0] ?? done[0]) : rows.slice(at).find(({ session }) => session !== chosen)
-    if (next) this.select(next.session, seqOf(next))
+    if (next && withFocus) this.selectAndFocus(next.session, seqOf(next))
+    else if (next) this.select(next.session, seqOf(next))
   }
 
   open(dialog: Dialog | null): void {
@@ -260,7 +261,7 @@ export class Screen extends Observable<ScreenState> {
       case 'reopen':
         return (
           view.last_agent !== null &&
-          (view.state === 'closed' || (view.state === 'snoozed' && view.last_agent === agent))
+          (view.state === 'closed' || (view.state === 'snoozed' && (view.last_agent === agent || isSupervisor(role))))
         )
       case 'invite':
         // Somebody who is on the site and has no open conversation.
@@ -299,16 +300,24 @@ export class Screen extends Observable<ScreenState> {
     const conversation = session && this.desk.conversation(session).state.view?.conversation
     if (!session || !conversation || !this.can(what)) return
     const name = this.lists.row(session)?.name ?? null
-    const sessions = this.lists.state.entries.map(entry => entry.session)
-    const at = sessions.indexOf(session)
-    const next = at < 0 ? session : (sessions[at + 1] ?? sessions[at - 1] ?? null)
-    this.select(next)
+    this.select(this.#nextAfter(session))
     this.#offerUndo(undo && { session, conversation, what: undo, name, view: this.lists.state.view })
     action(session, conversation).catch(() => {
       this.#offerUndo(null)
       this.select(session)
       this.#set({ refused: what === 'transfer' ? 'full' : 'failed' })
     })
+  }
+
+  #nextAfter(session: string): string | null {
+    const { entries, order, view } = this.lists.state
+    const at = entries.findIndex(entry => entry.session === session)
+    if (at < 0) return session
+    // A reply moves a conversation to the end of the inbox, away from the visitors who are waiting.
+    const [first] = entries
+    const isAnswered = view === 'mine' && order === 'wait' && entries[at]?.line?.waitsSince === null
+    if (isAnswered && first?.line?.waitsSince) return first.session
+    return (entries[at + 1] ?? entries[at - 1])?.session ?? null
   }
 
   #offerUndo(undo: Undo | null) {

@@ -7,7 +7,14 @@ import { hasSound, playChime, unlockAudio } from './notifications/sound.ts'
 import type { Screen } from './screen.ts'
 
 const BODY_CHARS_MAX = 120
-const TITLES = { offer: 'offer.for', assigned: 'notice.assigned', mention: 'notice.mention' } as const
+const SLA_CHECK_EVERY_MS = 5000
+const TITLES = {
+  offer: 'offer.for',
+  assigned: 'notice.assigned',
+  mention: 'notice.mention',
+  at_risk: 'notice.at_risk',
+  breached: 'notice.breached',
+} as const
 
 /** Rings for everything new that the agent is not looking at, and notifies them while they are in another window. */
 export function useNotifications(screen: Screen): void {
@@ -17,9 +24,10 @@ export function useNotifications(screen: Screen): void {
     const check = () => {
       const { chosen, claimed } = screen.state
       const isAway = document.hidden || !document.hasFocus()
-      const alerts = tracker.update(screen.desk.state).filter(({ kind, session }) => {
+      const sla = tracker.updateSla(screen.lists.state.ownRows, Date.now() + screen.desk.api.skewMs)
+      const alerts = [...tracker.update(screen.desk.state), ...sla].filter(({ kind, session }) => {
         if (kind === 'assigned' && session === claimed) return false
-        return isAway || session !== chosen || kind === 'offer' || kind === 'mention'
+        return isAway || session !== chosen || (kind !== 'message' && kind !== 'assigned')
       })
       if (alerts.length === 0 || !hasSound()) return
       playChime().catch(() => {})
@@ -30,8 +38,10 @@ export function useNotifications(screen: Screen): void {
     document.addEventListener('click', unlock, { once: true })
     check()
     const stop = screen.desk.subscribe(check)
+    const timer = setInterval(check, SLA_CHECK_EVERY_MS)
     return () => {
       stop()
+      clearInterval(timer)
       document.removeEventListener('click', unlock)
     }
   }, [screen])

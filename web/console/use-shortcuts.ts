@@ -1,4 +1,5 @@
 import { useEffect } from 'preact/hooks'
+import { isComposing } from '../ui/keys.ts'
 import { COMMANDS, type Command } from './commands.ts'
 import { readPreference, writePreference } from './preferences.ts'
 import type { Screen } from './screen.ts'
@@ -29,7 +30,7 @@ export function useShortcuts(screen: Screen): void {
       })
     }
     const onKeyDown = (event: KeyboardEvent) => {
-      if (event.defaultPrevented || event.isComposing || event.altKey) return
+      if (event.defaultPrevented || isComposing(event) || event.altKey) return
       const key = event.key.toLowerCase()
       const isPalette = (event.ctrlKey || event.metaKey) && key === 'k'
       if (isPalette) {
@@ -75,12 +76,24 @@ export function useShortcuts(screen: Screen): void {
         event.preventDefault()
       } else if (isLetter && (key !== 'g' || isAfterPrefix)) guard.typed()
     }
+    // Runs before the composer, which has its own uses for the arrow keys.
+    const onAltArrow = (event: KeyboardEvent) => {
+      const step = { ArrowDown: 1, ArrowUp: -1 }[event.key] as 1 | -1 | undefined
+      if (!step || !event.altKey || event.shiftKey || event.ctrlKey || event.metaKey || isComposing(event)) return
+      if (screen.state.page || event.target instanceof HTMLSelectElement || document.querySelector('dialog[open]'))
+        return
+      screen.moveSelection(step, true)
+      event.preventDefault()
+      event.stopPropagation()
+    }
     const onPointerDown = () => guard.endRun()
     document.addEventListener('keydown', onKeyDown)
+    document.addEventListener('keydown', onAltArrow, true)
     document.addEventListener('pointerdown', onPointerDown)
     return () => {
       guard.cancel()
       document.removeEventListener('keydown', onKeyDown)
+      document.removeEventListener('keydown', onAltArrow, true)
       document.removeEventListener('pointerdown', onPointerDown)
     }
   }, [screen])

@@ -26,6 +26,16 @@ async function measure(page: Page, name: string, step: () => Promise<void>) {
   console.log(`${name}: ${took_ms} ms, ${long.length} tasks above 50 ms, the longest ${Math.max(0, ...long)} ms`)
 }
 
+/** Prints when the progress bar passes each quarter. Equal intervals mean that the cost is linear. */
+async function followProgress(page: Page) {
+  const start = Date.now()
+  for (const done of [COUNT / 4, COUNT / 2, (3 * COUNT) / 4]) {
+    const hasPassed = (count: number) => (document.querySelector('progress')?.value ?? 0) >= count
+    await page.waitForFunction(hasPassed, done, { timeout: DONE_WITHIN_MS })
+    console.log(`${done} done after ${Date.now() - start} ms`)
+  }
+}
+
 test.runIf(process.env.MEASURE)(
   'measures selecting, labeling and resolving 1,000 conversations',
   async () => {
@@ -49,11 +59,13 @@ test.runIf(process.env.MEASURE)(
     await page.getByRole('combobox').fill('spam')
     await measure(page, 'label', async () => {
       await page.keyboard.press('Enter')
+      await followProgress(page)
       await see('1,000 updated')
     })
     await actions.getByRole('button', { name: 'Resolve' }).click()
     await measure(page, 'resolve', async () => {
       await page.getByRole('dialog').getByRole('button', { name: 'Resolve' }).click()
+      await followProgress(page)
       await see('1,000 resolved')
     })
     expect((await node.api<InboxPage>('GET', 'inbox?state=waiting')).total).toBe(0)

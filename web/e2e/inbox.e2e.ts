@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
 import { AgentAtWork } from './agent.ts'
 import { until } from './cluster.ts'
+import { axe, barriers } from './screens.ts'
 import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const node = new SingleNode()
@@ -116,6 +117,65 @@ test('a supervisor labels and resolves queued conversations in bulk', async () =
   await page.getByText('3 resolved').waitFor()
   expect(await listed('state=closed')).toHaveLength(3)
   expect(await listed('label=spam')).toHaveLength(2)
+})
+
+test('undo returns a resolved conversation to an agent who is at capacity again', async () => {
+  const next = await node.customer('Ash')
+  await openView('Your inbox')
+  await row(wren).click()
+  await page.getByRole('main').getByRole('button', { name: 'Resolve' }).click()
+  await eventually(async () => (await listed(`state=open&agent=${ids.fern}`))[0]?.session).toBe(next.session)
+  await page.getByRole('button', { name: 'Undo' }).click()
+  await page.getByRole('textbox', { name: 'Reply to Wren' }).waitFor()
+  await row(next).waitFor()
+  expect(await listed(`state=open&agent=${ids.fern}`)).toHaveLength(2)
+})
+
+test('Alt+Arrow and the palette switch conversations without leaving the composer', async () => {
+  const focused = () => page.evaluate(() => document.activeElement?.getAttribute('aria-label'))
+  await page.getByRole('textbox', { name: 'Reply to Wren' }).press('Alt+ArrowUp')
+  await eventually(focused).toMatch(/^Reply to Ash/)
+  await page.keyboard.press('Control+k')
+  await page.getByRole('combobox').fill('wren')
+  await page.getByRole('dialog').getByRole('option', { name: /^Wren/ }).first().click()
+  await eventually(focused).toMatch(/^Reply to Wren/)
+})
+
+test('a supervisor assigns a queued conversation to a teammate who is at capacity', async () => {
+  const oak = await node.customer('Oak')
+  await openView('Queue')
+  await row(oak).getByText('Unassigned').waitFor()
+  await row(oak).locator('.dot').waitFor()
+  await row(oak).click()
+  await page.getByRole('main').getByRole('button', { name: 'Assign', exact: true }).click()
+  await page.getByRole('option', { name: /alder.*at capacity/ }).click()
+  await openView('All open')
+  await row(oak).locator('.row-details', { hasText: 'alder' }).waitFor()
+  oak.chat.stop()
+  await row(oak)
+    .locator('.dot')
+    .waitFor({ state: 'detached', timeout: 3 * WITHIN_MS })
+})
+
+test('a missed response target warns its agent, and is at risk until the reply', async () => {
+  await node.api('PUT', 'sla', { first_response_seconds: 3600, next_response_seconds: 1 })
+  await page.goto(`${node.base}console/#risk`)
+  await page.reload()
+  await page.getByText('No conversations are at risk').waitFor()
+  wren.chat.send('Any news?')
+  await page.getByText('1 of your conversations is due soon or overdue.').waitFor({ timeout: 3 * WITHIN_MS })
+  await row(wren)
+    .getByText('overdue')
+    .waitFor({ timeout: 3 * WITHIN_MS })
+  await page.evaluate(axe)
+  expect(await barriers(page)).toEqual([])
+  await page.locator('.sla-warning').getByRole('button', { name: 'Open' }).click()
+  await page.getByRole('textbox', { name: 'Reply to Wren' }).fill('It ships **today**')
+  await page.keyboard.press('Enter')
+  await page.locator('.sla-warning').waitFor({ state: 'detached' })
+  await page.getByText('No conversations are at risk').waitFor()
+  await openView('Your inbox')
+  await row(wren).getByText('You: It ships today').waitFor()
 })
 
 test('the console can be installed from below a proxy path', async () => {

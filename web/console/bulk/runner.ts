@@ -107,7 +107,10 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
   async #apply(action: BulkAction, line: LineView, filters: Filters | null) {
     const { session } = line
     const row = rowFromView(line)
-    const request = filters && !matchesFilters(filters, row) ? 'changed' : this.#requestFor(action, line)
+    const request =
+      filters && !matchesFilters(filters, row, Date.now() + this.#desk.api.skewMs)
+        ? 'changed'
+        : this.#requestFor(action, line)
     if (typeof request === 'string') return this.#fail({ session, name: row.name, reason: request })
     const [route, body] = request
     const key = randomId(12)

@@ -16,8 +16,8 @@ export interface CountsState {
   onSite: number | null
 }
 
-/** While changes are told, they say when to count again. */
-const LOOK_EVERY_MS = 30_000
+/** Changes trigger a count, but conversations become at risk without one. */
+const LOOK_EVERY_MS = 15_000
 const LOOK_EVERY_MS_MIN = 4000
 /** Each saved view is a request. */
 const SAVED_MAX = 20

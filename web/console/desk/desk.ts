@@ -31,6 +31,7 @@ import { Drafts } from './drafts.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { pollInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
+import { hasTargets, type SlaSettings } from './sla.ts'
 import { SuggestedReplies } from './suggested-replies.ts'
 
 const LOOK_EVERY_MS = 5000
@@ -58,6 +59,8 @@ export interface DeskState {
   /** Those with a colour; agents may put others on conversations, too. */
   labels: readonly LabelView[]
   attributes: readonly AttributeView[]
+  /** The site or one of its teams has a response target. */
+  hasSla: boolean
   /** An offer passed, so the agent is away now. */
   hasMissed: boolean
   /** `mine` is known. */
@@ -78,6 +81,8 @@ export interface Recipient {
   agent?: string
   team?: string
   note?: string
+  /** Assigns to an agent who is at capacity. Only for supervisors. */
+  force?: boolean
 }
 
 export interface DeskOptions {
@@ -149,6 +154,7 @@ export class Desk extends Observable<DeskState> {
       people: [],
       labels: [],
       attributes: [],
+      hasSla: false,
       hasMissed: false,
       isSeated: false,
       passwordLinkExpiresMs: null,
@@ -326,13 +332,15 @@ export class Desk extends Observable<DeskState> {
   async refresh(): Promise<void> {
     clearTimeout(this.#refreshTimer)
     const isToAskPeople = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
-    const [site, people, named, defined, account] = await Promise.all([
+    const [site, people, named, defined, account, sla] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
       isToAskPeople ? fetchPeople(this.api).catch(() => null) : null,
       isToAskPeople ? this.api.get<SiteResponse<'Labels'>>('labels').catch(() => null) : null,
       isToAskPeople ? this.api.get<{ attributes: AttributeView[] }>('attributes').catch(() => null) : null,
       isToAskPeople ? this.api.get<SiteResponse<'Me'>>('me').catch(() => null) : null,
+      isToAskPeople ? this.api.get<SlaSettings>('sla').catch(() => null) : null,
     ])
+    if (sla) this.#set({ hasSla: hasTargets(sla) })
     if (account) this.#set({ passwordLinkExpiresMs: account.password_link_expires_ms ?? null })
     if (people) this.#peopleAt = Date.now()
     // Nobody tells what another device of this agent has read.

@@ -31,7 +31,14 @@ export interface InboxRow {
   /** What the visitor said with it, as far as it is known. */
   comment: string | null
   snoozedUntil: number | null
+  /** The response target for the visitor's unanswered message. */
+  sla: NonNullable<LineView['sla']> | null
+  /** The visitor closed the page while waiting in the queue. */
+  hasLeft: boolean
 }
+
+/** A conversation that is reopened this soon keeps its waiting time, as on the server. */
+const UNDO_WITHIN_MS = 60_000
 
 /** `events` are the newest ones of the session, without gaps. */
 export function rowFromConversation(
@@ -42,12 +49,17 @@ export function rowFromConversation(
   let last: SessionEvent | undefined
   let question: SessionEvent | undefined
   let waitsSince: number | null = null
+  let beforeClose = { at: 0, waitsSince: waitsSince as number | null }
   let unread = 0
   const edits = new Map<number, string>()
   for (const event of events) {
     if (event.kind === 'edited') edits.set(event.of ?? 0, event.text ?? '')
     if (event.kind === 'recalled') edits.set(event.of ?? 0, '')
-    if (event.kind === 'closed') waitsSince = null
+    if (event.kind === 'closed') {
+      beforeClose = { at: event.ts, waitsSince }
+      waitsSince = null
+    }
+    if (event.kind === 'reopened' && event.ts - beforeClose.at <= UNDO_WITHIN_MS) waitsSince ??= beforeClose.waitsSince
     // The wait for an agent starts at the handoff.
     if (event.bot?.record?.handoff) waitsSince = event.ts
     if (event.kind !== 'message') continue
@@ -72,8 +84,10 @@ export function rowFromConversation(
     email: factOf(view, 'email'),
     state: view.state,
     agent: view.agent ?? view.last_agent,
-    // Only lists know it.
+    // Only the inbox API has these three.
     team: null,
+    sla: null,
+    hasLeft: false,
     labels: view.labels,
     channel: view.channel,
     text: (shown && edits.get(shown.seq)) ?? (shown?.text || shown?.attachments?.[0]?.name || ''),
@@ -109,12 +123,16 @@ export const rowFromView = (view: LineView): InboxRow => ({
   score: view.score,
   comment: view.comment ?? null,
   snoozedUntil: view.snoozed_until_ms,
+  sla: view.sla ?? null,
+  hasLeft: view.left_ms != null,
 })
 
 /** What a page knows of its own conversation, where a node listed it before: places in lists are the node's to tell. */
 export const mergeRows = (listed: InboxRow, own: InboxRow): InboxRow => ({
   ...own,
   team: own.team ?? listed.team,
+  sla: own.waitsSince === null ? null : (own.sla ?? listed.sla),
+  hasLeft: own.waitsSince !== null && listed.hasLeft,
   comment: own.comment ?? listed.comment,
   at: Math.max(own.at, listed.at),
   waitsSince: own.waitsSince && (listed.waitsSince ?? own.waitsSince),

@@ -169,14 +169,14 @@ export class Inbox {
     const others = known ? this.lines.filter(each => each !== known) : [...this.lines]
     const compare = compareBy(this.#order)
     // What stands behind the pages that are here comes with its own.
-    const isHere =
-      matchesFilters(this.filters, line) && (!this.hasMore || !this.#edge || compare(line, this.#edge) <= 0)
+    const isMatch = matchesFilters(this.filters, line, Date.now() + this.#api.skewMs)
+    const isHere = isMatch && (!this.hasMore || !this.#edge || compare(line, this.#edge) <= 0)
     if (!isHere && !known) return false
     if (isHere) others.splice(insertionIndex(others, line, compare), 0, line)
     if (isHere) this.#known.set(line.session, line)
     else this.#known.delete(line.session)
     if (this.total !== null && !this.hasMore) this.total = others.length
-    else if (this.total !== null && known && !matchesFilters(this.filters, line)) this.total--
+    else if (this.total !== null && known && !isMatch) this.total--
     this.lines = others
     return true
   }

@@ -2,17 +2,18 @@
 // conversations are known from the socket alone; what else a line says is asked for session by session (row-loader.ts).
 
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
-import type { HitView, InboxPage, OnlineView } from '../../api/types.ts'
-import type { InboxChanges } from '../../protocol/agent-frames.ts'
+import type { HitView, OnlineView } from '../../api/types.ts'
+import type { InboxChanges, LineView } from '../../protocol/agent-frames.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
 import { Counts, type CountsState } from './counts.ts'
 import type { Desk } from './desk.ts'
 import { Inbox } from './inbox.ts'
-import { type InboxRow, rowFromView } from './inbox-row.ts'
+import { type InboxRow, mergeRows, rowFromView } from './inbox-row.ts'
 import { pollInterval } from './poll-interval.ts'
 import { RowLoader } from './row-loader.ts'
+import { searchPages } from './search-pages.ts'
 import {
   compareBy,
   type Filters,
@@ -47,6 +48,8 @@ export interface ListState {
   total: number
   /** What the agent has resolved today; only in `mine`. */
   done: readonly ListEntry[]
+  /** The agent's open conversations, whichever view is shown. */
+  ownRows: readonly InboxRow[]
   isLoaded: boolean
   hasFailed: boolean
   saved: readonly SavedView[]
@@ -55,8 +58,10 @@ export interface ListState {
 
 type SearchResult = Omit<ListEntry, 'line'>
 
-/** While changes are told, a look now and then mends what was missed. */
-const MEND_EVERY_MS = 60_000
+/** A reload picks up missed updates, and visitors who have left the queue. */
+const MEND_EVERY_MS = 30_000
+/** Conversations become at risk without an update. */
+const RISK_EVERY_MS = 10_000
 const LOOK_EVERY_MS = 4000
 const PARTIAL_AGAIN_MS = 2000
 const VISITORS_PAGE = 200
@@ -76,6 +81,7 @@ export class Lists extends Observable<ListState> {
     entries: [],
     total: 0,
     done: [],
+    ownRows: [],
     isLoaded: false,
     hasFailed: false,
     saved: [],
@@ -85,8 +91,9 @@ export class Lists extends Observable<ListState> {
   #inboxes = new Map<string, Inbox>()
   /** The agent's closed conversations. */
   #closed: Inbox
-  /** Those that they have: only lists know the teams. */
+  /** The agent's open conversations. Only the inbox API has their teams and response targets. */
   #open: Inbox
+  #openLoadedAt = 0
   /** By session, of all that was told to have changed. */
   #teams = new Map<string, string | null>()
   #counts: Counts
@@ -256,6 +263,7 @@ export class Lists extends Observable<ListState> {
   /** What the agent does is seen in every list at once, not when the node tells it. */
   #syncOwnRows(mine: Desk['state']['mine']) {
     const before = this.#own
+    this.#open.setVisibleCount(mine.length)
     this.#own = new Map(mine.map(({ session, line }) => [session, line]))
     for (const [session, line] of this.#own) if (line && line !== before.get(session)) this.#applyOwnRow(line)
     for (const session of before.keys()) {
@@ -282,13 +290,18 @@ export class Lists extends Observable<ListState> {
     const begun = Date.now()
     const { view } = this.#state
     const inbox = this.#inbox()
+    if (view === 'mine' || begun - this.#openLoadedAt >= MEND_EVERY_MS) {
+      this.#openLoadedAt = begun
+      void this.#open.load()
+    }
     if (inbox) await inbox.load()
-    else if (view === 'mine') await Promise.all([this.#open.load(), this.#closed.load()])
+    else if (view === 'mine') await this.#closed.load()
     else if (view !== 'mentions') await this.#loadResults(view, turn)
     if (turn !== this.#turn) return
     this.#changed()
     const isMended = this.#isLive && (inbox || view === 'mine')
-    const every = inbox?.isPartial ? PARTIAL_AGAIN_MS : isMended ? MEND_EVERY_MS : LOOK_EVERY_MS
+    const mendEvery = view === 'risk' ? RISK_EVERY_MS : MEND_EVERY_MS
+    const every = inbox?.isPartial ? PARTIAL_AGAIN_MS : isMended ? mendEvery : LOOK_EVERY_MS
     // Long lists are asked for less often.
     this.#timer = setTimeout(() => void this.#refresh(), pollInterval(Math.max(every, 10 * (Date.now() - begun))))
   }
@@ -318,13 +331,13 @@ export class Lists extends Observable<ListState> {
     if (!filters) return []
     const { api } = this.#desk
     const { q, by, ...others } = filters
-    const byName = `inbox?limit=${HITS_MAX}&who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
+    const byName = `inbox?who=${encodeURIComponent(q ?? '')}&${queryOf(others)}`
     const [{ hits }, customers] = await Promise.all([
       api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&${queryOf(filters)}`),
       // A text that is too long for a name can still match messages.
-      q && !by ? api.get<InboxPage>(byName).catch(() => null) : null,
+      q && !by ? searchPages<LineView>(api, byName, 'lines', HITS_MAX).catch(() => []) : [],
     ])
-    const found = new Map<string, SearchResult>(customers?.lines.map(({ session }) => [session, { session }]))
+    const found = new Map<string, SearchResult>(customers.map(({ session }) => [session, { session }]))
     for (const { session, seq, snippet } of hits) {
       if (!found.get(session)?.hit) found.set(session, { session, hit: { seq, snippet } })
     }
@@ -352,6 +365,7 @@ export class Lists extends Observable<ListState> {
 
   #changed() {
     this.schedule(() => {
+      this.#state = { ...this.#state, ownRows: this.#computeOwnRows() }
       this.#state = this.#computeState()
       this.notify(() => this.#state)
     })
@@ -390,11 +404,21 @@ export class Lists extends Observable<ListState> {
     }
   }
 
+  #computeOwnRows(): readonly InboxRow[] {
+    const before = new Map(this.#state.ownRows.map(row => [row.session, row]))
+    const rows = this.#desk.state.mine.flatMap(({ session, line }) => {
+      const listed = this.#open.get(session)
+      const row = line && listed ? mergeRows(listed, line) : (line ?? listed)
+      return row ? [reuseUnchanged(before.get(session), row)] : []
+    })
+    return reuseIfEqual(this.#state.ownRows, rows)
+  }
+
+  /** Conversations whose rows have not loaded yet come last. */
   #ownEntries(): ListEntry[] {
-    const compare = compareBy(this.#state.order)
-    return this.#desk.state.mine
-      .map(({ session, line }) => (line ? this.#entryOf({ session }, line) : { session, line }))
-      .sort((a, b) => (a.line && b.line ? compare(a.line, b.line) : a.line ? -1 : 1))
+    const rows = [...this.#state.ownRows].sort(compareBy(this.#state.order))
+    const loading = this.#desk.state.mine.filter(({ session, line }) => !line && !this.#open.get(session))
+    return [...rows.map(line => this.#entryOf({ session: line.session }, line)), ...loading]
   }
 
   #resolvedEntries(): ListEntry[] {

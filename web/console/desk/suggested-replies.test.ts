@@ -18,9 +18,9 @@ test('a site without entries is asked once', async () => {
   expect(site.requests.map(({ path }) => path)).toEqual(['knowledge'])
 })
 
-test('answers are returned without Markdown marks', async () => {
+test('answers keep their formatting', async () => {
   const { site, replies } = begin()
   site.entries = [{ entry: 'Refunds', answer: '**Yes**, [here](https://a.example).', score: 1 }]
-  expect(await replies.find('s', 'refund')).toMatchObject([{ answer: 'Yes, here (https://a.example).' }])
+  expect(await replies.find('s', 'refund')).toMatchObject([{ answer: '**Yes**, [here](https://a.example).' }])
   expect(site.requests.at(-1)?.body).toEqual({ text: 'refund' })
 })

@@ -3,7 +3,6 @@
 import type { SiteSchema } from '../../api/schemas.ts'
 import type { SiteApi } from '../../api/site-api.ts'
 import type { SuggestedReply } from '../../api/types.ts'
-import { toPlainText } from '../../ui/markdown-parser.ts'
 import { FeatureCheck } from './feature-check.ts'
 
 export class SuggestedReplies {
@@ -17,13 +16,13 @@ export class SuggestedReplies {
     )
   }
 
-  /** Returns the answers as plain text, because agents' messages are not Markdown. Never rejects. */
+  /** Returns the answers as Markdown. Never rejects. */
   async find(session: string, text: string): Promise<SuggestedReply[]> {
     if (!(await this.#hasEntries.load())) return []
     try {
       const response = await this.#api.query(`conversations/${session}/suggestions`, text ? { text } : {})
       const { suggestions }: SiteSchema<'Suggestions'> = await response.json()
-      return suggestions.map(each => ({ ...each, answer: toPlainText(each.answer) })).filter(({ answer }) => answer)
+      return suggestions.filter(({ answer }) => answer)
     } catch {
       return []
     }

@@ -1,11 +1,13 @@
 // What a list of conversations holds, and in which order. Pure.
 import type { SiteSchema } from '../../api/schemas.ts'
 import type { InboxRow } from './inbox-row.ts'
+import { isAtRisk } from './sla.ts'
 
 /** `mine`, `waiting`, ..., `team:t1`, `saved:refunds`, and `filter:` with what narrows it: `filter:state=open&label=vip`. */
 export type ViewId =
   | 'mine'
   | 'waiting'
+  | 'risk'
   | 'bot'
   | 'mentions'
   | 'snoozed'
@@ -17,13 +19,13 @@ export type ViewId =
   | `filter:${string}`
 
 export const isView = (text: string): text is ViewId =>
-  /^(mine|waiting|bot|mentions|snoozed|all|ratings|visitors|(team|saved|filter):.+)$/s.test(text)
+  /^(mine|waiting|risk|bot|mentions|snoozed|all|ratings|visitors|(team|saved|filter):.+)$/s.test(text)
 
 /** `wait`: who waits longest for an answer comes first. `last`: what happened last. */
 export type Order = 'wait' | 'last'
 
 /** What narrows a list, as the API takes it. What is left out does not matter. */
-export type Filters = SiteSchema<'Filters'>
+export type Filters = SiteSchema<'Filters'> & { sla?: 'at_risk' }
 
 export type SavedView = SiteSchema<'ViewView'>
 
@@ -34,6 +36,7 @@ const UNRESOLVED = 'open,waiting'
 export function filtersOf(view: ViewId, saved: readonly SavedView[]): Filters | null {
   if (view === 'waiting' || view === 'bot' || view === 'snoozed') return { state: view }
   if (view === 'all') return { state: UNRESOLVED }
+  if (view === 'risk') return { state: `${UNRESOLVED},snoozed`, sla: 'at_risk' }
   if (view === 'ratings') return { rating_min: 1 }
   const [, kind, rest = ''] = /^(\w+):(.*)$/s.exec(view) ?? []
   if (kind === 'team') return { state: UNRESOLVED, team: rest }
@@ -61,13 +64,14 @@ export const hasOrder = ({ state, rating_min, rating_max }: Filters) =>
 /** Whether the list has an end that is known. */
 export const isCounted = ({ state }: Filters) => state !== undefined && !state.split(',').includes('closed')
 
-/** Whether a node would list this line. */
-export function matchesFilters(filters: Filters, line: InboxRow): boolean {
+/** Whether a node would list this line. `now` is by the server's clock. */
+export function matchesFilters(filters: Filters, line: InboxRow, now = Date.now()): boolean {
   const { state, agent, team, label, channel, rating_min: low, rating_max: high, from, to } = filters
   const isRated = low === undefined && high === undefined
   return (
     (state === undefined || state.split(',').includes(line.state)) &&
     (agent === undefined || line.agent === agent) &&
+    (filters.sla === undefined || isAtRisk(line, now)) &&
     (team === undefined || line.team === team) &&
     (label === undefined || line.labels.includes(label)) &&
     (channel === undefined || line.channel === channel) &&

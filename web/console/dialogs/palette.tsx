@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import type { HitView, InboxPage } from '../../api/types.ts'
+import type { HitView } from '../../api/types.ts'
 import { bubble } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { search, users } from '../../ui/console-icons.ts'
@@ -14,9 +14,10 @@ import { useStore } from '../../ui/store.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import { COMMANDS, type Command } from '../commands.ts'
-import { type InboxRow, rowFromView } from '../desk/inbox-row.ts'
+import { searchPages } from '../desk/search-pages.ts'
 import { filterView } from '../desk/views.ts'
-import { useDesk, useScreen } from '../use-screen.ts'
+import { isSupervisor } from '../permissions.ts'
+import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 
 const ASK_AFTER_MS = 200
@@ -74,7 +75,7 @@ export function CommandPalette() {
             key: `person ${agent}`,
             text: say('give.named', { name }),
             face: <AgentAvatar agent={agent} size={20} />,
-            pick: () => screen.transfer({ agent }),
+            pick: () => screen.transfer({ agent, ...(isSupervisor(me.role) && { force: true }) }),
           }))
   // These change the conversation, so they match only from their first letter: "Sol" must not find "Resolve".
   const commands = [...can('bulk'), ...can('list').filter(({ key }) => !isCheck(key)), ...can('talk')].filter(
@@ -95,19 +96,21 @@ export function CommandPalette() {
       pick: () => screen.openView(filterView({ q: sought })),
     })
   }
-  const customers: Option[] = visitors.map(line => ({
-    key: `visitor ${line.session}`,
-    text: visitorName(line, line.session, say),
-    face: <Avatar name={line.name} id={line.visitor} size={20} />,
-    hint: [line.email, timeFormats(say.locale).ago(line.at, say('now'))].filter(Boolean).join(' · '),
-    pick: () => screen.select(line.session),
+  // On a phone the keyboard would cover the conversation.
+  const open = (session: string) => (isPhone() ? screen.select(session) : screen.selectAndFocus(session))
+  const customers: Option[] = visitors.map(({ session, visitor, name, email, phone, conversations, at_ms }) => ({
+    key: `visitor ${session}`,
+    text: visitorName({ session, name: name ?? email ?? phone }, session, say),
+    face: <Avatar name={name} id={visitor} size={20} />,
+    hint: [email ?? phone, timeFormats(say.locale).ago(at_ms, say('now'))].filter(Boolean).join(' · '),
+    pick: () => (conversations > 0 ? open(session) : screen.openPage('customers', session)),
   }))
   const narrow = (options: readonly Option[], max = OTHERS_MAX) =>
     options.filter(({ text }) => matchesQuery(text, query)).slice(0, max)
   const groups: Group[] = [
     { title: say('find.this'), options: [...commands, ...transfers] },
     { title: say('find.go'), options: narrow([...can('go'), ...places], 12) },
-    { title: say('find.visitors'), options: customers },
+    { title: say('con.customers'), options: customers },
     { title: say('find.said'), options: found },
     { title: say('find.you'), options: narrow([...can('other'), ...can('list').filter(({ key }) => isCheck(key))], 8) },
   ]
@@ -123,10 +126,12 @@ export function CommandPalette() {
   )
 }
 
+type Customer = SiteResponse<'Customer'>
+
 interface Hits {
   hits: readonly HitView[]
-  /** Who is called so, or has such an address. */
-  visitors: readonly InboxRow[]
+  /** Customers whose name, email address, phone number or attributes match. */
+  visitors: readonly Customer[]
 }
 
 const NONE: Hits = { hits: [], visitors: [] }
@@ -141,13 +146,13 @@ function useHits(query: string): Hits {
     if (!sought) return setFound(NONE)
     const timer = setTimeout(async () => {
       const words = encodeURIComponent(sought)
-      const [{ hits }, { lines }] = await Promise.all([
+      const [{ hits }, visitors] = await Promise.all([
         desk.api.get<SiteResponse<'SearchView'>>(`search?limit=${HITS_MAX}&q=${words}`).catch(() => NONE),
-        desk.api.get<InboxPage>(`inbox?limit=${HITS_MAX}&who=${words}`).catch(() => ({ lines: [] })),
+        searchPages<Customer>(desk.api, `customers?q=${words}`, 'customers', HITS_MAX).catch(() => []),
       ])
       if (!isWanted) return
       lists.requestRows(hits.map(({ session }) => session))
-      setFound({ hits, visitors: lines.map(rowFromView) })
+      setFound({ hits, visitors })
     }, ASK_AFTER_MS)
     return () => {
       isWanted = false

@@ -4,6 +4,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { keysOf } from '../../ui/keys.ts'
 import { COMMANDS, type Command } from '../commands.ts'
+import { FORMATS } from '../conversation/formatting.ts'
 import { useScreen } from '../use-screen.ts'
 import { hasSingleKeyShortcuts, setSingleKeyShortcuts } from '../use-shortcuts.ts'
 import { Modal } from './picker.tsx'
@@ -14,6 +15,7 @@ const WRITING: readonly (readonly [ConsoleKey, readonly string[]])[] = [
   ['write.canned', ['/']],
   ['write.macros', ['\\']],
   ['write.colleagues', ['@']],
+  ['keys.next', ['Alt', '↓', '↑']],
   ['keys.edit_last', ['↑']],
   ['keys.leave', ['Esc']],
 ]
@@ -42,7 +44,10 @@ export function ShortcutsDialog() {
         />
         <ShortcutGroup title={say('keys.talk')} rows={rowsOf('talk')} />
         <ShortcutGroup title={say('keys.go')} rows={rowsOf('go')} />
-        <ShortcutGroup title={say('keys.write')} rows={WRITING} />
+        <ShortcutGroup
+          title={say('keys.write')}
+          rows={[...WRITING, ...FORMATS.map(({ label, keys }) => [label, keysOf(keys)] as const)]}
+        />
       </div>
       <label class="single">
         <input

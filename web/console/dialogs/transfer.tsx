@@ -11,6 +11,7 @@ import type { Option } from '../../ui/picker.tsx'
 import { useStore } from '../../ui/store.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Recipient } from '../desk/desk.ts'
+import { isSupervisor } from '../permissions.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { Picker } from './picker.tsx'
 import { TransferNote } from './transfer-note.tsx'
@@ -55,6 +56,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
   const screen = useScreen()
   const { site, people, me } = useDesk()
   const [query, setQuery] = useState('')
+  const canForce = isSupervisor(me.role)
   // Statuses and capacities may have changed since the last poll.
   useEffect(() => void screen.desk.refresh(), [])
 
@@ -68,7 +70,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
     key: `agent ${agent}`,
     text,
     face: <AgentAvatar agent={agent} size={20} />,
-    pick: () => onPick({ agent }),
+    pick: () => onPick({ agent, ...(canForce && { force: true }) }),
   })
   const colleagues: Option[] = (site?.seats ?? [])
     .filter(({ agent }) => agent !== me.agent)
@@ -76,7 +78,7 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
     .map(seat => ({
       ...person(seat.agent, personName(people, seat.agent)),
       hint: describeCapacity(seat, say),
-      isDisabled: !isFree(seat),
+      isDisabled: canForce ? isOffline(seat) : !isFree(seat),
     }))
   if (hasMe) colleagues.unshift(person(me.agent, say('do.take')))
   const queue: Option = { key: 'queue', text: say('give.queue'), icon: clock, pick: () => onPick({}) }
@@ -99,12 +101,13 @@ export function RecipientPicker({ label, hasMe, hasTeams, onPick, children }: Re
   )
 }
 
-const isPresent = ({ state }: SeatView) => state !== 'offline' && state !== 'away'
+const isOffline = ({ state, reachable }: SeatView) => state === 'offline' || reachable === false
+const isPresent = (seat: SeatView) => !isOffline(seat) && seat.state !== 'away'
 const isFree = (seat: SeatView) => isPresent(seat) && seat.open < seat.capacity
 
 function describeCapacity(seat: SeatView, say: ConsoleTranslator): string {
   const { open, capacity } = seat
-  if (!isPresent(seat)) return say('give.away')
+  if (!isPresent(seat)) return say(isOffline(seat) ? 'give.offline' : 'give.away')
   if (open >= capacity) return say('give.full')
   return say(capacity === CAPACITY_MAX ? 'seat.count' : 'give.room', { n: open, all: capacity })
 }

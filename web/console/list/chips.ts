@@ -58,6 +58,7 @@ export function chipsOf(
   if (low ?? high) add(ratingRange(low ?? 1, high ?? 5, say), 'rating_min', 'rating_max')
   add(agent && personName(people, agent), 'agent')
   add(team && (teams.find(each => each.team === team)?.name ?? team), 'team')
+  add(filters.sla && say('con.risk'), 'sla')
   add(label, 'label')
   add(channel && channelName(channel, say), 'channel')
   add(from ? say('filter.since', { day: day(from) }) : undefined, 'from')

@@ -37,6 +37,7 @@ export function EmptyState() {
   if (view === 'mentions') {
     return <Card title={say('empty.mentions')}>{say('empty.mentions_why', { name: me.name })}</Card>
   }
+  if (view === 'risk') return <Card title={say('empty.risk')} />
   const isKnown = view === 'waiting' || view === 'bot' || view === 'snoozed' || view === 'all' || view === 'visitors'
   return <Card title={say(isKnown ? `empty.${view}` : view.startsWith('team:') ? 'empty.all' : 'empty.found')} />
 }

@@ -33,7 +33,7 @@ export function FilterBar() {
         </button>
       ))}
       <span class="gap" />
-      {!known && me.role !== 'viewer' && (
+      {!known && !filters.sla && me.role !== 'viewer' && (
         <button type="button" class="btn bare small" onClick={() => screen.open('view')}>
           {say('view.save')}
         </button>

@@ -14,6 +14,7 @@ import { FilterBar } from './filter-bar.tsx'
 import './list.css'
 import { Offer } from './offer.tsx'
 import { Rows } from './rows.tsx'
+import { SlaWarning } from './sla-warning.tsx'
 
 const BulkPanel = lazy(() => import('../bulk/panel.tsx').then(file => file.BulkPanel))
 
@@ -86,9 +87,11 @@ export function ConversationList() {
           </button>
         </p>
       )}
-      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{say('seat.full')}</p>}
       {offers[0] && <Offer key={offers[0].offer} offer={offers[0]} behind={offers.length - 1} />}
       <Rows key={view} title={title} />
+      {/* Below the rows, so that they do not move under the pointer. */}
+      {isFull && site.queued > 0 && view === 'mine' && <p class="strip">{say('seat.full')}</p>}
+      <SlaWarning />
       <BulkPanel />
     </section>
   )
@@ -103,5 +106,5 @@ export function titleOf(
   if (kind === 'team') return teams.find(({ team }) => team === name)?.name ?? name
   if (kind === 'filter') return say('con.filtered')
   if (kind === 'saved') return name
-  return say(`con.${view as 'mine' | 'waiting' | 'bot' | 'mentions' | 'snoozed' | 'all' | 'ratings' | 'visitors'}`)
+  return say(`con.${view as Exclude<ViewId, `${string}:${string}`>}`)
 }

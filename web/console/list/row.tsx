@@ -7,14 +7,15 @@ import { closeOpenMarks, toPlainText } from '../../ui/markdown-parser.ts'
 import { memo } from '../../ui/memo.ts'
 import { personName, visitorName } from '../../ui/names.ts'
 import type { ListEntry } from '../desk/lists.ts'
-import { formatFutureTime, formatTimestamp, formatWait } from '../format-time.ts'
+import { slaStatus } from '../desk/sla.ts'
+import { formatFutureTime, formatSla, formatTimestamp, formatWait } from '../format-time.ts'
 import type { Undo } from '../screen.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import type { DisplayedEntry } from './keep-order.ts'
 import { RowDetails } from './row-details.tsx'
 import { useHasDraft } from './use-has-draft.ts'
 
-/** From here on somebody waits too long. Sites cannot set it yet. */
+/** At a site without an SLA, a longer wait is highlighted. */
 const LATE_MS = 120_000
 const WORDS_CHARS_MAX = 160
 /** A row is narrow, so a search hit starts shortly before its first match. */
@@ -24,6 +25,7 @@ interface RowProps {
   entry: DisplayedEntry
   isChosen: boolean
   isDone: boolean
+  isOnline: boolean
   /** What the visitor thought of it counts, not what was said last. */
   isRating: boolean
   hasDetails: boolean
@@ -39,12 +41,16 @@ interface RowProps {
 export const Row = memo((props: RowProps) => {
   const { entry, isChosen, isDone, isRating, hasDetails, isCheckable, isChecked, onPress, at, count, now } = props
   const say = useWords()
-  const { people, me } = useDesk()
+  const { people, me, hasSla } = useDesk()
   const { session, line, online, hit, isGone } = entry
   const hasDraft = useHasDraft(session) && !isChosen
   const name = visitorName(line, session, say)
   const since = line?.waitsSince ?? null
-  const isLate = since !== null && now - since >= LATE_MS && !isDone && !isGone && !online
+  const isWaiting = !isDone && !isGone && !online
+  const status = line && isWaiting ? slaStatus(line, now) : null
+  // A snoozed conversation shows when it returns, until its target is at risk.
+  const sla = status === null || (status === 'on_track' && line?.state === 'snoozed') ? null : line?.sla
+  const isLate = sla ? status !== 'on_track' : isWaiting && !hasSla && since !== null && now - since >= LATE_MS
   const isNew = Boolean(line?.unread) && !isDone && !isGone
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: the list hears the keys
@@ -59,7 +65,7 @@ export const Row = memo((props: RowProps) => {
       aria-posinset={at}
       onClick={event => onPress(entry, isCheckable, event)}
     >
-      <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={Boolean(online)} />
+      <Avatar name={line?.name ?? session.slice(0, 2)} id={line?.visitor ?? session} isOnline={props.isOnline} />
       {isCheckable && (
         <span class="check" title={say('bulk.check')} aria-hidden="true">
           <span>{isChecked && <Icon path={check} size={14} />}</span>
@@ -68,7 +74,12 @@ export const Row = memo((props: RowProps) => {
       <b class="cut" dir="auto">
         {name}
       </b>
-      <span class={`at ${isLate ? 'late' : ''}`}>{line || online ? timeOf(entry, since, isDone, now, say) : ''}</span>
+      <span
+        class={`at ${isLate ? 'late' : ''} ${status === 'breached' ? 'breached' : ''}`}
+        title={sla ? say(`sla.${sla.target}`, { time: formatFutureTime(sla.due_ms, say, now) }) : undefined}
+      >
+        {sla ? formatSla(sla.due_ms, now, say) : timeOf(entry, since, isDone, now, say)}
+      </span>
       <span class="words cut" dir="auto">
         {hit ? (
           <Snippet parts={hit.snippet} />
@@ -81,6 +92,8 @@ export const Row = memo((props: RowProps) => {
         )}
       </span>
       <span class="end">
+        {props.isOnline && <span class="sr">{say('who.here')}</span>}
+        {line?.hasLeft && !props.isOnline && <span class="tag">{say('con.left')}</span>}
         {hasDraft && <span class="draft-mark">{say('con.draft')}</span>}
         {isNew && line && (
           <span class="count">
@@ -128,7 +141,7 @@ function previewText(
   if (note?.from?.kind === 'agent') {
     return say('con.they_said', {
       name: personName(people, note.from.id),
-      text: (note.text ?? '').slice(0, WORDS_CHARS_MAX),
+      text: toPlainText((note.text ?? '').slice(0, WORDS_CHARS_MAX), true),
     })
   }
   if (!line) return ''
@@ -136,8 +149,9 @@ function previewText(
   // Lists do not distinguish bots from other system authors.
   if (line.by === 'system') return toPlainText(closeOpenMarks(text))
   if (line.by !== 'agent') return text
-  if (line.author === me) return say('con.you_said', { text })
-  return say('con.they_said', { name: personName(people, line.author), text })
+  const plain = toPlainText(text, true)
+  if (line.author === me) return say('con.you_said', { text: plain })
+  return say('con.they_said', { name: personName(people, line.author), text: plain })
 }
 
 /** Who was rated, and what the visitor said of it. */

@@ -8,9 +8,10 @@ import { EmptyState } from './empty.tsx'
 import { type DisplayedEntry, keepOrder } from './keep-order.ts'
 import { Row, RowSkeleton, UndoRow } from './row.tsx'
 import { useHover } from './use-hover.ts'
+import { useOnline } from './use-online.ts'
 import { useVirtualList } from './use-virtual-list.ts'
 
-const TIMES_EVERY_MS = 20_000
+const TIMES_EVERY_MS = 5000
 
 type RowItem = { kind: 'entry'; entry: DisplayedEntry; isDone: boolean } | { kind: 'title' | 'undo' | 'shape' }
 
@@ -57,7 +58,7 @@ export function Rows({ title }: { title: string }) {
   const filters = filtersOf(lists.view, lists.saved)
   const isRating = filters?.rating_min !== undefined
   const hasDetails = filters !== null && !isRating && lists.view !== 'bot'
-  const now = useNow(TIMES_EVERY_MS)
+  const now = useNow(TIMES_EVERY_MS) + screen.desk.api.skewMs
   const { isPointed, ...pointer } = useHover()
   const before = useRef<readonly DisplayedEntry[]>([])
   const entries = useMemo(
@@ -102,6 +103,9 @@ export function Rows({ title }: { title: string }) {
   // The one that is open is always there, so that screen readers find what is chosen.
   if (shown >= 0 && shown < first) drawn.unshift({ row: rows.at(shown), at: shown })
   if (shown >= end) drawn.push({ row: rows.at(shown), at: shown })
+  const online = useOnline(
+    drawn.flatMap(({ row }) => (row.kind === 'entry' && !row.entry.online ? [row.entry.session] : [])),
+  )
 
   const hasNone = lists.entries.length === 0 && !undo
   return (
@@ -143,6 +147,7 @@ export function Rows({ title }: { title: string }) {
                       entry={row.entry}
                       isChosen={row.entry.session === chosen}
                       isDone={row.isDone}
+                      isOnline={Boolean(row.entry.online) || online.has(row.entry.session)}
                       isRating={isRating}
                       hasDetails={hasDetails}
                       isCheckable={screen.selection.isAvailable && !row.isDone && !row.entry.isGone}

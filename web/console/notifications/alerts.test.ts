@@ -29,3 +29,10 @@ it('an assignment, a visitor message and a mention alert once each', () => {
   expect(update(next)).toEqual(['mention b', 'message a'])
   expect(update(next)).toEqual([])
 })
+
+it('a response target alerts once when it is at risk, and once when it is missed', () => {
+  const tracker = new AlertTracker()
+  const rows = [{ session: 'a', sla: { target: 'first_response', warn_ms: 80, due_ms: 100 } } as InboxRow]
+  const kinds = [79, 80, 100, 101, 500].map(now => tracker.updateSla(rows, now)[0]?.kind)
+  expect(kinds).toEqual([undefined, 'at_risk', undefined, 'breached', undefined])
+})

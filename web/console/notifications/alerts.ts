@@ -1,8 +1,10 @@
 // Finds the changes to an agent's desk that deserve a sound or a notification.
 import type { DeskState } from '../desk/desk.ts'
+import type { InboxRow } from '../desk/inbox-row.ts'
+import { slaStatus } from '../desk/sla.ts'
 
 export interface Alert {
-  kind: 'offer' | 'assigned' | 'message' | 'mention'
+  kind: 'offer' | 'assigned' | 'message' | 'mention' | 'at_risk' | 'breached'
   session: string
 }
 
@@ -12,6 +14,7 @@ export class AlertTracker {
   #before: Snapshot | null = null
   /** Newly assigned sessions whose alert waits for the row, which has the name and the question. */
   #arriving = new Set<string>()
+  #slaAlerts = new Set<string>()
 
   /** Returns what is new since the last call. What was there when the page loaded is not new, except for offers. */
   update(state: Snapshot): Alert[] {
@@ -35,5 +38,18 @@ export class AlertTracker {
       else if (previous && line.by === 'visitor' && line.at > previous.at) alerts.push({ kind: 'message', session })
     }
     return alerts
+  }
+
+  /** Returns an alert when a target becomes at risk, and another when it is missed. */
+  updateSla(rows: readonly InboxRow[], now: number): Alert[] {
+    const before = this.#slaAlerts
+    this.#slaAlerts = new Set()
+    return rows.flatMap(row => {
+      const kind = slaStatus(row, now)
+      if (kind === null || kind === 'on_track') return []
+      const key = `${row.session} ${row.sla?.due_ms} ${kind}`
+      this.#slaAlerts.add(key)
+      return before.has(key) ? [] : [{ kind, session: row.session }]
+    })
   }
 }

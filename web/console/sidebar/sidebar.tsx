@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { CAPACITY_MAX } from '../../api/people.ts'
-import { clock, moon, robot } from '../../ui/action-icons.ts'
+import { clock, moon, robot, warn } from '../../ui/action-icons.ts'
 import { eye, globe, inbox, layers, note, person, search, star, users } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -17,7 +17,7 @@ import './sidebar.css'
 export function Sidebar() {
   const say = useWords()
   const screen = useScreen()
-  const { site, mine, mentions, me, isSeated } = useDesk()
+  const { site, mine, mentions, me, isSeated, hasSla } = useDesk()
   const { saved, figures } = useStore(screen.lists)
   const { site: counts } = figures
   const isViewer = me.role === 'viewer' && isSeated
@@ -42,6 +42,11 @@ export function Sidebar() {
       <NavItem view="waiting" icon={clock} count={counts?.waiting ?? site?.queued ?? null} isHot>
         {say('con.waiting')}
       </NavItem>
+      {hasSla && (
+        <NavItem view="risk" icon={warn} count={counts?.sla?.at_risk ?? null} isHot>
+          {say('con.risk')}
+        </NavItem>
+      )}
       <NavItem view="bot" icon={robot} count={counts?.bot ?? null}>
         {say('con.bot')}
       </NavItem>
@@ -83,7 +88,7 @@ export function Sidebar() {
       <NavItem view="visitors" icon={globe} count={figures.onSite}>
         {say('con.visitors')}
       </NavItem>
-      {seat && <CapacityMeter open={seat.open - seat.offered} capacity={seat.capacity} />}
+      {seat && <CapacityMeter open={mine.length} capacity={seat.capacity} />}
     </nav>
   )
 }

@@ -22,14 +22,14 @@ const suggested = (page: Page) => page.getByRole('listbox', { name: 'Suggested r
 const bodiesOf = (page: Page, route: string) =>
   page.evaluate(end => site.requests.filter(({ path }) => path.endsWith(end)).map(({ body }) => body), route)
 
-it('Tab inserts a suggested reply as plain text, and undo restores the typed text', async () => {
+it('Tab inserts a suggested reply with its formatting, and undo restores the typed text', async () => {
   const page = await show('suggested')
   await field(page).fill('pole')
   await expect.poll(() => bodiesOf(page, '/suggestions')).toEqual([{}, { text: 'pole' }])
   await suggested(page).waitFor()
   await page.keyboard.press('Tab')
   expect(await field(page).inputValue()).toBe(
-    'We send spare poles free of charge. Order one (https://shop.example/parts).',
+    'We send spare poles **free of charge**. [Order one](https://shop.example/parts).',
   )
   expect(await suggested(page).count()).toBe(0)
   await page.keyboard.press('Control+z')

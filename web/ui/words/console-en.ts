@@ -45,6 +45,7 @@ export const consoleEn = {
   'con.views': 'Views',
   'con.mine': 'Your inbox',
   'con.waiting': 'Queue',
+  'con.risk': 'At risk',
   'con.bot': 'With bot',
   'con.mentions': 'Mentions',
   'con.snoozed': 'Snoozed',
@@ -58,6 +59,7 @@ export const consoleEn = {
   'con.filtered': 'Filter results',
   'con.no_comment': 'No comment',
   'con.draft': 'Draft',
+  'con.left': 'Left',
   'con.unassigned': 'Unassigned',
   'con.find': 'Search or run a command',
   'con.side': 'Show views',
@@ -119,6 +121,7 @@ export const consoleEn = {
   },
   'empty.next': 'Take next conversation',
   'empty.waiting': 'The queue is empty',
+  'empty.risk': 'No conversations are at risk',
   'empty.team': 'Only supervisors can open this page',
   'empty.bot': 'No conversations are with a bot',
   'empty.mentions': 'No mentions',
@@ -133,6 +136,16 @@ export const consoleEn = {
   'empty.gone': 'This conversation is no longer available.',
 
   'net.away': 'Reconnecting… You can keep typing.',
+
+  'sla.left': '{time} left',
+  'sla.overdue': '{time} overdue',
+  'sla.first_response': 'First response due: {time}',
+  'sla.next_response': 'Next response due: {time}',
+  'sla.warning': {
+    one: '1 of your conversations is due soon or overdue.',
+    other: '{n} of your conversations are due soon or overdue.',
+  },
+  'sla.open': 'Open',
 
   'talk.with': 'Conversation with {name}',
   'talk.wrote': '{name} is typing',
@@ -290,6 +303,7 @@ export const consoleEn = {
   'give.room': '{n} of {all}',
   'give.full': 'at capacity',
   'give.away': 'away',
+  'give.offline': 'offline',
   'give.queue': 'Return to queue',
   'give.failed': "Couldn't assign the conversation. It may have changed, or the teammate is unavailable.",
   'give.note': 'Add a note for the next agent',
@@ -370,7 +384,6 @@ export const consoleEn = {
 
   'find.this': 'This conversation',
   'find.go': 'Go to',
-  'find.visitors': 'Visitors',
   'find.said': 'Messages',
   'find.all': 'See all results for “{text}”',
   'find.you': 'General',
@@ -399,6 +412,8 @@ export const consoleEn = {
   'notice.failed': "Couldn't turn on notifications. Try again in a moment.",
   'notice.mention': 'You were mentioned: {name}',
   'notice.assigned': 'New conversation: {name}',
+  'notice.at_risk': 'Reply due soon: {name}',
+  'notice.breached': 'Reply overdue: {name}',
   'notice.install':
     'To get notifications on this device, tap Share, then Add to Home Screen, and open Everdesk from there.',
   'you.logins': 'Signed-in devices',
