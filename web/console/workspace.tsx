@@ -17,7 +17,9 @@ import { useTitle } from './use-title.ts'
 // Imported last, so that the panes' styles come after those of the list and the sidebar.
 
 import { ConversationPane, NoConversation } from './conversation/conversation-pane.tsx'
-import { VisitorPane } from './visitor/visitor-pane.tsx'
+import './visitor/visitor.css'
+
+const VisitorPane = lazy(() => import('./visitor/visitor-pane.tsx').then(file => file.VisitorPane))
 
 const DIALOGS: Record<Dialog, ReturnType<typeof lazy<object>>> = {
   palette: lazy(() => import('./dialogs/palette.tsx').then(file => file.CommandPalette)),
@@ -43,8 +45,8 @@ export function Workspace({ screen }: { screen: Screen }) {
   useNotifications(screen)
   useBrowserNotifications(screen)
   useEffect(() => {
-    // Also without a network a key must open them.
-    for (const each of Object.values(DIALOGS)) void each.preload()
+    // They must also open without a network.
+    for (const each of [VisitorPane, ...Object.values(DIALOGS)]) void each.preload()
   }, [])
   useEffect(() => {
     // A bulk action runs in this page, and stops with it.
