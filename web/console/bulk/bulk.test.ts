@@ -97,6 +97,18 @@ test('a rate limit pauses every worker, and cancel ends the job', async () => {
   expect(closed()).toBe(8)
 })
 
+test("a short rate limit pauses for a second, which leaves room for the agent's replies", async () => {
+  await openQueue(20)
+  await selectAll()
+  let writes = 0
+  intercept = () => (++writes === 1 ? Response.json({ retry_after_ms: 50 }, { status: 429 }) : undefined)
+  screen.runBulk({ kind: 'resolve' })
+  await pass(900)
+  expect(writes).toBeLessThanOrEqual(2 * CONCURRENCY)
+  await pass(2000)
+  expect(screen.bulk.state.job).toMatchObject({ status: 'ended', succeeded: 20, failures: [] })
+})
+
 test('failures are listed with their reasons, and can be retried', async () => {
   await openQueue(3)
   await selectAll()

@@ -16,6 +16,8 @@ export const CONCURRENCY = 4
 const BATCH = 100
 const ATTEMPTS_MAX = 6
 const RETRY_MS = 400
+/** The agent's replies share the rate limit. A longer pause than the server asks for leaves room for them. */
+const PAUSE_MS_MIN = 1000
 
 export type BulkAction =
   | { kind: 'resolve' }
@@ -150,7 +152,7 @@ export class BulkRunner extends Observable<{ job: BulkJob | null }> {
         return await request()
       } catch (error) {
         if (error instanceof ApiError && error.status === 429 && this.#isRunning) {
-          const wait_ms = retryAfterMs(await error.problem()) || RETRY_MS
+          const wait_ms = Math.max(retryAfterMs(await error.problem()) || 0, PAUSE_MS_MIN)
           this.#pausedUntil = Math.max(this.#pausedUntil, Date.now() + wait_ms)
         } else if (isTemporary(error) && attempts < ATTEMPTS_MAX && this.#isRunning) await sleep(RETRY_MS * attempts++)
         else throw error
