@@ -1,0 +1,1 @@
+import{U as e}from"./admin-BKHScfVu.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{U as e}from"./admin-D6dlQwoq.js";var t=()=>e();export{t};
