@@ -69,7 +69,8 @@ async function visitorAsks(text: string): Promise<FrameLocator> {
 }
 
 /** The complete messages of bots, without a streamed one. */
-const answers = (widget: FrameLocator) => widget.locator('.said:not(.is-streaming) .markdown')
+/** A bot's complete answers. Agents' messages are Markdown too, and have the class `text`. */
+const answers = (widget: FrameLocator) => widget.locator('.said:not(.is-streaming) .markdown:not(.text)')
 const openView = (name: string) =>
   agent.getByRole('navigation', { name: 'Views' }).getByRole('button', { name }).click()
 const firstRow = () => agent.locator('.options .row:not(.done)').first()
@@ -199,7 +200,7 @@ test('an agent takes over during a streamed answer, and the bot stays silent', a
   call.end('heavy rain."}')
   await reply('Fern here.')
   await widget.getByText('Fern here.').waitFor()
-  expect(await widget.locator('.markdown').count()).toBe(0)
+  expect(await widget.locator('.markdown:not(.text)').count()).toBe(0)
   expect(await botMessages(session)).toEqual([])
 })
 

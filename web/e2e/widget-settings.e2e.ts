@@ -6,14 +6,16 @@ import { until } from './cluster.ts'
 import { removeDemoBot } from './demo-bot.ts'
 import { Front } from './front.ts'
 import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { SmtpServer } from './smtp.ts'
 
 const POLL = { timeout: WITHIN_MS }
 
 const node = new SingleNode()
+const smtp = new SmtpServer()
 let shop: Front
 
 beforeAll(async () => {
-  await node.start()
+  await node.start(1, await smtp.start())
   node.front.servesDist = true
   await removeDemoBot(node.base, node.token)
   shop = await Front.start()
@@ -26,6 +28,7 @@ afterEach(() => Promise.all(node.browser.contexts().map(context => context.close
 afterAll(async () => {
   shop?.stop()
   await node.stop()
+  smtp.stop()
 })
 
 /** Opens the shop once the node, which caches for a few seconds, returns these settings. */
@@ -38,16 +41,20 @@ async function openShop(settings: object, path = '/'): Promise<Page> {
   return page
 }
 
-async function factsOf(page: Page): Promise<Record<string, string>> {
+async function sessionOf(page: Page): Promise<string> {
   const account = await until('there is a visitor', WITHIN_MS, () =>
     page.evaluate(() => Object.values(localStorage)[0]),
   )
-  const path = `conversations/${JSON.parse(account).session}`
+  return JSON.parse(account).session
+}
+
+async function factsOf(page: Page): Promise<Record<string, string>> {
+  const path = `conversations/${await sessionOf(page)}`
   const { facts } = await node.api<{ facts: { name: string; value: string }[] }>('GET', path)
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 
-test('with nobody online the widget is away, asks for an address, and promises no email without a mail server', async () => {
+test('with nobody online the widget is away, asks for an address, and promises no email while email is off', async () => {
   const page = await openShop({ available: false, bot: false, email_replies: false })
   const panel = await openWidget(page)
   await panel.getByRole('heading', { name: "We're away right now" }).waitFor()
@@ -61,6 +68,29 @@ test('with nobody online the widget is away, asks for an address, and promises n
   expect(await panel.getByRole('log').textContent()).not.toMatch(/in line|wren@|Leave your email/)
   await panel.getByRole('button', { name: 'More', exact: true }).click()
   expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
+})
+
+test('with email on, a reply by email is promised, and a verified address can get the transcript', async () => {
+  await node.api('PUT', 'mail', { on: true, base_url: node.base })
+  const page = await openShop({ email_replies: true })
+  const panel = await openWidget(page)
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  await writeInWidget(panel, 'Please write back')
+  await panel.getByText('Delivered').waitFor()
+  await panel.getByLabel('Get our reply by email').fill('kit@mail.example')
+  await page.keyboard.press('Enter')
+  await panel.getByText("Thanks! We'll reply to kit@mail.example.").waitFor()
+  const more = panel.getByRole('button', { name: 'More', exact: true })
+  await more.click()
+  await panel.getByRole('menuitem', { name: 'Transcript', exact: true }).waitFor()
+  expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
+
+  await node.api('PUT', `customers/${await sessionOf(page)}`, { email: 'kit@work.example' })
+  await panel.getByRole('menuitem', { name: 'End conversation' }).click()
+  await panel.getByRole('button', { name: 'New conversation' }).waitFor()
+  await more.click()
+  await panel.getByRole('menuitem', { name: 'Email transcript' }).click()
+  await expect.poll(() => smtp.emails.map(({ to }) => to), POLL).toContain('kit@work.example')
 })
 
 test('a voice message is recorded, sent and played', async () => {
