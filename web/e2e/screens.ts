@@ -182,7 +182,8 @@ export async function tooWideEitherWay(page: Page): Promise<string[]> {
 /** Scripts that ran, links that lead astray, and markup that somebody wrote. */
 export function harmIn(page: Page): Promise<string[]> {
   return page.evaluate(() => {
-    const links = [...document.querySelectorAll<HTMLAnchorElement>('a[href]')]
+    // Buttons that open another view of the page are not made from anyone's text.
+    const links = [...document.querySelectorAll<HTMLAnchorElement>('a[href]:not(.btn[href^="#"])')]
     const wrong = links.filter(link => !/^https?:$/.test(link.protocol) || !link.relList.contains('noopener'))
     const markup = [...document.querySelectorAll('[onerror], [onload], [onfocus], body script')]
     return [...wrong, ...markup].map(element => element.outerHTML).concat('harmed' in window ? ['a script ran'] : [])
