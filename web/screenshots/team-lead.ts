@@ -35,6 +35,7 @@ async function invite(studio: Studio, admin: Page): Promise<Page> {
   await studio.click(admin, 'tab.people', 'link')
   await studio.click(admin, 'who.invite')
   await studio.field(dialog, 'who.login').fill(studio.shop.agent.username)
+  await studio.field(dialog, 'you.name').fill(studio.shop.agent.name)
   await dialog.getByLabel(studio.shop.teams.support).check()
   await studio.save('invite', dialog)
   await studio.click(dialog, 'who.make_link')
@@ -98,6 +99,8 @@ async function publishAppearance(studio: Studio, admin: Page): Promise<void> {
   await admin.getByLabel(studio.shop.teams.support).check()
   await studio.click(admin, 'look.publish')
   await studio.see(admin, 'do.saved')
+  await studio.field(admin, 'look.name').focus()
+  await admin.getByRole('main').evaluate(main => main.scrollTo(0, 0))
   await studio.save('appearance', admin)
 }
 
@@ -115,9 +118,10 @@ export async function supervise(studio: Studio, owner: Page): Promise<void> {
   await studio.click(owner, 'seat.online')
   await studio.click(owner, 'do.admin', 'menuitem')
   await studio.click(owner, 'nav.reports', 'link')
-  await studio.see(owner, 'rep.a_day')
+  await studio.see(owner, 'rep.per_day', { name: studio.say('rep.opened') })
   await studio.save('reports', owner)
-  await Promise.all([owner.waitForEvent('download'), studio.click(owner, 'rep.csv')])
+  await studio.click(owner, 'rep.csv')
+  await Promise.all([owner.waitForEvent('download'), studio.click(owner, 'rep.by_day', 'menuitem')])
 }
 
 export async function setBusinessHours(studio: Studio, admin: Page): Promise<void> {
