@@ -8,6 +8,8 @@ import { sections } from './sections.ts'
 const PAGES: Record<string, readonly string[]> = {
   appearance: ['GET /v1/appearance', 'PUT /v1/appearance', 'PUT /v1/appearance/logo'],
   install: ['GET /v1/appearance/pages'],
+  // The page builds the link itself.
+  link: [],
   people: [
     ...['GET /v1/agents', 'POST /v1/agents', 'DELETE /v1/agents/{agent}', 'DELETE /v1/agents/{agent}/logins'],
     ...['PUT /v1/agents/{agent}/role', 'PUT /v1/agents/{agent}/suspended', 'POST /v1/agents/{agent}/link'],
@@ -15,7 +17,8 @@ const PAGES: Record<string, readonly string[]> = {
     ...['POST /v1/agents/{agent}/link/mail', 'PUT /v1/agents/{agent}/email', 'GET /v1/agent-emails'],
   ],
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
-  routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run', 'GET /v1/sla', 'PUT /v1/sla'],
+  routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run'],
+  sla: ['GET /v1/sla', 'PUT /v1/sla'],
   bots: [
     ...['GET /v1/bots', 'PUT /v1/bots/{name}', 'DELETE /v1/bots/{name}', 'POST /v1/bots/{name}/test'],
     ...['GET /v1/bots/{name}/evaluation', 'PUT /v1/bots/{name}/model', 'DELETE /v1/bots/{name}/model'],

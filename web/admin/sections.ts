@@ -1,7 +1,7 @@
 // Every page of the administration. Each section has an address of its own, and its code comes when it is opened.
 
 import type { Role } from '../api/types.ts'
-import { mail } from '../ui/action-icons.ts'
+import { clock, mail } from '../ui/action-icons.ts'
 import { bolt, shield, tag, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { findLast } from '../ui/list.ts'
@@ -40,6 +40,7 @@ export const pages: readonly [Page, ...Page[]] = [
     sections: [
       section('appearance', 'tab.widget', () => import('./appearance/appearance.tsx').then(file => file.Appearance)),
       section('install', 'tab.install', () => import('./appearance/install.tsx').then(file => file.Install)),
+      section('link', 'tab.link', () => import('./appearance/chat-link.tsx').then(file => file.ChatLink)),
     ],
   },
   {
@@ -54,6 +55,11 @@ export const pages: readonly [Page, ...Page[]] = [
     name: 'nav.routing',
     icon: route,
     sections: [section('routing', 'nav.routing', () => import('./routing/routing.tsx').then(file => file.Routing))],
+  },
+  {
+    name: 'nav.sla',
+    icon: clock,
+    sections: [section('sla', 'nav.sla', () => import('./sla/sla.tsx').then(file => file.Sla), SUPERVISORS)],
   },
   {
     name: 'nav.bots',

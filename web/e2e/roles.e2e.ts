@@ -42,7 +42,7 @@ test('a password link is offered only for an active teammate with a lower role',
 })
 
 test.each([
-  ['supervisor', ['Triggers and replies', 'Labels and attributes', 'Data and audit log', 'Reports']],
+  ['supervisor', ['SLA', 'Triggers and replies', 'Labels and attributes', 'Data and audit log', 'Reports']],
   ['viewer', ['Reports']],
 ] as const)('a %s gets the pages of that role, and each one loads', async (role, pages) => {
   await node.cluster.agent(role, role)

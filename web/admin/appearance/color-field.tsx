@@ -37,6 +37,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
           aria-invalid={color !== '' && ratio === null}
           placeholder="#0f6b4f"
           maxLength={7}
+          pattern="#[0-9a-fA-F]{6}"
           spellcheck={false}
           value={color}
           onInput={event => onPick(event.currentTarget.value.trim())}

@@ -93,7 +93,8 @@ function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string 
   const site = useSite()
   const before = (settings.origins ?? []).join('\n')
   const [text, setText] = useState(before)
-  const { act, problem, state } = useAction()
+  const { act, problem, state, clear } = useAction()
+  const isInvalid = problem?.detail.startsWith('origins:')
   useUnsavedWarning(text !== before)
   const save = () => {
     const origins = text.split(/[\s,，]+/).filter(Boolean)
@@ -110,12 +111,16 @@ function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string 
       <TextField
         label={say('put.origins')}
         hint={say('put.origins_why')}
+        fault={isInvalid ? say('put.bad_origin') : undefined}
         isLong
         placeholder="https://shop.example"
         value={text}
-        onText={setText}
+        onText={next => {
+          clear()
+          setText(next)
+        }}
       />
-      <ErrorMessage problem={problem} />
+      <ErrorMessage problem={isInvalid ? null : problem} />
       <p class="save-row">
         <button type="submit" class="btn" aria-disabled={text === before}>
           {say('do.save')}

@@ -1,29 +1,35 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { down } from '../../ui/action-icons.ts'
+import { bubble } from '../../ui/action-icons.ts'
 import { brandOf } from '../../ui/brand.ts'
 import { Icon } from '../../ui/icon.tsx'
+import { localized } from '../../ui/locale.ts'
 import { currentTheme } from '../../ui/theme.ts'
 import { SegmentedControl } from '../components/form.tsx'
 import type { PreviewOptions } from '../preview/options.ts'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { type AppearanceSettings, toWidgetAppearance } from './settings.ts'
+import { type AppearanceSettings, DEFAULT_OFFSET, withoutEmptyTexts } from './settings.ts'
+
+export type PreviewScreen = PreviewOptions['screen'] | 'bubble'
+const SCREENS = ['home', 'form', 'talk', 'closed', 'bubble'] as const
 
 interface Props {
+  /** `logo` is an absolute URL. */
   settings: AppearanceSettings
   locale: string
+  screen: PreviewScreen
+  onScreen: (screen: PreviewScreen) => void
 }
 
 type PublicAgents = SiteResponse<'Agents'>
 const FACES_MAX = 3
 
 /** The real widget, with what is being edited. */
-export function Preview({ settings, locale }: Props) {
+export function Preview({ settings, locale, screen, onScreen }: Props) {
   const say = useWords()
   const frame = useRef<HTMLIFrameElement>(null)
   const [isReady, setReady] = useState(false)
-  const [screen, setScreen] = useState<PreviewOptions['screen']>('home')
   const [theme, setTheme] = useState<PreviewOptions['theme']>(currentTheme)
   const teams = useResource<SiteResponse<'DeskView', 'teams'>>('desk').value?.teams ?? []
   const people = useResource<PublicAgents>('agents').value?.agents ?? []
@@ -40,12 +46,14 @@ export function Preview({ settings, locale }: Props) {
     addEventListener('message', hear)
     return () => removeEventListener('message', hear)
   }, [])
+  const appearance = withoutEmptyTexts(settings)
   const told: PreviewOptions = {
     kind: 'preview',
-    screen,
+    screen: screen === 'bubble' ? 'home' : screen,
     theme,
     locale,
-    appearance: toWidgetAppearance(settings),
+    appearance: appearance as PreviewOptions['appearance'],
+    canChooseTeam: (settings.teams?.length ?? 0) > 1,
     teams: teams.filter(({ team }) => !settings.teams?.length || settings.teams.includes(team)),
     agents,
     said: [say('look.visitor_says'), say('look.agent_says')],
@@ -54,6 +62,7 @@ export function Preview({ settings, locale }: Props) {
   useEffect(() => {
     if (isReady) frame.current?.contentWindow?.postMessage(JSON.parse(text), location.origin)
   }, [isReady, text])
+  const label = localized(appearance.label, locale)
   const brand = brandOf(settings.color ?? '', theme)
   return (
     <section class="see" aria-label={say('look.preview')}>
@@ -61,12 +70,8 @@ export function Preview({ settings, locale }: Props) {
         <SegmentedControl
           label={say('look.screen')}
           value={screen}
-          options={[
-            ['home', say('look.home')],
-            ['talk', say('look.talk')],
-            ['closed', say('look.closed')],
-          ]}
-          onPick={setScreen}
+          options={SCREENS.map(each => [each, say(`look.${each}`)] as const)}
+          onPick={onScreen}
         />
         <SegmentedControl
           label={say('look.theme')}
@@ -78,14 +83,23 @@ export function Preview({ settings, locale }: Props) {
           onPick={setTheme}
         />
       </div>
-      <iframe ref={frame} src="preview/" title={say('look.preview')} data-theme={theme} />
-      <span
-        class={`bubble ${settings.corner === 'left' ? 'at-start' : ''}`}
-        style={brand ? { background: brand.brand, color: brand.onBrand } : {}}
-        aria-hidden="true"
-      >
-        <Icon path={down} />
-      </span>
+      <iframe ref={frame} src="preview/" title={say('look.preview')} data-theme={theme} hidden={screen === 'bubble'} />
+      {screen === 'bubble' && (
+        <div class="sample-page" data-theme={theme} role="img" aria-label={say('look.bubble')}>
+          <span
+            class="sample-bubble"
+            lang={locale}
+            style={{
+              [settings.corner ?? 'right']: `min(${settings.offset_x ?? DEFAULT_OFFSET}px, 100% - 56px)`,
+              bottom: `min(${settings.offset_y ?? DEFAULT_OFFSET}px, 100% - 56px)`,
+              ...(brand && { background: brand.brand, color: brand.onBrand }),
+            }}
+          >
+            <Icon path={bubble} />
+            {label && <span dir="auto">{label}</span>}
+          </span>
+        </div>
+      )}
     </section>
   )
 }

@@ -1,17 +1,38 @@
-// The appearance of a site, as the API has it and as the form changes it.
+// The appearance of a site, as the API stores it and as the form edits it.
 import type { SiteSchema } from '../../api/schemas.ts'
-import type { Appearance as Shown } from '../../protocol/state.ts'
 
 export type AppearanceSettings = SiteSchema<'Appearance'>
+export type FormField = SiteSchema<'AppearanceField'>
+type Texts = Readonly<Record<string, string>>
+
+/** What each part of the editor receives. `language` is the one whose texts are being edited. */
+export interface EditorProps {
+  settings: AppearanceSettings
+  language: string
+  change: (part: AppearanceSettings) => void
+}
+
+/** The widget's default distance from the edges of the page, in pixels. */
+export const DEFAULT_OFFSET = 20
+
+/** Trims texts by language, and drops the empty ones. */
+export const filledTexts = (texts: Texts = {}): Texts =>
+  Object.fromEntries(
+    Object.entries(texts).flatMap(([language, text]) => (text.trim() ? [[language, text.trim()]] : [])),
+  )
 
 /** Settings without empty texts: an empty field means that nothing is set. */
 export function withoutEmptyTexts(settings: AppearanceSettings): AppearanceSettings {
-  const greeting = Object.entries(settings.greeting ?? {}).filter(([, text]) => text.trim())
   const topics = Object.entries(settings.topics ?? {})
     .map(([language, texts]) => [language, texts.map(text => text.trim()).filter(Boolean)] as const)
     .filter(([, texts]) => texts.length > 0)
-  const known = Object.entries(settings).filter(([, value]) => value !== null && value !== '')
-  return { ...Object.fromEntries(known), greeting: Object.fromEntries(greeting), topics: Object.fromEntries(topics) }
+  const known = Object.entries(settings).filter(([, value]) => value !== null && String(value).trim() !== '')
+  return {
+    ...Object.fromEntries(known),
+    greeting: filledTexts(settings.greeting),
+    label: filledTexts(settings.label),
+    topics: Object.fromEntries(topics),
+  }
 }
 
 /** Whether the server accepts the privacy policy URL: none, or an absolute HTTP or HTTPS one. */
@@ -23,20 +44,12 @@ export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean
   }
 }
 
-/** What the widget would be told once this is published. */
-export const toWidgetAppearance = (settings: AppearanceSettings) => withoutEmptyTexts(settings) as Shown
-
-/** Asks for something before the first message, or no longer; answers that visitors may leave out stay as they are. */
-export function withField(settings: AppearanceSettings, name: string, isAsked: boolean): AppearanceSettings {
-  const others = (settings.fields ?? []).filter(field => field.name !== name)
-  return { ...settings, fields: isAsked ? [...others, { name, required: true }] : others }
-}
-
-/** Names of languages in themselves: `English`, `中文`. */
-export function languageName(tag: string): string {
+/** The name of a language in the user's language, such as "German" or "Traditional Chinese". */
+export function languageName(tag: string, locale: string): string {
+  // By region, these two would be called "Chinese (China)" and "Chinese (Taiwan)".
+  const byScript = { 'zh-CN': 'zh-Hans', 'zh-TW': 'zh-Hant' }[tag]
   try {
-    const name = new Intl.DisplayNames([tag], { type: 'language' }).of(tag.split('-')[0] ?? tag) ?? tag
-    return name.charAt(0).toLocaleUpperCase(tag) + name.slice(1)
+    return new Intl.DisplayNames([locale], { type: 'language' }).of(byScript ?? tag) ?? tag
   } catch {
     return tag
   }

@@ -7,6 +7,8 @@ export const SNIPPETS = {
     `npm install @everdesk/widget\n\nimport { boot } from '@everdesk/widget'\n\nboot('${node}', { site: ${JSON.stringify(site)} })`,
 }
 
-/** The widget as a page of its own. Without `locale`, it uses the visitor's browser language. */
-export const chatLink = (node: string, site: string, locale = '') =>
-  `${node}widget/?${new URLSearchParams({ site, ...(locale && { locale }) })}`
+/** The URL of the widget as a page of its own. Empty `options` are left out. */
+export function chatLink(node: string, site: string, options: { locale?: string; team?: string } = {}): string {
+  const query = Object.entries({ site, ...options }).filter(([, value]) => value)
+  return `${node}widget/?${new URLSearchParams(query)}`
+}

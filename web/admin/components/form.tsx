@@ -1,5 +1,8 @@
 import type { ComponentChildren, ComponentProps } from 'preact'
-import { useEffect, useId, useLayoutEffect, useRef } from 'preact/hooks'
+import { useId, useLayoutEffect, useRef } from 'preact/hooks'
+import { useWords } from '../words.ts'
+
+export const byteLength = (text: string) => new TextEncoder().encode(text).length
 
 interface FieldProps {
   label: string
@@ -32,15 +35,20 @@ type TextProps = FieldProps & {
   onText: (text: string) => void
   /** Several lines. */
   isLong?: boolean
+  /** The server's limit, in bytes of UTF-8. */
+  maxBytes?: number
 } & Attributes
 
 /** A field with its label, and what is to be known about it below. */
-export function TextField({ label, hint, fault, value, onText, isLong, rows = 3, ...more }: TextProps) {
+export function TextField(props: TextProps) {
+  const { label, hint, fault: ownFault, value, onText, isLong, rows = 3, maxBytes, ...more } = props
+  const say = useWords()
+  const fault = ownFault ?? (maxBytes && byteLength(value) > maxBytes ? say('say.too_long') : undefined)
   const id = useId()
   const field = useRef<HTMLInputElement & HTMLTextAreaElement>(null)
   const about = fault || hint ? `${id}-hint` : undefined
   // A form is not sent while a field has a fault.
-  useEffect(() => field.current?.setCustomValidity(fault ?? ''), [fault])
+  useLayoutEffect(() => field.current?.setCustomValidity(fault ?? ''), [fault])
   const shared = {
     ref: field,
     class: 'in',

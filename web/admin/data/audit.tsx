@@ -11,6 +11,8 @@ const ABOUT: Readonly<Record<string, AdminKey>> = {
   seats: 'tab.people',
   teams: 'tab.teams',
   rules: 'nav.routing',
+  sla: 'nav.sla',
+  reports: 'nav.reports',
   appearance: 'nav.appearance',
   triggers: 'tab.triggers',
   canned: 'tab.canned',

@@ -99,6 +99,10 @@ it('curly apostrophes are not mistaken for Shift-JIS', () => {
   )
 })
 
+it('a stray zero byte is not mistaken for UTF-16', () => {
+  expect(detectEncoding(Buffer.from('shortcut,text\nhi,Hel\0lo\n'))).toBe('utf-8')
+})
+
 it('a row with more cells than the header is flagged, not cut off', async () => {
   const { rows, faults } = await readCanned('Shortcut,Text\nhi,Hello, how can I help?\nbye,Goodbye,,\n', teams)
   expect(rows.map(({ text }) => text)).toEqual(['Goodbye'])
@@ -139,11 +143,12 @@ it('people are read with their role, teams and skills', async () => {
       row: 2,
       name: 'clover@shop.example',
       shown: 'Clover',
+      email: 'clover@shop.example',
       role: 'supervisor',
       teams: ['t1'],
       skills: ['tents', 'chinese'],
       capacity: 4,
     },
-    { row: 3, name: 'sage', shown: '', role: 'agent', teams: [], skills: [], capacity: null },
+    { row: 3, name: 'sage', shown: '', email: '', role: 'agent', teams: [], skills: [], capacity: null },
   ])
 })

@@ -11,36 +11,41 @@ export interface PersonRow {
   name: string
   /** As visitors know them; empty: by the site's name. */
   shown: string
+  /** Empty if the row has none. */
+  email: string
   role: Role
   teams: readonly string[]
   skills: readonly string[]
   capacity: number | null
 }
 
-export const PEOPLE_COLUMNS: readonly Column<'name' | 'shown' | 'role' | 'teams' | 'skills' | 'capacity'>[] = [
-  {
-    key: 'name',
-    isNeeded: true,
-    names: [
-      ...['login', 'loginname', 'username', 'user', 'account', 'email', 'emailaddress', 'mail'],
-      ...['登录名', '用户名', '账号', '帐号', '账户', '邮箱', '电子邮箱', '邮件', 'name'],
-    ],
-  },
-  {
-    key: 'shown',
-    names: ['displayname', 'shownname', 'nickname', 'fullname', 'name', '显示名称', '显示名', '昵称', '姓名', '名称'],
-  },
-  { key: 'role', names: ['role', 'permission', '角色', '权限'] },
-  { key: 'teams', names: ['teams', 'team', 'groups', 'group', 'department', '团队', '分组', '部门'] },
-  { key: 'skills', names: ['skills', 'skill', '技能'] },
-  { key: 'capacity', names: ['capacity', 'conversationsatthesametime', 'atonce', 'limit', '同时接待', '接待上限'] },
-]
+export const PEOPLE_COLUMNS: readonly Column<'name' | 'shown' | 'email' | 'role' | 'teams' | 'skills' | 'capacity'>[] =
+  [
+    {
+      key: 'name',
+      isNeeded: true,
+      names: [
+        ...['login', 'loginname', 'username', 'user', 'account', 'email', 'emailaddress', 'mail'],
+        ...['登录名', '用户名', '账号', '帐号', '账户', '邮箱', '电子邮箱', '邮件', 'name'],
+      ],
+    },
+    {
+      key: 'shown',
+      names: ['displayname', 'shownname', 'nickname', 'fullname', 'name', '显示名称', '显示名', '昵称', '姓名', '名称'],
+    },
+    { key: 'email', names: ['email', 'emailaddress', 'mail', '邮箱', '电子邮箱', '邮件'] },
+    { key: 'role', names: ['role', 'permission', '角色', '权限'] },
+    { key: 'teams', names: ['teams', 'team', 'groups', 'group', 'department', '团队', '分组', '部门'] },
+    { key: 'skills', names: ['skills', 'skill', '技能'] },
+    { key: 'capacity', names: ['capacity', 'conversationsatthesametime', 'atonce', 'limit', '同时接待', '接待上限'] },
+  ]
 
 const ROLES: Readonly<Record<string, Role>> = {
   '': 'agent',
   ...{ viewer: 'viewer', agent: 'agent', supervisor: 'supervisor', admin: 'admin', owner: 'owner' },
   ...{ administrator: 'admin', 只读: 'viewer', 客服: 'agent', 主管: 'supervisor', 管理员: 'admin', 所有者: 'owner' },
 }
+const EMAIL = /^[^\s@]+@[^\s@]+\.[^\s@]+$/
 const LOGIN = /^(?!\.+$)[A-Za-z0-9._@-]{1,64}$/
 
 export async function readPeople(text: string, teams: readonly TeamSettings[]) {
@@ -51,6 +56,7 @@ export async function readPeople(text: string, teams: readonly TeamSettings[]) {
   for (const { row, cells } of table.rows) {
     const { shown } = cells
     const name = toHalfWidth(cells.name)
+    const email = toHalfWidth(cells.email) || (EMAIL.test(name) ? name : '')
     const role = ROLES[toHalfWidth(cells.role).toLowerCase()]
     const named = parseList(cells.teams).map(each => ({ each, team: teamOf(each, teams) }))
     const unknown = named.find(({ team }) => !team)
@@ -59,6 +65,7 @@ export async function readPeople(text: string, teams: readonly TeamSettings[]) {
     const refuse = (fault: Omit<ImportError, 'row'>) => faults.push({ row, ...fault })
     if (!name) refuse({ text: 'csv.no_login' })
     else if (!LOGIN.test(name)) refuse({ text: 'csv.bad_login', places: { name } })
+    else if (email && !EMAIL.test(email)) refuse({ text: 'csv.bad_email', places: { name: email } })
     else if (!role) refuse({ text: 'csv.bad_role', places: { name: cells.role } })
     else if (unknown) refuse({ text: 'csv.no_team', places: { name: unknown.each } })
     else if (capacity !== null && !(Number.isInteger(capacity) && capacity >= 0 && capacity <= 10_000))
@@ -67,7 +74,7 @@ export async function readPeople(text: string, teams: readonly TeamSettings[]) {
     else {
       seen.set(name.toLowerCase(), row)
       const ids = named.flatMap(({ team }) => team ?? [])
-      rows.push({ row, name, shown, role, teams: ids, skills: parseList(cells.skills), capacity })
+      rows.push({ row, name, shown, email, role, teams: ids, skills: parseList(cells.skills), capacity })
     }
   }
   return { rows, faults }

@@ -1,26 +1,33 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
-import { TextField } from '../components/form.tsx'
+import { Switch, TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { canSetEmail, emailLink, saveEmail, useEmails } from './emails.ts'
 import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
 import { type SeatDraft, SeatFields } from './seat-fields.tsx'
 
 interface Props {
   onClose: () => void
   onLink: (link: string, name: string) => void
+  onSent: (address: string) => void
 }
 const BEGIN: SeatDraft = { role: 'agent', capacity: '6', teams: [], skills: '' }
 
 /** Adds a colleague, who chooses their own password by a link. */
-export function Invite({ onClose, onLink }: Props) {
+export function Invite({ onClose, onLink, onSent }: Props) {
   const say = useWords()
   const site = useSite()
   const desk = useResource<Desk>('desk').value
   const [name, setName] = useState('')
   const [displayName, setDisplayName] = useState('')
   const [draft, setDraft] = useState(BEGIN)
+  const [email, setEmail] = useState('')
+  const [wantsEmail, setWantsEmail] = useState(true)
+  const { canSend } = useEmails()
+  const hasEmail = canSetEmail(site, draft.role) && email.trim() !== ''
+  const isEmailed = hasEmail && canSend && wantsEmail
   // After a refusal further on, the person is there already: only the rest is done again.
   const [made, setMade] = useState<{ agent: string; name: string } | null>(null)
   const invite = async () => {
@@ -36,12 +43,20 @@ export function Invite({ onClose, onLink }: Props) {
       const seat = { ...seatOf(null, agent), teams, capacity: Number(capacity), skills: parseList(skills) }
       await site.write('PUT', `seats/${agent}`, seatBody(seat), { changes: ['desk'] })
     }
+    if (hasEmail) await saveEmail(site, agent, email)
+    if (isEmailed) return onSent(await emailLink(site, agent, say.language))
     const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
     // Behind the sheet's own closing.
     setTimeout(() => onLink(link, name.trim()))
   }
   return (
-    <Sheet title={say('who.invite')} go={say('who.make_link')} onClose={onClose} save={invite} isChanged={name !== ''}>
+    <Sheet
+      title={say('who.invite')}
+      go={say(isEmailed ? 'who.send_invite' : 'who.make_link')}
+      onClose={onClose}
+      save={invite}
+      isChanged={name !== ''}
+    >
       <TextField
         label={say('who.login')}
         hint={say('who.login_why')}
@@ -58,6 +73,17 @@ export function Invite({ onClose, onLink }: Props) {
         value={displayName}
         onText={setDisplayName}
       />
+      {canSetEmail(site, draft.role) && (
+        <TextField
+          label={say('who.email')}
+          hint={say(canSend ? 'who.email_why' : 'who.email_off')}
+          type="email"
+          maxLength={254}
+          value={email}
+          onText={setEmail}
+        />
+      )}
+      {hasEmail && canSend && <Switch label={say('who.by_email')} isOn={wantsEmail} onSwitch={setWantsEmail} />}
       <SeatFields draft={draft} desk={desk} change={part => setDraft({ ...draft, ...part })} />
     </Sheet>
   )

@@ -15,6 +15,7 @@ import { ImportSheet } from '../import/import-sheet.tsx'
 import { peopleImporter } from '../import/importers.ts'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { useEmails } from './emails.ts'
 import { Invite } from './invite.tsx'
 import { PasswordLink } from './password-link.tsx'
 import { type Desk, rankOf, seatOf } from './people-data.ts'
@@ -35,8 +36,12 @@ export function People() {
   const desk = useResource<Desk>('desk').value
   const [opened, open] = useState<OpenSheet | null>(null)
   const [query, setQuery] = useState('')
+  const { canSend, emails } = useEmails()
+  const [sentTo, setSentTo] = useState('')
   const { act, problem } = useAction()
-  const isFound = ({ name, display_name }: AgentView) => matchesQuery(`${name} ${display_name ?? ''}`, query)
+  const detailsOf = ({ agent, name, display_name }: AgentView) =>
+    [...new Set([name, emails.get(agent)?.email])].filter(text => text && text !== (display_name || name)).join(' · ')
+  const isFound = (person: AgentView) => matchesQuery(`${nameOf(person)} ${detailsOf(person)}`, query)
   const teamsOf = (agent: string) =>
     (desk?.teams ?? []).filter(({ team }) => seatOf(desk, agent).teams.includes(team)).map(({ name }) => name)
   const roomOf = ({ agent, role }: AgentView) => {
@@ -55,6 +60,9 @@ export function People() {
         </button>
       </SectionTitle>
       <ErrorMessage problem={problem} />
+      <p class="confirmation" role="status">
+        {sentTo && !problem && say('who.sent', { address: sentTo })}
+      </p>
       <AsyncContent path="agents" known={known}>
         {({ agents }) => (
           <>
@@ -85,7 +93,7 @@ export function People() {
                           />
                           <span class="cut" dir="auto">
                             {nameOf(person)}
-                            {person.display_name && <small class="cut">{person.name}</small>}
+                            <small class="cut">{detailsOf(person)}</small>
                           </span>
                         </span>
                       </td>
@@ -109,6 +117,8 @@ export function People() {
                             <PersonMenu
                               person={person}
                               act={act}
+                              canEmail={canSend && emails.has(person.agent)}
+                              onSent={setSentTo}
                               onLink={link => open({ sheet: 'link', link, name: nameOf(person) })}
                             />
                           </span>
@@ -123,13 +133,22 @@ export function People() {
         )}
       </AsyncContent>
       {opened?.sheet === 'invite' && (
-        <Invite onClose={() => open(null)} onLink={(link, name) => open({ sheet: 'link', link, name })} />
+        <Invite
+          onClose={() => open(null)}
+          onSent={setSentTo}
+          onLink={(link, name) => open({ sheet: 'link', link, name })}
+        />
       )}
       {opened?.sheet === 'import' && (
         <ImportSheet kind={peopleImporter} teams={desk?.teams ?? []} onClose={() => open(null)} />
       )}
       {opened?.sheet === 'edit' && desk && (
-        <PersonSheet person={opened.person} desk={desk} onClose={() => open(null)} />
+        <PersonSheet
+          person={opened.person}
+          desk={desk}
+          address={emails.get(opened.person.agent)}
+          onClose={() => open(null)}
+        />
       )}
       {opened?.sheet === 'link' && <PasswordLink {...opened} onClose={() => open(null)} />}
     </>

@@ -1,23 +1,27 @@
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { AgentView } from '../../api/types.ts'
-import { more, stop, undo } from '../../ui/action-icons.ts'
+import { mail, more, stop, undo } from '../../ui/action-icons.ts'
 import { logout } from '../../ui/console-icons.ts'
 import { close } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { link } from '../icons.ts'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { emailLink } from './emails.ts'
 import { nameOf } from './people.tsx'
 import { rankOf } from './people-data.ts'
 
 interface Props {
   person: AgentView
   act: (work: () => Promise<unknown>) => Promise<boolean>
+  /** The teammate has an address, and the site can send email. */
+  canEmail: boolean
   onLink: (link: string) => void
+  onSent: (address: string) => void
 }
 
 /** What can be done to somebody's account. */
-export function PersonMenu({ person, act, onLink }: Props) {
+export function PersonMenu({ person, act, canEmail, onLink, onSent }: Props) {
   const say = useWords()
   const site = useSite()
   const name = nameOf(person)
@@ -49,6 +53,14 @@ export function PersonMenu({ person, act, onLink }: Props) {
     <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
       {() => (
         <>
+          {canCreateLink && canEmail && (
+            <MenuItem
+              icon={mail}
+              onPick={() => void act(async () => onSent(await emailLink(site, person.agent, say.language)))}
+            >
+              {say('who.email_link')}
+            </MenuItem>
+          )}
           {canCreateLink && (
             <MenuItem icon={link} onPick={() => void act(makeLink)}>
               {say('who.new_link')}

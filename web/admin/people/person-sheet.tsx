@@ -4,6 +4,7 @@ import { TextField } from '../components/form.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
+import { canSetEmail, saveEmail } from './emails.ts'
 import { nameOf } from './people.tsx'
 import { type Desk, parseList, seatBody, seatOf } from './people-data.ts'
 import { SeatFields } from './seat-fields.tsx'
@@ -11,16 +12,18 @@ import { SeatFields } from './seat-fields.tsx'
 interface Props {
   person: AgentView
   desk: Desk
+  address: { email: string | null; can_reset: boolean } | undefined
   onClose: () => void
 }
 
 /** Changes who somebody is to visitors, what they may do, and their seat. */
-export function PersonSheet({ person, desk, onClose }: Props) {
+export function PersonSheet({ person, desk, address, onClose }: Props) {
   const say = useWords()
   const site = useSite()
   const seat = seatOf(desk, person.agent)
   const before = {
     shown: person.display_name ?? '',
+    email: address?.email ?? '',
     role: person.role,
     capacity: String(seat.capacity),
     teams: seat.teams,
@@ -30,6 +33,8 @@ export function PersonSheet({ person, desk, onClose }: Props) {
   const isOther = (...names: (keyof typeof draft)[]) =>
     names.some(name => JSON.stringify(draft[name]) !== JSON.stringify(before[name]))
   const isMe = person.agent === site.me?.agent
+  const isEmailEditable = canSetEmail(site, person.role)
+  const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset
   const save = async () => {
     const question = {
       title: say('who.own_role'),
@@ -40,6 +45,8 @@ export function PersonSheet({ person, desk, onClose }: Props) {
     if (isMe && isOther('role') && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
     if (isOther('shown')) await site.write('PUT', `${path}/profile`, { name: draft.shown.trim() || null })
+    // Saving an unchanged address makes password resets work again.
+    if (isOther('email') || isResetOff) await saveEmail(site, person.agent, draft.email)
     if (isOther('capacity', 'teams', 'skills')) {
       const { teams, capacity, skills } = draft
       const next = { ...seat, teams, capacity: Number(capacity), skills: parseList(skills) }
@@ -61,7 +68,7 @@ export function PersonSheet({ person, desk, onClose }: Props) {
       title={nameOf(person)}
       onClose={onClose}
       save={save}
-      isChanged={isOther('shown', 'role', 'capacity', 'teams', 'skills')}
+      isChanged={isOther('shown', 'email', 'role', 'capacity', 'teams', 'skills')}
     >
       <TextField
         label={say('you.name')}
@@ -69,6 +76,15 @@ export function PersonSheet({ person, desk, onClose }: Props) {
         maxLength={60}
         value={draft.shown}
         onText={shown => setDraft({ ...draft, shown })}
+      />
+      <TextField
+        label={say('who.email')}
+        hint={say(!isEmailEditable ? 'who.email_own' : isResetOff ? 'who.reset_off' : 'who.email_why')}
+        type="email"
+        maxLength={254}
+        disabled={!isEmailEditable}
+        value={draft.email}
+        onText={email => setDraft({ ...draft, email })}
       />
       <SeatFields
         draft={draft}

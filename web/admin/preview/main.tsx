@@ -10,16 +10,17 @@ import type { PreviewOptions } from './options.ts'
 const DAY = 24 * 60 * 60 * 1000
 const FIRST: Record<PreviewOptions['screen'], Screen> = {
   home: { name: 'home' },
+  form: { name: 'write' },
   talk: { name: 'talk', shown: 'newest' },
   closed: { name: 'home' },
 }
 
 let shown: { screen: string; chat: PreviewChat; host: PreviewHost } | undefined
 
-function siteOf({ screen, appearance, teams, agents }: PreviewOptions): SiteInfo {
+function siteOf({ screen, appearance, teams, agents, canChooseTeam }: PreviewOptions): SiteInfo {
   const isOpen = screen !== 'closed'
   const opens = isOpen ? null : new Date(Date.now() + DAY).setHours(9, 0, 0, 0)
-  return { isLoaded: true, isOpen, opens, appearance, teams, agents, replyMinutes: isOpen ? 2 : null }
+  return { isLoaded: true, isOpen, opens, appearance, teams, agents, canChooseTeam, replyMinutes: isOpen ? 2 : null }
 }
 
 function show(told: PreviewOptions) {

@@ -13,6 +13,8 @@ const LABEL_PX = 64
 interface Column {
   key: string
   label: string
+  /** The full date, for the tooltip. */
+  title: string
 }
 
 interface ChartProps {
@@ -80,9 +82,11 @@ function ChartFrame(props: {
   )
 }
 
-/** Columns from zero. The last is paler: its day is not over. */
-export function BarChart(props: ChartProps & { values: readonly number[]; format: (value: number) => string }) {
-  const { title, columns, values, format, height = 132 } = props
+/** Columns from zero. The last is paler if its period is not over. */
+export function BarChart(
+  props: ChartProps & { values: readonly number[]; isLastOpen: boolean; format: (value: number) => string },
+) {
+  const { title, columns, values, isLastOpen, format, height = 132 } = props
   const max = Math.max(...values, 1)
   const bottom = height - 20
   const { chart, width } = useWidth()
@@ -95,13 +99,14 @@ export function BarChart(props: ChartProps & { values: readonly number[]; format
         const middle = columnCenter(at, columns.length, width)
         return (
           <g key={columns[at]?.key}>
+            <title>{`${columns[at]?.title}: ${format(value)}`}</title>
             <rect
               x={middle - wide / 2}
               y={bottom - tall}
               width={wide}
               height={tall}
               rx={Math.min(4, wide / 4)}
-              class={at === values.length - 1 ? 'column-now' : 'column'}
+              class={isLastOpen && at === values.length - 1 ? 'column-now' : 'column'}
             />
             {columns.length <= FIGURES_MAX && (
               <text class="v" x={middle} y={bottom - tall - 6} text-anchor="middle">

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
 import { createTranslator } from '../../ui/words.ts'
 import type { AdminTranslator } from '../words.ts'
-import { axisTicks, formatDuration, periodOf } from './report.ts'
+import { periodOf, rangeOf } from './period.ts'
+import { axisTicks, formatDuration } from './report.ts'
 
 const say = createTranslator(adminSystemsEn, 'en', 'en-GB') as unknown as AdminTranslator
 
@@ -16,11 +17,34 @@ it('durations are shown with their units', () => {
   ])
 })
 
-it('a week is today and the six days before', () => {
-  const now = new Date(2026, 4, 14, 15, 30).getTime()
-  const { from, before } = periodOf(7, now)
-  expect(new Date(from)).toEqual(new Date(2026, 4, 8))
-  expect(from - before).toBe(now - from)
+const now = new Date(2026, 4, 14, 15, 30).getTime()
+const may = (day: number, hours = 0, minutes = 0) => new Date(2026, 4, day, hours, minutes).getTime()
+
+it.each([
+  ['today', { from: may(14), to: now, days: 1, previous: { from: may(13), to: may(13, 15, 30) } }],
+  ['yesterday', { from: may(13), to: may(14), days: 1, previous: { from: may(12), to: may(13) } }],
+  ['7', { from: may(8), to: now, days: 7, previous: { from: may(1), to: may(7, 15, 30) } }],
+] as const)('the preset %s covers whole days up to now', (preset, period) => {
+  expect(periodOf(rangeOf(preset, now), now)).toEqual(period)
+})
+
+it('a custom range includes its last day, and ends now at the latest', () => {
+  expect(periodOf({ first: '2026-05-02', last: '2026-05-03' }, now)).toMatchObject({
+    from: may(2),
+    to: may(4),
+    days: 2,
+  })
+  expect(periodOf({ first: '2026-05-13', last: '2030-01-01' }, now)).toMatchObject({ to: now, days: 2 })
+})
+
+it.each([
+  ['', '2026-05-03'],
+  ['2026-05-03', ''],
+  ['2026-05-04', '2026-05-03'],
+  ['2026-05-15', '2026-05-16'],
+  ['2024-01-01', '2026-05-03'],
+])('the range from "%s" to "%s" is invalid', (first, last) => {
+  expect(periodOf({ first, last }, now)).toBeNull()
 })
 
 it('scales have round steps', () => {

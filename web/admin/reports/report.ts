@@ -8,8 +8,15 @@ export type ReportMetrics = Override<
   SiteResponse<
     'RowView',
     | 'from'
-    | 'time'
+    | 'to'
     | 'agent'
+    | 'team'
+    | 'label'
+    | 'channel'
+    | 'name'
+    | 'left'
+    | 'sla'
+    | 'resolution'
     | 'opened'
     | 'closed'
     | 'abandoned'
@@ -21,6 +28,7 @@ export type ReportMetrics = Override<
   {
     first_response: DurationStats
     abandonment: DurationStats
+    resolution: DurationStats
     csat: SiteResponse<'CsatView', 'ratings' | 'satisfied'>
     presence: SiteResponse<'PresenceView', 'online' | 'busy' | 'load'> | null
   }
@@ -28,21 +36,15 @@ export type ReportMetrics = Override<
 
 export type Report = Override<SiteResponse<'ReportView', 'partial' | 'rows'>, { rows: readonly ReportMetrics[] }>
 
-const DAY_MS = 86_400_000
+export type Query = Readonly<Record<string, string | number>>
 
 export const localTimeZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone
 
-/** Whole days of the reader's calendar up to now, and as long a time before them. */
-export function periodOf(days: number, now: number) {
-  const today = new Date(now).setHours(0, 0, 0, 0)
-  const from = new Date(today - (days - 1) * DAY_MS).setHours(0, 0, 0, 0)
-  return { from, to: now, before: from - (now - from) }
-}
+export const queryOf = (query: Query, route = 'summary') =>
+  `reports/${route}?${new URLSearchParams(Object.entries(query).map(([name, value]) => [name, String(value)]))}`
 
-export function queryOf(more: Readonly<Record<string, string | number>>): string {
-  const query = Object.entries(more).filter(([, value]) => value !== '')
-  return `reports/summary?${new URLSearchParams(query.map(([name, value]) => [name, String(value)]))}`
-}
+/** The share of good ratings, from 0 to 1. */
+export const satisfaction = ({ csat }: ReportMetrics) => (csat.satisfied === null ? null : csat.satisfied / 100)
 
 /** `38 s`, `2 min 10 s`, `1 h 2 min`, `2 days` */
 export function formatDuration(ms: number | null, say: AdminTranslator): string {

@@ -1,255 +1,146 @@
 import { useMemo, useState } from 'preact/hooks'
-import { save as saveIcon } from '../../ui/action-icons.ts'
-import { Avatar } from '../../ui/avatar.tsx'
-import { Icon } from '../../ui/icon.tsx'
-import { saveFile } from '../../ui/save-file.ts'
-import { ErrorMessage } from '../components/feedback.tsx'
-import { SelectField } from '../components/form.tsx'
+import { SegmentedControl, SelectField, TextField } from '../components/form.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from '../components/section.tsx'
-import { type Desk, useNames } from '../people/people-data.ts'
-import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { Warning } from '../components/warning.tsx'
+import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { BotReport } from './bot-report.tsx'
-import { BarChart, LineChart } from './charts.tsx'
+import { Breakdown } from './breakdown.tsx'
+import { countOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
+import { ExportMenu } from './export-menu.tsx'
 import {
-  formatDuration,
-  formatPercent,
-  localTimeZone,
+  DAYS_MAX,
+  DAYS_MAX_BY_DIMENSION,
+  DAYS_MAX_BY_HOUR,
+  type DateRange,
+  type Period,
+  PRESETS,
+  type Preset,
   periodOf,
-  queryOf,
-  type Report,
-  type ReportMetrics,
-  ratio,
-} from './report.ts'
+  rangeOf,
+} from './period.ts'
+import { localTimeZone, queryOf, type Report } from './report.ts'
 import './reports.css'
+import { SummaryCards } from './summary-cards.tsx'
+import { type Interval, Trends } from './trends.tsx'
 
-const PERIODS = ['7', '30', '90'] as const
-
-/** What happened, in four figures, two charts and a table. */
+/** The site's metrics for a date range, optionally for one agent, team, label or channel. */
 export function Reports() {
   const say = useWords()
-  const site = useSite()
-  const [days, setDays] = useState<(typeof PERIODS)[number]>('7')
-  const [team, setTeam] = useState('')
-  const teams = useResource<Desk>('desk').value?.teams ?? []
-  const { from, to, before } = useMemo(() => periodOf(Number(days), Date.now()), [days])
-  const { act, problem } = useAction()
-  const asked = { from, to, team, zone: localTimeZone() }
-  const byDay = queryOf({ ...asked, group_by: 'day' })
-  const known = useResource<Report>(byDay)
-  const total = useResource<Report>(queryOf(asked)).value?.rows[0]
-  const earlier = useResource<Report>(queryOf({ ...asked, from: before, to: from })).value?.rows[0]
-  const save = async () => {
-    const group_by = team ? 'day' : 'day,agent'
-    const table = await site.api.getFile(queryOf({ ...asked, group_by, format: 'csv' }))
-    saveFile('everdesk-report.csv', table, 'text/csv')
+  const [preset, setPreset] = useState<Preset | 'custom'>('7')
+  const [range, setRange] = useState<DateRange>(() => rangeOf('7', Date.now()))
+  /** `team:t1`, or empty for all conversations. */
+  const [filter, setFilter] = useState('')
+  const names = useDimensions()
+  const period = useMemo(() => periodOf(range, Date.now()), [range])
+  const dimension = DIMENSIONS.find(each => filter.startsWith(`${each}:`))
+  const filters = DIMENSIONS.flatMap(each =>
+    [...names[each]].map(
+      ([id, name]) => [`${each}:${id}`, say('rep.filter_by', { dimension: say(`rep.${each}`), name })] as const,
+    ),
+  )
+  const pickPreset = (next: Preset | 'custom') => {
+    setPreset(next)
+    if (next !== 'custom') setRange(rangeOf(next, Date.now()))
   }
+  const presetName = (each: Preset) =>
+    each === 'today' || each === 'yesterday' ? say(`rep.${each}`) : say('rep.days', { n: Number(each) })
+  const daysMax = dimension ? DAYS_MAX_BY_DIMENSION : DAYS_MAX
   return (
     <>
       <SectionTitle of={say('nav.reports')}>
         <SelectField
           isBare
           label={say('rep.period')}
-          value={days}
-          options={PERIODS.map(count => [count, say('rep.days', { n: Number(count) })] as const)}
-          onPick={setDays}
+          value={preset}
+          options={[...PRESETS.map(each => [each, presetName(each)] as const), ['custom', say('rep.custom')]]}
+          onPick={pickPreset}
         />
-        {teams.length > 0 && (
-          <SelectField
-            isBare
-            label={say('con.teams')}
-            value={team}
-            options={[['', say('rep.all_teams')], ...teams.map(each => [each.team, each.name] as const)]}
-            onPick={setTeam}
+        <SelectField
+          isBare
+          label={say('rep.filter')}
+          value={filter}
+          options={[['', say('rep.all')], ...filters]}
+          onPick={setFilter}
+        />
+      </SectionTitle>
+      {preset === 'custom' && (
+        <div class="plain-form two">
+          {(['first', 'last'] as const).map(end => (
+            <TextField
+              key={end}
+              label={say(`rep.${end}_day`)}
+              type="date"
+              value={range[end]}
+              onText={date => setRange({ ...range, [end]: date })}
+            />
+          ))}
+        </div>
+      )}
+      {period && period.days <= daysMax ? (
+        <Results
+          period={period}
+          dimension={dimension}
+          filter={dimension ? { [dimension]: filter.slice(dimension.length + 1) } : {}}
+        />
+      ) : (
+        <div role="alert">
+          <Warning>{say('rep.bad_range', { n: daysMax })}</Warning>
+        </div>
+      )}
+    </>
+  )
+}
+
+interface ResultsProps {
+  period: Period
+  /** The dimension that `filter` selects a value of. */
+  dimension: Dimension | undefined
+  filter: Readonly<Record<string, string>>
+}
+
+function Results({ period, dimension, filter }: ResultsProps) {
+  const say = useWords()
+  const { from, to, days, previous } = period
+  const [chosenInterval, chooseInterval] = useState<Interval>('day')
+  const [breakdown, setBreakdown] = useState<Dimension>('agent')
+  const interval = days === 1 ? 'hour' : days > DAYS_MAX_BY_HOUR ? 'day' : chosenInterval
+  const query = { from, to, zone: localTimeZone(), ...filter }
+  const trendsPath = queryOf({ ...query, group_by: interval })
+  const trends = useResource<Report>(trendsPath)
+  const total = useResource<Report>(queryOf(query)).value?.rows[0]
+  const earlier = useResource<Report>(queryOf({ ...query, ...previous })).value?.rows[0]
+  const hasBreakdown = !dimension && days <= DAYS_MAX_BY_DIMENSION
+  return (
+    <>
+      <ExportMenu query={query} groupings={hasBreakdown ? [interval, ...DIMENSIONS] : [interval]}>
+        {days > 1 && days <= DAYS_MAX_BY_HOUR && (
+          <SegmentedControl
+            label={say('rep.interval')}
+            value={interval}
+            options={[
+              ['day', say('rep.by_day')],
+              ['hour', say('rep.by_hour')],
+            ]}
+            onPick={chooseInterval}
           />
         )}
-        <button
-          type="button"
-          class="ib"
-          aria-label={say('rep.csv')}
-          title={say('rep.csv')}
-          onClick={() => void act(save)}
-        >
-          <Icon path={saveIcon} size={16} />
-        </button>
-      </SectionTitle>
-      <ErrorMessage problem={problem} />
-      {total && <SummaryCards total={total} earlier={earlier} />}
-      <AsyncContent path={byDay} known={known}>
-        {report => (
+      </ExportMenu>
+      {total && <SummaryCards total={total} earlier={earlier} count={countOf(dimension)} />}
+      <AsyncContent path={trendsPath} known={trends}>
+        {({ partial, rows }) => (
           <>
-            {report.partial && <p class="strip warn">{say('rep.partial')}</p>}
-            {report.rows.some(({ opened, closed }) => opened + closed > 0) ? (
-              <Charts rows={report.rows} />
+            {partial && <Warning>{say('rep.partial')}</Warning>}
+            {rows.some(row => row.opened + row.closed + row.first_response.count > 0) ? (
+              <Trends rows={rows} interval={interval} count={countOf(dimension)} />
             ) : (
-              <EmptyState title={say('rep.nothing')} text={say('rep.days', { n: Number(days) })} />
+              <EmptyState title={say('rep.nothing')} />
             )}
           </>
         )}
       </AsyncContent>
-      {!team && <AgentTable path={queryOf({ from, to, zone: localTimeZone(), group_by: 'agent' })} />}
-      {!team && <BotReport from={from} to={to} />}
+      {hasBreakdown && <Breakdown query={query} dimension={breakdown} onDimension={setBreakdown} />}
+      {hasBreakdown && <BotReport from={from} to={to} />}
     </>
-  )
-}
-
-function SummaryCards({ total, earlier }: { total: ReportMetrics; earlier: ReportMetrics | undefined }) {
-  const say = useWords()
-  const figure = new Intl.NumberFormat(say.locale)
-  const change = earlier && earlier.opened > 0 ? total.opened / earlier.opened - 1 : null
-  const { first_response: first, abandonment, csat } = total
-  const figures = [
-    {
-      name: say('rep.opened'),
-      value: figure.format(total.opened),
-      about:
-        change === null ? '' : say('rep.change', { share: formatPercent(change, say, { signDisplay: 'exceptZero' }) }),
-    },
-    {
-      name: say('rep.first'),
-      value: formatDuration(first.p50, say),
-      about: first.p90 === null ? '' : say('rep.within', { time: formatDuration(first.p90, say) }),
-    },
-    {
-      name: say('rep.gave_up'),
-      value: formatPercent(ratio(total.abandoned, total.closed), say),
-      about: total.abandoned
-        ? say('rep.after', { n: total.abandoned, time: formatDuration(abandonment.p50, say) })
-        : '',
-    },
-    {
-      name: say('rep.satisfied'),
-      value: formatPercent(csat.satisfied === null ? null : csat.satisfied / 100, say),
-      about: say('rep.ratings', { n: csat.ratings }),
-    },
-  ]
-  return (
-    <dl class="kpi">
-      {figures.map(({ name, value, about }) => (
-        <div key={name}>
-          <dt>{name}</dt>
-          <dd>
-            {value}
-            <small>{about}</small>
-          </dd>
-        </div>
-      ))}
-    </dl>
-  )
-}
-
-function Charts({ rows }: { rows: readonly ReportMetrics[] }) {
-  const say = useWords()
-  const figure = new Intl.NumberFormat(say.locale)
-  const isLong = rows.length > 10
-  const day = new Intl.DateTimeFormat(say.locale, isLong ? { day: 'numeric', month: 'short' } : { weekday: 'short' })
-  const columns = rows.map(({ from }, at) => ({
-    key: String(from),
-    label: at === rows.length - 1 ? say('rep.today') : day.format(from),
-  }))
-  const opened = rows.map(row => row.opened)
-  const half = rows.map(row => row.first_response.p50)
-  const most = rows.map(row => row.first_response.p90)
-  const time = (ms: number | null) => formatDuration(ms, say)
-  return (
-    <>
-      <section class="chart-part">
-        <h2 class="label">{say('rep.a_day')}</h2>
-        <BarChart
-          title={`${say('rep.a_day')}: ${opened.map(count => figure.format(count)).join(', ')}`}
-          columns={columns}
-          values={opened}
-          format={count => figure.format(count)}
-        />
-      </section>
-      {half.some(ms => ms !== null) && (
-        <section class="chart-part">
-          <h2 class="label">{say('rep.first_by_day')}</h2>
-          <LineChart
-            title={`${say('rep.first_by_day')}: ${half.map(time).join(', ')}`}
-            columns={columns}
-            lines={[
-              { name: say('rep.half'), values: half },
-              { name: say('rep.nine'), values: most },
-            ]}
-            format={ms => (ms ? time(ms) : '0')}
-          />
-        </section>
-      )}
-      <details>
-        <summary>{say('rep.as_table')}</summary>
-        <div class="table">
-          <table>
-            <thead>
-              <tr>
-                <th>{say('hours.date')}</th>
-                <th class="r">{say('rep.opened')}</th>
-                <th class="r">{say('rep.half')}</th>
-                <th class="r">{say('rep.nine')}</th>
-              </tr>
-            </thead>
-            <tbody>
-              {rows.map((row, at) => (
-                <tr key={row.from}>
-                  <td>{columns[at]?.label}</td>
-                  <td class="r num">{figure.format(row.opened)}</td>
-                  <td class="r num">{time(row.first_response.p50)}</td>
-                  <td class="r num">{time(row.first_response.p90)}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
-      </details>
-    </>
-  )
-}
-
-function AgentTable({ path }: { path: string }) {
-  const say = useWords()
-  const people = useNames()
-  const known = useResource<Report>(path)
-  const figure = new Intl.NumberFormat(say.locale, { maximumFractionDigits: 1 })
-  const atOnce = ({ presence }: ReportMetrics) => presence && ratio(presence.load, presence.online + presence.busy)
-  const rows = (known.value?.rows ?? []).filter(({ agent }) => agent).sort((a, b) => b.closed - a.closed)
-  if (rows.length === 0) return null
-  return (
-    <div class="table">
-      <table>
-        <thead>
-          <tr>
-            <th>{say('rep.person')}</th>
-            <th class="r">{say('rep.closed')}</th>
-            <th class="r">{say('rep.first')}</th>
-            <th class="r not-on-phone">{say('who.at_once')}</th>
-            <th class="r not-on-phone">{say('rep.satisfied')}</th>
-          </tr>
-        </thead>
-        <tbody>
-          {rows.map(row => {
-            const name = people.find(({ agent }) => agent === row.agent)?.name ?? row.agent ?? ''
-            const busy = atOnce(row)
-            return (
-              <tr key={row.agent}>
-                <td>
-                  <span class="person">
-                    <Avatar name={name} id={row.agent ?? ''} size={24} />
-                    <span class="cut" dir="auto">
-                      {name}
-                    </span>
-                  </span>
-                </td>
-                <td class="r num">{figure.format(row.closed)}</td>
-                <td class="r num">{formatDuration(row.first_response.p50, say)}</td>
-                <td class="r num not-on-phone">{busy === null ? '–' : figure.format(busy)}</td>
-                <td class="r num not-on-phone">
-                  {formatPercent(row.csat.satisfied === null ? null : row.csat.satisfied / 100, say)}
-                </td>
-              </tr>
-            )
-          })}
-        </tbody>
-      </table>
-    </div>
   )
 }

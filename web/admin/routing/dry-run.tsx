@@ -8,12 +8,11 @@ import { type TeamSettings, useNames } from '../people/people-data.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { useFactName } from './fact-names.ts'
-import type { Route } from './rules.ts'
+import { CHANNELS, type Route } from './rules.ts'
 
 type DryRun = SiteResponse<'DryRunView'>
 
 const CHANNEL = 'channel'
-const CHANNELS = ['web', 'app', 'api', 'email', 'wechat', 'wecom', 'feishu'] as const
 
 interface Props {
   routes: readonly Route[]
@@ -58,7 +57,7 @@ export function DryRunSection({ routes, teams }: Props) {
               key={fact}
               label={factName(fact)}
               value={values[fact] ?? 'web'}
-              options={CHANNELS.map(name => [name, name] as const)}
+              options={CHANNELS.map(name => [name, say(`rep.channel_${name}`)] as const)}
               onPick={value => set(fact, value)}
             />
           ) : (

@@ -1,4 +1,5 @@
 import type { AttributeView } from '../../api/types.ts'
+import { localized } from '../../ui/locale.ts'
 import type { AppearanceSettings } from '../appearance/settings.ts'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
@@ -11,7 +12,8 @@ export function useFacts(): ReadonlyMap<string, string> {
   const attributes = useResource<{ attributes: readonly AttributeView[] }>('attributes').value?.attributes ?? []
   const fields = useResource<AppearanceSettings>('appearance').value?.fields ?? []
   const facts = new Map<string, string>(NAMED_FACTS.map(fact => [fact, say(`fact.${fact}`)]))
-  for (const field of fields) if (!facts.has(field.name)) facts.set(field.name, field.name)
+  for (const field of fields)
+    if (!facts.has(field.name)) facts.set(field.name, localized(field.label, say.locale) ?? field.name)
   for (const { whose, name, title } of attributes)
     if (whose === 'visitor') facts.set(`attribute.${name}`, title || name)
   return facts

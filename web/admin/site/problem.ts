@@ -22,12 +22,22 @@ const TEXTS: Record<number, AdminKey> = {
   422: 'bad.wrong',
   429: 'bad.many',
 }
+/** Problems that the pages explain themselves, by the end of their `type`. */
+const KINDS: Readonly<Record<string, AdminKey>> = {
+  'invalid-email': 'bad.email',
+  'no-email': 'bad.no_email',
+  'email-unavailable': 'bad.email_off',
+  'email-not-sent': 'bad.email_not_sent',
+}
 /** Here the node names the field that is wrong, or what is in the way. */
 const HAS_DETAIL = new Set([400, 403, 409, 422])
 
 export async function toProblem(error: unknown): Promise<Problem> {
   if (!(error instanceof ApiError)) throw error
   const { status } = error
-  const told = HAS_DETAIL.has(status) ? ((await error.problem()).detail ?? '') : ''
-  return { status, text: TEXTS[status] ?? 'bad.later', detail: told }
+  const { type = '', detail = '' } = HAS_DETAIL.has(status) ? await error.problem() : {}
+  const text = KINDS[type.replace('urn:everdesk:problem:', '')]
+  // The mail server's reason is the only detail that adds something to a translated text.
+  if (text) return { status, text, detail: text === 'bad.email_not_sent' ? detail : '' }
+  return { status, text: TEXTS[status] ?? 'bad.later', detail }
 }

@@ -4,15 +4,10 @@ import type { Site } from './site.ts'
 const TIMEOUT_MS = 10 * 60_000
 
 /**
- * Sends a request that can take longer than the usual 10 seconds: an upload, an evaluation or a call to an LLM.
+ * Sends a request that can take longer than the usual 10 seconds: an upload, an export, an email or a call to an LLM.
  * It is sent once, to the node that served the page. Rejects with `ApiError`.
  */
-export async function slowRequest<Result>(
-  site: Site,
-  method: string,
-  path: string,
-  body?: Blob | object,
-): Promise<Result> {
+export async function slowFetch(site: Site, method: string, path: string, body?: Blob | object): Promise<Response> {
   const isFile = body instanceof Blob
   const response = await fetch(`${site.api.nodes[0]}v1/${path}`, {
     method,
@@ -26,6 +21,12 @@ export async function slowRequest<Result>(
   }).catch(() => null)
   if (response?.status === 401) site.onLogout(true)
   if (!response?.ok) throw new ApiError(response?.status ?? 0, response ?? undefined)
+  return response
+}
+
+/** The same as `slowFetch`, for a response in JSON. */
+export async function slowRequest<Result>(...request: Parameters<typeof slowFetch>): Promise<Result> {
+  const response = await slowFetch(...request)
   // A proxy may answer with a page of its own.
   return response.json().catch(() => Promise.reject(new ApiError(0)))
 }

@@ -6,8 +6,11 @@ export const states: Record<string, State> = {
   login: { section: '' },
   'not-yours': { section: '' },
   appearance: { section: 'appearance', act: () => pause(1500) },
-  install: { section: 'install', act: () => pause(1500) },
-  'set-up': { section: 'install', act: () => pause(1500) },
+  bubble: { section: 'appearance', act: () => press('look.bubble') },
+  'form-field': { section: 'appearance', act: () => press('do.edit_one', { name: 'Topic' }) },
+  install: { section: 'install' },
+  'chat-link': { section: 'link' },
+  'set-up': { section: 'install' },
   find: {
     section: 'people',
     act: () => void document.dispatchEvent(new KeyboardEvent('keydown', { key: 'k', ctrlKey: true, bubbles: true })),
@@ -57,6 +60,7 @@ export const states: Record<string, State> = {
   },
   'dry-run': { section: 'routing', act: () => press('try.go') },
   hours: { section: 'routing', act: () => press('do.edit') },
+  sla: { section: 'sla' },
   ...botStates,
   triggers: { section: 'triggers' },
   trigger: { section: 'triggers', act: () => press('do.edit_one', { name: 'Cart' }) },
@@ -111,6 +115,8 @@ export const states: Record<string, State> = {
     async act() {
       await pause(200)
       await write('rep.period', '90')
+      await write('rep.period', 'custom')
+      await press('rep.by_team')
       await pause(300)
     },
   },

@@ -3,31 +3,42 @@
 const DAY_MS = 86_400_000
 const times = (count: number, p50: number) => ({ count, p50, p90: Math.round(p50 * 3.6), mean: p50, max: p50 * 9 })
 
-const row = (from: number, agent: string | null, opened: number, wait: number) => ({
+const row = (from: number, opened: number, wait: number, more = {}) => ({
   from,
-  time: null,
-  agent,
+  to: from + DAY_MS,
   opened,
   closed: opened,
   abandoned: Math.round(opened / 48),
+  left: Math.round(opened / 30),
   first_response: times(opened, wait),
+  resolution: times(opened, wait * 14),
   abandonment: times(Math.round(opened / 48), 220_000),
   csat: { ratings: Math.round(opened / 3), satisfied: 93 - (opened % 5) },
   presence: { online: 100, busy: 20, load: 120 * (1 + (opened % 30) / 10) },
+  sla: {
+    first_response: { met: opened, breached: Math.round(opened / 19) },
+    next_response: { met: opened * 3, breached: Math.round(opened / 11) },
+  },
+  ...more,
 })
 
+const VALUES: Readonly<Record<string, readonly string[]>> = {
+  agent: ['a1', 'a3', 'a2'],
+  team: ['t1', 't2', 't0'],
+  label: ['refund', 'repair'],
+  channel: ['web', 'app'],
+}
+
 export function report(query: URLSearchParams) {
-  const [from, to] = ['from', 'to'].map(name => Number(query.get(name)))
-  if (query.get('group_by') === 'agent') {
-    const rows = [row(0, 'a1', 318, 24_000), row(0, 'a3', 287, 31_000), row(0, 'a2', 204, 52_000)]
-    return { partial: false, rows }
-  }
-  const count = Math.ceil(((to ?? 0) - (from ?? 0)) / DAY_MS)
-  const days = Array.from({ length: count }, (_, at) => {
-    const begin = (from ?? 0) + at * DAY_MS
+  const [from = 0, to = 0] = ['from', 'to'].map(name => Number(query.get(name)))
+  const grouping = query.get('group_by') ?? ''
+  const values = VALUES[grouping]?.map((id, at) => row(from, 318 - at * 57, 24_000 + at * 9000, { [grouping]: id }))
+  const step = grouping === 'hour' ? DAY_MS / 24 : DAY_MS
+  const periods = Array.from({ length: Math.ceil((to - from) / step) }, (_, at) => {
+    const begin = from + at * step
     const isWeekend = [0, 6].includes(new Date(begin).getDay())
-    return row(begin, null, (isWeekend ? 96 : 200) + ((at * 37) % 40), 30_000 + ((at * 7) % 22) * 1000)
+    return row(begin, (isWeekend ? 96 : 200) + ((at * 37) % 40), 30_000 + ((at * 7) % 22) * 1000, { to: begin + step })
   })
-  const opened = days.reduce((sum, day) => sum + day.opened, 0)
-  return { partial: false, rows: query.get('group_by') === 'day' ? days : [row(from ?? 0, null, opened, 38_000)] }
+  const opened = periods.reduce((sum, period) => sum + period.opened, 0)
+  return { partial: false, rows: values ?? (grouping ? periods : [row(from, opened, 38_000)]) }
 }

@@ -101,6 +101,14 @@ export const initialData = () => ({
     ],
     closed_until_ms: null,
   },
+  sla: {
+    first_response_seconds: 120,
+    next_response_seconds: 600,
+    business_hours: true,
+    warning_percent: 80,
+    teams: [{ team: 't1', first_response_seconds: 3600, next_response_seconds: null }],
+  },
+  'agent-emails': { can_send: true, emails: [{ agent: 'a4', email: 'sorrel@pinemoss.example', can_reset: true }] },
   'appearance/pages': { pages: [{ url: 'https://shop.pinemoss.example/', at_ms: Date.now() - 4000 }] },
   'openapi.json': { ...sample },
   webhooks: {
@@ -296,6 +304,11 @@ export const initialData = () => ({
     name: 'pinemoss',
     color: '#a8431f',
     greeting: { en: 'Hello! What can we do for you?', 'zh-CN': '你好，有什么可以帮您？' },
+    label: { en: 'Chat with us' },
+    fields: [
+      { name: 'email', required: true },
+      { name: 'Topic', type: 'select', label: { en: 'Topic' }, options: [{ value: 'Returns' }, { value: 'Advice' }] },
+    ],
     topics: {
       en: ['Where is my order?', 'Returns and repairs'],
       'zh-CN': ['我的订单到哪了？', '退换与维修'],

@@ -1,0 +1,53 @@
+import { SegmentedControl, TextField } from '../components/form.tsx'
+import { useWords } from '../words.ts'
+import { DEFAULT_OFFSET, type EditorProps, languageName } from './settings.ts'
+
+const OFFSET_MAX = 500
+
+/** The label and position of the button that opens the chat. */
+export function BubbleFields({ settings, language, change }: EditorProps) {
+  const say = useWords()
+  return (
+    <>
+      <TextField
+        label={say('look.label', { language: languageName(language, say.locale) })}
+        hint={say('look.label_why')}
+        maxBytes={100}
+        lang={language}
+        value={settings.label?.[language] ?? ''}
+        onText={text => change({ label: { ...settings.label, [language]: text } })}
+      />
+      <div class="opt">
+        <span>{say('look.corner')}</span>
+        <SegmentedControl
+          label={say('look.corner')}
+          value={settings.corner ?? 'right'}
+          options={[
+            ['left', say('look.left')],
+            ['right', say('look.right')],
+          ]}
+          onPick={corner => change({ corner })}
+        />
+      </div>
+      <div class="two">
+        {(['offset_x', 'offset_y'] as const).map(name => {
+          const offset = settings[name] ?? DEFAULT_OFFSET
+          const isValid = Number.isInteger(offset) && offset >= 0 && offset <= OFFSET_MAX
+          return (
+            <TextField
+              key={name}
+              label={say(`look.${name}`)}
+              fault={isValid ? undefined : say('say.range', { min: 0, max: OFFSET_MAX })}
+              type="number"
+              min={0}
+              max={OFFSET_MAX}
+              placeholder={String(DEFAULT_OFFSET)}
+              value={String(settings[name] ?? '')}
+              onText={text => change({ [name]: text === '' ? null : Number(text) })}
+            />
+          )
+        })}
+      </div>
+    </>
+  )
+}

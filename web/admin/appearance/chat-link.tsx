@@ -1,0 +1,93 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { encode, renderSVG } from 'uqr'
+import { Icon } from '../../ui/icon.tsx'
+import { WIDGET_LANGUAGES } from '../../ui/languages.ts'
+import { saveFile } from '../../ui/save-file.ts'
+import { Code } from '../components/code.tsx'
+import { SelectField } from '../components/form.tsx'
+import { SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
+import { external } from '../icons.ts'
+import type { Desk } from '../people/people-data.ts'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import './appearance.css'
+import { languageName } from './settings.ts'
+import { chatLink } from './snippets.ts'
+
+/** Scanners need a margin of four modules. */
+const QR_OPTIONS = { ecc: 'M', border: 4 } as const
+const MODULE_PX = 24
+const LOOPBACK = /^(localhost|127\..*|\[::1\])$/
+
+/** The link to the chat as a page of its own, and its QR code. */
+export function ChatLink() {
+  const say = useWords()
+  const site = useSite()
+  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const [locale, setLocale] = useState('')
+  const [team, setTeam] = useState('')
+  const link = chatLink(site.api.nodes[0] ?? '', site.account.site, { locale, team })
+  return (
+    <>
+      <SectionTitle of={say('tab.link')} />
+      <p class="about">{say('link.about')}</p>
+      <div class="plain-form two">
+        <SelectField
+          label={say('look.language')}
+          value={locale}
+          options={[
+            ['', say('link.any_language')],
+            ...WIDGET_LANGUAGES.map(tag => [tag, languageName(tag, say.locale)] as const),
+          ]}
+          onPick={setLocale}
+        />
+        {teams.length > 0 && (
+          <SelectField
+            label={say('route.team')}
+            value={team}
+            options={[['', say('route.shared')], ...teams.map(each => [each.team, each.name] as const)]}
+            onPick={setTeam}
+          />
+        )}
+      </div>
+      <Code text={link} label={say('tab.link')} />
+      <p>
+        <a class="btn small" href={link} target="_blank" rel="noopener noreferrer">
+          <Icon path={external} size={14} />
+          {say('put.try')}
+        </a>
+      </p>
+      {LOOPBACK.test(location.hostname) && <Warning>{say('link.local')}</Warning>}
+      <SectionTitle of={say('link.qr')} level={2} />
+      <QrCode text={link} fileName={`${site.account.site}-chat`} />
+    </>
+  )
+}
+
+function QrCode({ text, fileName }: { text: string; fileName: string }) {
+  const say = useWords()
+  const canvas = useRef<HTMLCanvasElement>(null)
+  const { size, data } = encode(text, QR_OPTIONS)
+  useLayoutEffect(() => {
+    const context = canvas.current?.getContext('2d')
+    for (const [y, row] of data.entries())
+      for (const [x, isDark] of row.entries()) {
+        if (context) context.fillStyle = isDark ? '#000' : '#fff'
+        context?.fillRect(x * MODULE_PX, y * MODULE_PX, MODULE_PX, MODULE_PX)
+      }
+  }, [text])
+  const savePng = () => canvas.current?.toBlob(png => png && saveFile(`${fileName}.png`, png))
+  const saveSvg = () => saveFile(`${fileName}.svg`, renderSVG(text, QR_OPTIONS), 'image/svg+xml')
+  return (
+    <div class="qr">
+      <canvas ref={canvas} width={size * MODULE_PX} height={size * MODULE_PX} role="img" aria-label={say('link.qr')} />
+      <button type="button" class="btn small" onClick={savePng}>
+        {say('link.download', { format: 'PNG' })}
+      </button>
+      <button type="button" class="btn small" onClick={saveSvg}>
+        {say('link.download', { format: 'SVG' })}
+      </button>
+    </div>
+  )
+}

@@ -1,0 +1,106 @@
+import { useState } from 'preact/hooks'
+import { more, pen } from '../../ui/action-icons.ts'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { localized } from '../../ui/locale.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { Switch } from '../components/form.tsx'
+import { arrowDown, arrowUp } from '../icons.ts'
+import { insertAt, removeAt, replaceAt } from '../list.ts'
+import { useWords } from '../words.ts'
+import { FieldSheet } from './field-sheet.tsx'
+import type { EditorProps, FormField } from './settings.ts'
+
+const FIELDS_MAX = 8
+const BUILT_IN = ['name', 'email'] as const
+const CUSTOM_MAX = FIELDS_MAX - BUILT_IN.length
+
+/** What visitors fill in before their first message: name and email first, then the custom fields. */
+export function FormFields({ settings, language, change }: EditorProps) {
+  const say = useWords()
+  const [editedAt, edit] = useState<number | null>(null)
+  const fields = settings.fields ?? []
+  const builtIn = (name: string) => fields.filter(field => field.name === name)
+  const custom = fields.filter(({ name }) => !BUILT_IN.some(each => each === name))
+  const setCustom = (next: readonly FormField[]) => change({ fields: [...BUILT_IN.flatMap(builtIn), ...next] })
+  const ask = (name: string, isAsked: boolean) => {
+    const asked = BUILT_IN.flatMap(each => (each !== name ? builtIn(each) : isAsked ? [{ name, required: true }] : []))
+    change({ fields: [...asked, ...custom] })
+  }
+  return (
+    <>
+      {BUILT_IN.map(name => (
+        <Switch
+          key={name}
+          label={say(`look.ask_${name}`)}
+          isOn={builtIn(name).length > 0}
+          onSwitch={isOn => ask(name, isOn)}
+        />
+      ))}
+      {custom.length > 0 && (
+        <ul class="rows">
+          {custom.map((field, at) => {
+            const name = localized(field.label, language) ?? field.name
+            const move = (to: number) => setCustom(insertAt(removeAt(custom, at), to, field))
+            return (
+              <li key={field.name}>
+                <div>
+                  <b dir="auto">{name}</b>
+                  <span class="cut">
+                    {say(`field.type_${field.type ?? 'text'}`)}
+                    {field.required && ` · ${say('field.is_required')}`}
+                  </span>
+                </div>
+                <span class="acts">
+                  <button
+                    type="button"
+                    class="ib small"
+                    aria-label={say('do.edit_one', { name })}
+                    onClick={() => edit(at)}
+                  >
+                    <Icon path={pen} size={16} />
+                  </button>
+                  <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
+                    {() => (
+                      <>
+                        {at > 0 && (
+                          <MenuItem icon={arrowUp} onPick={() => move(at - 1)}>
+                            {say('do.up')}
+                          </MenuItem>
+                        )}
+                        {at < custom.length - 1 && (
+                          <MenuItem icon={arrowDown} onPick={() => move(at + 1)}>
+                            {say('do.down')}
+                          </MenuItem>
+                        )}
+                        <MenuItem icon={close} onPick={() => setCustom(removeAt(custom, at))}>
+                          {say('do.remove')}
+                        </MenuItem>
+                      </>
+                    )}
+                  </MenuButton>
+                </span>
+              </li>
+            )
+          })}
+        </ul>
+      )}
+      {custom.length < CUSTOM_MAX && (
+        <button type="button" class="btn bare small start" onClick={() => edit(custom.length)}>
+          <Icon path={plus} size={14} />
+          {say('field.add')}
+        </button>
+      )}
+      {editedAt !== null && (
+        <FieldSheet
+          field={custom[editedAt] ?? null}
+          language={language}
+          takenNames={[...BUILT_IN, ...removeAt(custom, editedAt).map(({ name }) => name)]}
+          onDone={field => setCustom(replaceAt(custom, editedAt, field))}
+          onClose={() => edit(null)}
+        />
+      )}
+    </>
+  )
+}

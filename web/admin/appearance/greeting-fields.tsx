@@ -1,0 +1,75 @@
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { WIDGET_LANGUAGES } from '../../ui/languages.ts'
+import { SelectField, TextField } from '../components/form.tsx'
+import { removeAt, replaceAt } from '../list.ts'
+import { useWords } from '../words.ts'
+import { type EditorProps, languageName } from './settings.ts'
+
+const TOPICS_MAX = 4
+/** Of the server's 500 bytes, a character takes at most three. */
+const TOPIC_LENGTH_MAX = 160
+
+/** The greeting and the common questions in one language, and the choice of that language. */
+export function GreetingFields(props: EditorProps & { onLanguage: (language: string) => void }) {
+  const { settings, language, change, onLanguage } = props
+  const say = useWords()
+  const topics = settings.topics?.[language] ?? []
+  const setTopics = (texts: readonly string[]) => change({ topics: { ...settings.topics, [language]: texts } })
+  const languages = [...new Set([...WIDGET_LANGUAGES, ...Object.keys({ ...settings.greeting, ...settings.topics })])]
+  const hasTexts = (tag: string) => Boolean(settings.greeting?.[tag] || settings.topics?.[tag]?.length)
+  return (
+    <>
+      <SelectField
+        label={say('look.language')}
+        hint={say('look.language_why')}
+        value={language}
+        options={languages.map(tag => {
+          const name = languageName(tag, say.locale)
+          return [tag, hasTexts(tag) ? say('look.customized', { name }) : name] as const
+        })}
+        onPick={onLanguage}
+      />
+      <TextField
+        label={say('look.greeting')}
+        isLong
+        rows={2}
+        maxBytes={500}
+        lang={language}
+        value={settings.greeting?.[language] ?? ''}
+        onText={text => change({ greeting: { ...settings.greeting, [language]: text } })}
+      />
+      <fieldset class="topics">
+        <legend class="label">{say('look.topics')}</legend>
+        {topics.map((topic, at) => (
+          <div key={at}>
+            <input
+              class="in"
+              lang={language}
+              dir="auto"
+              maxLength={TOPIC_LENGTH_MAX}
+              aria-label={say('look.topic', { n: at + 1 })}
+              value={topic}
+              onInput={event => setTopics(replaceAt(topics, at, event.currentTarget.value))}
+            />
+            <button
+              type="button"
+              class="ib"
+              aria-label={say('do.remove_one', { name: topic || say('look.topic', { n: at + 1 }) })}
+              onClick={() => setTopics(removeAt(topics, at))}
+            >
+              <Icon path={close} size={16} />
+            </button>
+          </div>
+        ))}
+        {topics.length < TOPICS_MAX && (
+          <button type="button" class="btn bare small" onClick={() => setTopics([...topics, ''])}>
+            <Icon path={plus} size={14} />
+            {say('look.add_topic')}
+          </button>
+        )}
+      </fieldset>
+    </>
+  )
+}

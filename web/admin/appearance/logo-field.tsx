@@ -1,0 +1,59 @@
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { useWords } from '../words.ts'
+
+const LOGO_MIB_MAX = 5
+const LOGO_TYPES = ['image/png', 'image/jpeg', 'image/webp', 'image/gif']
+
+/** A logo that is not published yet. An empty file without a URL removes the logo. */
+export interface LogoChange {
+  file: Blob
+  url: string | null
+}
+
+export function LogoField({ url, onChange }: { url: string | null; onChange: (logo: LogoChange) => void }) {
+  const say = useWords()
+  const input = useRef<HTMLInputElement>(null)
+  const [isRefused, setRefused] = useState(false)
+  useEffect(() => () => void (url && URL.revokeObjectURL(url)), [url])
+  const choose = async (file: File) => {
+    const isUsable = LOGO_TYPES.includes(file.type) && file.size <= LOGO_MIB_MAX * 2 ** 20 && (await isImage(file))
+    setRefused(!isUsable)
+    if (isUsable) onChange({ file, url: URL.createObjectURL(file) })
+  }
+  return (
+    <fieldset class="field">
+      <legend class="label">{say('look.logo')}</legend>
+      <div class="logo-field">
+        {url && <img src={url} alt={say('look.logo')} />}
+        <button type="button" class="btn small" onClick={() => input.current?.click()}>
+          {say(url ? 'look.logo_replace' : 'look.logo_upload')}
+        </button>
+        {url && (
+          <button type="button" class="btn bare small" onClick={() => onChange({ file: new Blob(), url: null })}>
+            {say('look.logo_remove')}
+          </button>
+        )}
+        <input
+          ref={input}
+          type="file"
+          hidden
+          accept={LOGO_TYPES.join()}
+          onChange={({ currentTarget }) => {
+            const file = currentTarget.files?.[0]
+            currentTarget.value = ''
+            if (file) void choose(file)
+          }}
+        />
+      </div>
+      <p class={`hint ${isRefused ? 'bad' : ''}`} aria-live="polite">
+        {say(isRefused ? 'look.bad_logo' : 'look.logo_why', { n: LOGO_MIB_MAX })}
+      </p>
+    </fieldset>
+  )
+}
+
+const isImage = (file: Blob) =>
+  createImageBitmap(file).then(
+    () => true,
+    () => false,
+  )

@@ -1,0 +1,116 @@
+import { Avatar } from '../../ui/avatar.tsx'
+import { SegmentedControl } from '../components/form.tsx'
+import { AsyncContent } from '../components/section.tsx'
+import { useResource } from '../site/use-site.ts'
+import { type AdminKey, type AdminTranslator, useWords } from '../words.ts'
+import { countOf, DIMENSIONS, type Dimension, useDimensions } from './dimensions.ts'
+import {
+  formatDuration,
+  formatPercent,
+  type Query,
+  queryOf,
+  type Report,
+  type ReportMetrics,
+  ratio,
+  satisfaction,
+} from './report.ts'
+
+/** The ID under which the server counts conversations without a team. */
+const NO_TEAM = 't0'
+
+interface Props {
+  query: Query
+  dimension: Dimension
+  onDimension: (dimension: Dimension) => void
+}
+
+/** One row for each agent, team, label or channel. */
+export function Breakdown({ query, dimension, onDimension }: Props) {
+  const say = useWords()
+  const names = useDimensions()[dimension]
+  const path = queryOf({ ...query, group_by: dimension })
+  const known = useResource<Report>(path)
+  const count = countOf(dimension)
+  const nameOf = (row: ReportMetrics) => {
+    const id = row[dimension] ?? ''
+    if (dimension === 'team' && id === NO_TEAM) return say('rep.no_team')
+    return names.get(id) ?? row.name ?? (id || say('rep.other_labels'))
+  }
+  return (
+    <section class="chart-part breakdown">
+      <SegmentedControl
+        label={say('rep.breakdown')}
+        value={dimension}
+        options={DIMENSIONS.map(each => [each, say(`rep.by_${each}`)] as const)}
+        onPick={onDimension}
+      />
+      <AsyncContent path={path} known={known}>
+        {report => {
+          const rows = report.rows.filter(row => row[dimension] != null).sort((a, b) => b[count] - a[count])
+          if (rows.length === 0) return <p class="quiet">{say('rep.nothing')}</p>
+          const columns = columnsOf(dimension, rows, say)
+          const cellClass = (at: number) => `r num ${at > 1 ? 'not-on-phone' : ''}`
+          return (
+            <div class="table">
+              <table>
+                <thead>
+                  <tr>
+                    <th>{say(`rep.${dimension}`)}</th>
+                    {columns.map(([name], at) => (
+                      <th key={name} class={cellClass(at)}>
+                        {say(name)}
+                      </th>
+                    ))}
+                  </tr>
+                </thead>
+                <tbody>
+                  {rows.map(row => (
+                    <tr key={row[dimension]}>
+                      <td>
+                        <span class="person">
+                          {row.agent && <Avatar name={nameOf(row)} id={row.agent} size={24} />}
+                          <span class="cut" dir="auto">
+                            {nameOf(row)}
+                          </span>
+                        </span>
+                      </td>
+                      {columns.map(([name, format], at) => (
+                        <td key={name} class={cellClass(at)}>
+                          {format(row)}
+                        </td>
+                      ))}
+                    </tr>
+                  ))}
+                </tbody>
+              </table>
+            </div>
+          )
+        }}
+      </AsyncContent>
+    </section>
+  )
+}
+
+type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string]
+
+function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], say: AdminTranslator): Column[] {
+  const numbers = new Intl.NumberFormat(say.locale, { maximumFractionDigits: 1 })
+  const figure = (value: number | null) => (value === null ? '–' : numbers.format(value))
+  const count = countOf(dimension)
+  const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
+    sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
+  const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
+  const columns: (Column | false)[] = [
+    [`rep.${count}`, row => figure(row[count])],
+    ['rep.first', row => formatDuration(row.first_response.p50, say)],
+    ['rep.resolution', row => formatDuration(row.resolution.p50, say)],
+    hasSla && ['rep.breaches', row => figure(slaCount(row, 'breached'))],
+    dimension === 'team' && ['rep.left', row => figure(row.left)],
+    dimension === 'agent' && [
+      'who.at_once',
+      ({ presence }) => figure(presence && ratio(presence.load, presence.online + presence.busy)),
+    ],
+    ['rep.satisfied', row => formatPercent(satisfaction(row), say)],
+  ]
+  return columns.filter(column => column !== false)
+}

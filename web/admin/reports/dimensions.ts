@@ -1,0 +1,26 @@
+// What a report can be filtered or broken down by.
+import type { SiteResponse } from '../../api/schemas.ts'
+import { type Desk, useNames } from '../people/people-data.ts'
+import { CHANNELS } from '../routing/rules.ts'
+import { useResource } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+
+export const DIMENSIONS = ['agent', 'team', 'label', 'channel'] as const
+export type Dimension = (typeof DIMENSIONS)[number]
+
+/** The known values of each dimension, with their display names. */
+export function useDimensions(): Record<Dimension, ReadonlyMap<string, string>> {
+  const say = useWords()
+  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
+  return {
+    agent: new Map(useNames().map(({ agent, name }) => [agent, name])),
+    team: new Map(teams.map(({ team, name }) => [team, name])),
+    label: new Map(labels.map(({ label }) => [label, label])),
+    channel: new Map(CHANNELS.map(channel => [channel, say(`rep.channel_${channel}`)])),
+  }
+}
+
+/** Conversations have no agent or label when they start, so reports by these count the resolved ones. */
+export const countOf = (dimension: Dimension | undefined) =>
+  dimension === 'agent' || dimension === 'label' ? 'closed' : 'opened'

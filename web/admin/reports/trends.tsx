@@ -1,0 +1,83 @@
+import { useWords } from '../words.ts'
+import { BarChart, LineChart } from './charts.tsx'
+import { formatDuration, type ReportMetrics } from './report.ts'
+
+export type Interval = 'hour' | 'day'
+
+interface Props {
+  rows: readonly ReportMetrics[]
+  interval: Interval
+  count: 'opened' | 'closed'
+}
+
+/** Volume and first response time per hour or day, as charts and as a table. */
+export function Trends({ rows, interval, count }: Props) {
+  const say = useWords()
+  const figure = new Intl.NumberFormat(say.locale)
+  const date = { day: 'numeric', month: 'short' } as const
+  const hour = { hour: '2-digit', minute: '2-digit' } as const
+  const isHourly = interval === 'hour'
+  const short = new Intl.DateTimeFormat(say.locale, isHourly && rows.length <= 25 ? hour : date)
+  const long = new Intl.DateTimeFormat(say.locale, { weekday: 'short', ...date, ...(isHourly && hour) })
+  const columns = rows.map(({ from }) => ({ key: String(from), label: short.format(from), title: long.format(from) }))
+  const counts = rows.map(row => row[count])
+  const medians = rows.map(row => row.first_response.p50)
+  const time = (ms: number | null) => formatDuration(ms, say)
+  const volumeTitle = say(`rep.per_${interval}`, { name: say(`rep.${count}`) })
+  const responseTitle = say(`rep.per_${interval}`, { name: say('rep.first') })
+  return (
+    <>
+      <section class="chart-part">
+        <h2 class="label">{volumeTitle}</h2>
+        <BarChart
+          title={volumeTitle}
+          columns={columns}
+          values={counts}
+          isLastOpen={(rows[rows.length - 1]?.to ?? 0) > Date.now()}
+          format={value => figure.format(value)}
+        />
+      </section>
+      {medians.some(ms => ms !== null) && (
+        <section class="chart-part">
+          <h2 class="label">{responseTitle}</h2>
+          <LineChart
+            title={responseTitle}
+            columns={columns}
+            lines={[
+              { name: say('rep.half'), values: medians },
+              { name: say('rep.nine'), values: rows.map(row => row.first_response.p90) },
+            ]}
+            format={ms => (ms ? time(ms) : '0')}
+          />
+        </section>
+      )}
+      <details>
+        <summary>{say('rep.as_table')}</summary>
+        <div class="table">
+          <table>
+            <thead>
+              <tr>
+                <th>{say('hours.date')}</th>
+                <th class="r">{say(`rep.${count}`)}</th>
+                <th class="r">{say('rep.first')}</th>
+                <th class="r not-on-phone">{say('rep.nine')}</th>
+                <th class="r not-on-phone">{say('rep.resolution')}</th>
+              </tr>
+            </thead>
+            <tbody>
+              {rows.map(row => (
+                <tr key={row.from}>
+                  <td>{long.format(row.from)}</td>
+                  <td class="r num">{figure.format(row[count])}</td>
+                  <td class="r num">{time(row.first_response.p50)}</td>
+                  <td class="r num not-on-phone">{time(row.first_response.p90)}</td>
+                  <td class="r num not-on-phone">{time(row.resolution.p50)}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      </details>
+    </>
+  )
+}

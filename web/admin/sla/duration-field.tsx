@@ -1,0 +1,52 @@
+import { useState } from 'preact/hooks'
+import { SelectField, TextField } from '../components/form.tsx'
+import { useWords } from '../words.ts'
+
+const UNITS = { seconds: 1, minutes: 60, hours: 3600 } as const
+type Unit = keyof typeof UNITS
+const SECONDS_MAX = 30 * 86_400
+
+interface Props {
+  label: string
+  hint?: string
+  placeholder: string
+  /** Null if the field is empty. */
+  seconds: number | null
+  onChange: (seconds: number | null) => void
+}
+
+/** A number with a unit of time. */
+export function DurationField({ label, hint, placeholder, seconds, onChange }: Props) {
+  const say = useWords()
+  const [unit, setUnit] = useState<Unit>(
+    !seconds ? 'minutes' : seconds % 3600 === 0 ? 'hours' : seconds % 60 === 0 ? 'minutes' : 'seconds',
+  )
+  const [amount, setAmount] = useState(seconds ? String(seconds / UNITS[unit]) : '')
+  const change = (nextAmount: string, nextUnit: Unit) => {
+    setAmount(nextAmount)
+    setUnit(nextUnit)
+    onChange(nextAmount === '' ? null : Math.round(Number(nextAmount) * UNITS[nextUnit]))
+  }
+  const isValid = seconds === null || (seconds >= 1 && seconds <= SECONDS_MAX)
+  return (
+    <div class="duration">
+      <TextField
+        label={label}
+        hint={hint}
+        fault={isValid ? undefined : say('targets.bad_target')}
+        type="number"
+        step="any"
+        placeholder={placeholder}
+        value={amount}
+        onText={text => change(text, unit)}
+      />
+      <SelectField
+        isBare
+        label={say('targets.unit', { name: label })}
+        value={unit}
+        options={(Object.keys(UNITS) as Unit[]).map(each => [each, say(`targets.${each}`)] as const)}
+        onPick={next => change(amount, next)}
+      />
+    </div>
+  )
+}

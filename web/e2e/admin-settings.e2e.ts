@@ -1,0 +1,135 @@
+// The widget's look, the chat link, invitations by email and report exports, from the admin pages to their effect.
+import { readFileSync } from 'node:fs'
+import type { Page } from 'playwright-core'
+import { encode } from 'uqr'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { PASSWORD, until } from './cluster.ts'
+import { MockSmtp } from './mock-smtp.ts'
+import { SingleNode, WITHIN_MS } from './single-node.ts'
+
+const POLL = { timeout: WITHIN_MS }
+
+const node = new SingleNode()
+let smtp: MockSmtp
+let admin: Page
+
+beforeAll(async () => {
+  smtp = await MockSmtp.start()
+  await node.start(1, ['--smtp-url', smtp.url, '--mail-from', 'chat@shop.example'])
+  admin = await node.logIn('/desk/admin/')
+})
+afterAll(async () => {
+  await node.stop()
+  smtp?.stop()
+})
+
+const follow = (name: string) => admin.getByRole('link', { name, exact: true }).click()
+const click = (name: string) => admin.getByRole('button', { name, exact: true }).click()
+const field = (name: string) => admin.getByLabel(name, { exact: true })
+
+async function download(start: () => Promise<void>): Promise<Buffer> {
+  const [file] = await Promise.all([admin.waitForEvent('download'), start()])
+  return readFileSync(await file.path())
+}
+
+test('logo, bubble, branding and a German greeting reach the preview and the widget', async () => {
+  const logo = await admin.screenshot({ clip: { x: 0, y: 0, width: 120, height: 40 } })
+  await admin.locator('input[type=file]').setInputFiles({ name: 'logo.png', mimeType: 'image/png', buffer: logo })
+  await field('Label (English)').fill('Ask us')
+  await click('Left')
+  await field('Bottom spacing (px)').fill('900')
+  await click('Publish')
+  await admin.getByText('Enter a whole number from 0 to 500.').waitFor()
+  await field('Bottom spacing (px)').fill('90')
+  await admin.getByRole('switch', { name: 'Show “Everdesk” in the widget' }).click()
+  await field('Language').selectOption('de')
+  await field('Greeting').fill('Hallo aus dem Wald')
+  const preview = admin.frameLocator('iframe')
+  await preview.getByText('Hallo aus dem Wald').waitFor()
+  await preview.locator('img[src^="blob:"]').waitFor()
+  await click('Publish')
+  await admin.getByText('Saved').waitFor()
+
+  await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject({ appearance: { corner: 'left' } })
+  const shop = await node.open('/')
+  const bubble = shop.getByRole('button').filter({ hasText: 'Ask us' })
+  await expect
+    .poll(() => bubble.evaluate(button => [getComputedStyle(button).left, getComputedStyle(button).bottom]), POLL)
+    .toEqual(['20px', '90px'])
+  await bubble.click()
+  const chat = shop.frameLocator('iframe')
+  await expect
+    .poll(() => chat.locator('img[src*="/logo/"]').evaluate((image: HTMLImageElement) => image.naturalWidth), POLL)
+    .toBe(120)
+  expect(await chat.getByText('Everdesk', { exact: true }).count()).toBe(0)
+})
+
+test('the chat link opens the chat, and the QR code contains it', async () => {
+  await follow('Chat link')
+  await admin.getByRole('heading', { name: 'QR code' }).waitFor()
+  await field('Language').selectOption('de')
+  const link = await admin.locator('pre').innerText()
+  await (await node.open(link.replace(node.front.origin, ''))).getByText('Hallo aus dem Wald').waitFor()
+
+  const { size, data } = encode(link, { ecc: 'M', border: 4 })
+  const png = await download(() => click('Download PNG'))
+  const modules = await admin.evaluate(
+    async ([bytes, size]) => {
+      const context = new OffscreenCanvas(size, size).getContext('2d')
+      const scale = { resizeWidth: size, resizeHeight: size, resizeQuality: 'pixelated' } as const
+      context?.drawImage(await createImageBitmap(new Blob([Uint8Array.from(bytes)]), scale), 0, 0)
+      return [...(context?.getImageData(0, 0, size, size).data ?? [])]
+        .filter((_, at) => at % 4 === 0)
+        .map(red => red < 128)
+    },
+    [[...png], size] as const,
+  )
+  expect(modules).toEqual(data.flat())
+})
+
+test('a teammate joins through an emailed invitation', async () => {
+  await follow('Email')
+  await admin.getByRole('switch', { name: 'Send email notifications' }).click()
+  await click('Save')
+  await admin.getByText('Saved').waitFor()
+  await follow('Teams and teammates')
+  await click('Invite teammate')
+  await field('Username').fill('clover')
+  await field('Email address').fill('clover@shop.example')
+  await click('Send invitation')
+  await admin.getByText('was sent to clover@shop.example').waitFor()
+  const [link = ''] = /\/desk\/console\/#invite\.[\w.-]+/.exec(smtp.messages[0] ?? '') ?? []
+  const theirs = await node.open(link)
+  await theirs.getByLabel('Password').fill(PASSWORD)
+  await theirs.keyboard.press('Enter')
+  await theirs.getByText("You're all caught up").waitFor()
+
+  await click('More actions for clover')
+  await admin.getByRole('menuitem', { name: 'Email a password link' }).click()
+  await until('the second email arrives', WITHIN_MS, () => smtp.messages.length === 2)
+})
+
+test("exports contain the page's figures and the conversations", async () => {
+  for (const name of ['Omar', '李静']) await node.customer(name)
+  await follow('Reports')
+  await field('Date range').selectOption('Today')
+  await admin.getByText('Conversations per hour').first().waitFor()
+  expect(await admin.locator('.kpi dd').first().innerText()).toBe('2')
+  const exported = async (name: string) => {
+    await click('Export CSV')
+    return (await download(() => admin.getByRole('menuitem', { name }).click())).toString()
+  }
+  const report = (await exported('By hour'))
+    .trimEnd()
+    .split('\r\n')
+    .map(line => line.split(','))
+  expect(report[0]?.[0]).toMatch(/^\ufeff/)
+  expect(report.at(-1)?.[report[0]?.indexOf('New conversations') ?? -1]).toBe('2')
+  expect(await exported('List of conversations')).toMatch(/李静.*\r\n.*Omar|Omar.*\r\n.*李静/)
+
+  await click('By channel')
+  await admin.getByRole('row', { name: /^Website 2 / }).waitFor()
+  await field('Date range').selectOption('Custom range')
+  await field('From').fill('2020-01-01')
+  await admin.getByText('Choose a range of 1 to 399 days').waitFor()
+})
