@@ -1,0 +1,1 @@
+function e(e,t){let n=e=>e.toLowerCase().replace(/_/g,`-`),r=e=>n(e).split(`-`)[0],i=e=>/^(zh-(hant|tw|hk|mo)|yue)\b/.test(n(e))?`zh-hant`:r(e),a=n=>e.find(e=>n(e)===n(t));return a(n)??e.find(e=>n(e)===i(t))??a(i)??a(r)}function t(t={},n){let r=Object.keys(t);return t[e(r,n)??e(r,`en`)??r[0]??``]}export{t};

@@ -1,1 +1,0 @@
-import{t as e}from"./code-BNGpKEpn.js";import{t}from"./sheet-CozYM-V9.js";import{A as n,B as r}from"./admin-BKHScfVu.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

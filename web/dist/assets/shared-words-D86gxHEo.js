@@ -1,1 +1,0 @@
-import{U as e}from"./admin-BKHScfVu.js";var t=()=>e();export{t};

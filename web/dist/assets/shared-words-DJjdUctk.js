@@ -1,0 +1,1 @@
+import{G as e}from"./admin-YJhOTJ41.js";var t=()=>e();export{t};

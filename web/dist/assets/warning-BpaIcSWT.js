@@ -1,1 +1,0 @@
-import{B as e,k as t,z as n}from"./admin-BKHScfVu.js";function r({children:r}){return e(`p`,{class:`warning`,children:[e(n,{path:t,size:16}),e(`span`,{children:r})]})}export{r as t};
