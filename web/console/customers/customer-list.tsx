@@ -97,7 +97,7 @@ const CustomerTable = memo(({ customers }: { customers: readonly Customer[] }) =
     <table class="customer-table">
       <thead>
         <tr>
-          {(['contact.name', 'contact.email', 'contact.phone', 'con.list', 'filter.when'] as const).map(key => (
+          {(['contact.name', 'contact.email', 'contact.phone', 'cust.count', 'filter.when'] as const).map(key => (
             <th key={key}>{say(key)}</th>
           ))}
         </tr>

@@ -60,7 +60,7 @@ export function customersCsv(
     ]),
     [say('who.proved'), ({ identified }) => say(identified ? 'who.yes' : 'who.no')],
     [say('block.is'), ({ blocked_until_ms }) => say((blocked_until_ms ?? 0) > now ? 'who.yes' : 'who.no')],
-    [say('con.list'), ({ conversations }) => conversations],
+    [say('cust.count'), ({ conversations }) => conversations],
     [say('filter.when'), ({ at_ms }) => localTime(at_ms)],
     [say('cust.session'), ({ session }) => session],
   ]

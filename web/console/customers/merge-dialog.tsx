@@ -100,7 +100,7 @@ function MergePreview({ pair, onSwap, onClose }: { pair: Pair; onSwap(): void; o
       row(attributeTitle(name, attributes, say), customer => customer.attributes[name]),
     ),
     row(say('block.is'), ({ blocked_until_ms }) => ((blocked_until_ms ?? 0) > Date.now() ? say('who.yes') : null)),
-    [say('con.list'), removed.conversations, kept.conversations, removed.conversations + kept.conversations],
+    [say('cust.count'), removed.conversations, kept.conversations, removed.conversations + kept.conversations],
   ].filter(([, , , result]) => result !== '')
   return (
     <FormDialog

@@ -12,6 +12,7 @@ export const customersEn = {
   'cust.partial': 'Some customers are temporarily missing from this list.',
   'cust.back': 'All customers',
   'cust.gone': "This customer doesn't exist or has been erased.",
+  'cust.count': 'Conversations',
   'cust.session': 'Session ID',
   'cust.no_conversations': 'No conversations yet.',
   'cust.open': 'Open in inbox',

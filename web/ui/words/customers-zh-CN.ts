@@ -12,6 +12,7 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'cust.partial': '部分客户暂时无法显示',
   'cust.back': '全部客户',
   'cust.gone': '该客户不存在或已被删除',
+  'cust.count': '对话数',
   'cust.session': '会话 ID',
   'cust.no_conversations': '暂无对话',
   'cust.open': '打开对话',
