@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { type Account, lastLogin, login } from '../api/account.ts'
 import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from './console-words.ts'
+import { ForgotPassword } from './forgot-password.tsx'
 import { LoginForm } from './login-form.tsx'
 
 const ERRORS: Record<number, ConsoleKey> = { 400: 'in.wrong', 401: 'in.wrong', 404: 'in.wrong', 429: 'in.many' }
@@ -18,7 +19,9 @@ interface AgentLoginProps {
 /** The sign-in form of the console and the admin pages. It remembers the last site and username. */
 export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
   const say = useWords()
-  const [last] = useState(lastLogin)
+  const [last, setLast] = useState(lastLogin)
+  const [isResetting, setResetting] = useState(false)
+  if (isResetting) return <ForgotPassword nodes={nodes} {...last} onBack={() => setResetting(false)} />
   const focused = last.name ? 'password' : last.site ? 'name' : 'site'
   return (
     <LoginForm
@@ -37,6 +40,13 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
       explain={error => {
         const key = ERRORS[error instanceof ApiError ? error.status : 0] ?? 'in.nobody'
         return { text: say(key), fields: key === 'in.wrong' ? FIELDS : [] }
+      }}
+      link={{
+        label: say('reset.forgot'),
+        onClick({ site = '', name = '' }) {
+          setLast({ site, name })
+          setResetting(true)
+        },
       }}
     >
       {wasSignedOut && (

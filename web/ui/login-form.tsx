@@ -26,16 +26,22 @@ interface LoginFormProps {
   onSubmit: (values: Readonly<Record<string, string>>) => Promise<void>
   /** Explains why `onSubmit` was rejected. */
   explain: (error: unknown, values: Readonly<Record<string, string>>) => LoginError | Promise<LoginError>
+  /** A secondary action below the submit button. */
+  link?: { label: string; onClick: (values: Readonly<Record<string, string>>) => void }
   /** Shown between the title and the fields. */
   children?: ComponentChildren
 }
 
 /** A full-page form for signing in, choosing a password, or setting up a cluster. */
-export function LoginForm({ title, fields, submitLabel, onSubmit, explain, children }: LoginFormProps) {
+export function LoginForm({ title, fields, submitLabel, onSubmit, explain, link, children }: LoginFormProps) {
   const [error, setError] = useState<LoginError | null>(null)
   const [isSubmitting, setSubmitting] = useState(false)
+  const button = useRef<HTMLButtonElement>(null)
+  useLayoutEffect(() => {
+    if (fields.length === 0) button.current?.focus()
+  }, [])
   const submit = async (form: HTMLFormElement) => {
-    const values = Object.fromEntries(new FormData(form)) as Record<string, string>
+    const values = valuesOf(form)
     setSubmitting(true)
     setError(null)
     try {
@@ -62,13 +68,21 @@ export function LoginForm({ title, fields, submitLabel, onSubmit, explain, child
         <p class="hint bad" id="login-error" role="alert">
           {error?.text}
         </p>
-        <button type="submit" class="btn main" aria-disabled={isSubmitting}>
+        <button ref={button} type="submit" class="btn main" aria-disabled={isSubmitting}>
           {submitLabel}
         </button>
+        {link && (
+          <button type="button" class="btn bare" onClick={event => link.onClick(valuesOf(event.currentTarget.form))}>
+            {link.label}
+          </button>
+        )}
       </form>
     </main>
   )
 }
+
+const valuesOf = (form: HTMLFormElement | null) =>
+  Object.fromEntries(new FormData(form ?? undefined)) as Record<string, string>
 
 function Field({
   name,

@@ -9,6 +9,7 @@ import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
 import { timeFormats } from '../../ui/times.ts'
 import { AgentAvatar } from '../agent-avatar.tsx'
+import { AgentEmail } from '../agent-email.tsx'
 import { needsInstall } from '../install-hint.tsx'
 import {
   disableNotifications,
@@ -39,6 +40,7 @@ export function AccountDialog() {
       <div class="you">
         {me.role !== 'viewer' && <Profile />}
         {me.role !== 'viewer' && <BrowserNotifications />}
+        <AgentEmail />
         <Password />
         <Logins />
       </div>

@@ -36,4 +36,37 @@ export const composerEn = {
   'saved.taken': 'You already have a reply with this shortcut. Choose another one.',
   'saved.bad_text': 'Enter a text of up to 8,192 bytes.',
   'saved.refused': "Couldn't save this change. If you have many replies, delete some and try again.",
+
+  'pane.due': 'Reply due in {time}',
+  'pane.overdue': 'Overdue by {time}',
+  'pane.first_response': 'SLA: first response by {time}',
+  'pane.next_response': 'SLA: next response by {time}',
+
+  'note.actions': 'Note actions',
+  'note.edit': 'Edit note',
+  'note.confirm': 'Delete this note permanently?',
+  'note.deleted': 'This note was deleted.',
+  'note.empty': 'Enter some text, or delete the note instead.',
+  'note.refused': 'This note can no longer be changed.',
+  'note.drop': 'Drop to attach to the private note',
+
+  'reset.forgot': 'Forgot password?',
+  'reset.title': 'Reset your password',
+  'reset.name': 'Username or email',
+  'reset.send': 'Send reset link',
+  'reset.back': 'Back to sign in',
+  'reset.sent': 'Check your email',
+  'reset.sent_why':
+    "If this account has an email address, we've sent it a link that is valid for one hour. If nothing arrives, ask an admin for a password link.",
+  'reset.unavailable':
+    "Password reset by email isn't available for this site. Check the site name, or ask an admin for a password link.",
+  'reset.many': 'Too many requests. Try again in 15 minutes.',
+
+  'own_email.label': 'Email address',
+  'own_email.why': "Used to reset your password. Visitors don't see it.",
+  'own_email.inactive':
+    "Password reset by email isn't active. Ask an admin to check the email settings, then save the address again.",
+  'own_email.password': 'Confirm with your password',
+  'own_email.save': 'Save email address',
+  'own_email.invalid': 'Enter a valid email address.',
 } satisfies Record<string, Word>

@@ -1,0 +1,86 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { SiteResponse } from '../api/schemas.ts'
+import { ApiError } from '../protocol/api.ts'
+import { type ConsoleKey, useWords } from '../ui/console-words.ts'
+import { useScreen } from './use-screen.ts'
+
+type Address = SiteResponse<'AgentEmail'>
+
+const PROBLEMS: Record<string, ConsoleKey> = {
+  'urn:everdesk:problem:invalid-email': 'own_email.invalid',
+  'urn:everdesk:problem:wrong-password': 'you.wrong',
+}
+
+/** The agent's own email address, which receives password reset links. Changing it needs the password. */
+export function AgentEmail() {
+  const say = useWords()
+  const { api } = useScreen().desk
+  const [saved, setSaved] = useState<Address | null>(null)
+  const [email, setEmail] = useState('')
+  const [result, setResult] = useState<ConsoleKey | null>(null)
+  const show = (address: Address) => {
+    setSaved(address)
+    setEmail(address.email ?? '')
+  }
+  useEffect(() => {
+    api.get<Address>('me/email').then(show, () => {})
+  }, [])
+  if (!saved) return null
+  const isInactive = Boolean(saved.email) && !saved.can_reset
+  const canSave = isInactive || email.trim() !== (saved.email ?? '')
+  const isBad = result !== null && result !== 'you.saved'
+  const save = async (form: HTMLFormElement) => {
+    const password = new FormData(form).get('password')
+    try {
+      show(await api.write<Address>('PUT', 'me/email', { email: email.trim() || null, password }))
+      setResult('you.saved')
+    } catch (error) {
+      setResult(await explain(error))
+    }
+  }
+  return (
+    <form
+      onSubmit={event => {
+        event.preventDefault()
+        if (canSave) void save(event.currentTarget)
+      }}
+    >
+      <label class="field">
+        <span>{say('own_email.label')}</span>
+        <input
+          class="in"
+          type="email"
+          autocomplete="email"
+          value={email}
+          aria-invalid={result === 'own_email.invalid'}
+          aria-describedby="own-email-hint"
+          onInput={event => {
+            setEmail(event.currentTarget.value)
+            setResult(null)
+          }}
+        />
+      </label>
+      <p class="hint" id="own-email-hint">
+        {say(isInactive ? 'own_email.inactive' : 'own_email.why')}
+      </p>
+      {canSave && (
+        <label class="field">
+          <span>{say('own_email.password')}</span>
+          <input class="in" type="password" name="password" autocomplete="current-password" required />
+        </label>
+      )}
+      <p class={`hint ${isBad ? 'bad' : ''}`} role={isBad ? 'alert' : 'status'}>
+        {result && say(result)}
+      </p>
+      <button type="submit" class="btn" aria-disabled={!canSave}>
+        {say('own_email.save')}
+      </button>
+    </form>
+  )
+}
+
+async function explain(error: unknown): Promise<ConsoleKey> {
+  if (!(error instanceof ApiError)) return 'do.failed'
+  if (error.status === 429) return 'in.many'
+  return PROBLEMS[(await error.problem()).type ?? ''] ?? (error.isTemporary ? 'in.nobody' : 'do.failed')
+}

@@ -1,0 +1,64 @@
+import { useState } from 'preact/hooks'
+import { ApiError, requestAnyNode } from '../protocol/api.ts'
+import { useWords } from './console-words.ts'
+import { LoginForm } from './login-form.tsx'
+
+interface ForgotPasswordProps {
+  nodes: readonly string[]
+  /** What the agent entered in the sign-in form. */
+  site: string
+  name: string
+  onBack: () => void
+}
+
+/** Requests a password reset link by email. The result does not reveal whether the account exists. */
+export function ForgotPassword({ nodes, site, name, onBack }: ForgotPasswordProps) {
+  const say = useWords()
+  const [isSent, setSent] = useState(false)
+  if (isSent) {
+    return (
+      <LoginForm
+        key="sent"
+        title={say('reset.sent')}
+        fields={[]}
+        submitLabel={say('reset.back')}
+        onSubmit={async () => onBack()}
+        explain={() => ({ text: '' })}
+      >
+        <p role="alert">{say('reset.sent_why')}</p>
+      </LoginForm>
+    )
+  }
+  return (
+    <LoginForm
+      title={say('reset.title')}
+      fields={[
+        { name: 'site', label: say('in.site'), autocomplete: 'organization', value: site, hasFocus: !site },
+        { name: 'name', label: say('reset.name'), autocomplete: 'username', value: name, hasFocus: Boolean(site) },
+      ]}
+      submitLabel={say('reset.send')}
+      onSubmit={async ({ site = '', name = '' }) => {
+        await requestReset(nodes, { site: site.trim(), name: name.trim(), language: say.language })
+        setSent(true)
+      }}
+      explain={error => {
+        const status = error instanceof ApiError ? error.status : 0
+        return {
+          text: say(status === 429 ? 'reset.many' : status >= 400 && status < 500 ? 'reset.unavailable' : 'in.nobody'),
+        }
+      }}
+      link={{ label: say('reset.back'), onClick: onBack }}
+    />
+  )
+}
+
+/** Rejects with `ApiError`: 404 if the site does not exist or cannot send email. */
+async function requestReset(nodes: readonly string[], request: { site: string; name: string; language: string }) {
+  const check = await requestAnyNode(nodes, `sites/${encodeURIComponent(request.site)}/password-reset`)
+  if (!(await check.json()).available) throw new ApiError(404)
+  await requestAnyNode(nodes, 'agents/password-reset', {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify(request),
+  })
+}
