@@ -62,6 +62,8 @@ class Shift {
       'pasteText',
       'typeOutside',
       'macro',
+      'bold',
+      'editNote',
       'arrive',
       'end',
     ] as const
@@ -72,6 +74,7 @@ class Shift {
     }
     // This last note is in the outbox behind everything else that was sent to this customer.
     await this.note()
+    await this.drop()
     await this.send()
     await page.locator('.note').getByText(`tag${this.intended.size}x`).waitFor()
     for (const { chat } of this.#open) chat.endConversation()
@@ -81,9 +84,9 @@ class Shift {
     return list[Math.floor(this.#random() * list.length)] as T
   }
 
-  #tag(): string {
+  #tag(kind = this.#kind): string {
     const tag = `tag${this.intended.size + 1}x`
-    this.intended.set(tag, `${this.#current.name} ${this.#kind}`)
+    this.intended.set(tag, `${this.#current.name} ${kind}`)
     return tag
   }
 
@@ -135,6 +138,7 @@ class Shift {
 
   type = () => page.keyboard.type(`${this.#pick(['Dear', 'here', 'refund', 'no'])} ${this.#tag()} `)
   enter = () => page.keyboard.press('Enter')
+  bold = () => page.keyboard.press('Control+b')
   pasteText = () => page.keyboard.insertText(` ${this.#tag()} `)
   pasteFile = () => bringFile(page, 'paste', `${this.#tag()}.txt`)
   drop = () => bringFile(page, 'drop', `${this.#tag()}.txt`)
@@ -148,6 +152,26 @@ class Shift {
     await page.keyboard.press('Escape')
     await page.keyboard.type(`${this.#pick(['Dear customer', 'Here you are', 'every order'])} ${this.#tag()}`)
     await this.enter()
+    await page.locator('.compose textarea').click()
+  }
+
+  /** Whichever field the composer shows, the new text is for the note. */
+  async editNote() {
+    const menu = page.getByRole('button', { name: 'Note actions' }).last()
+    if ((await menu.count()) === 0) return
+    const editor = page.getByRole('textbox', { name: 'Edit note' })
+    // A new message scrolls the log, which closes the menu.
+    await until('the note is being edited', WITHIN_MS, async () => {
+      await menu.evaluate(async (button: HTMLElement) => {
+        button.click()
+        await new Promise(resolve => setTimeout(resolve))
+        button.parentElement?.querySelector<HTMLElement>('[role=menuitem]')?.click()
+      })
+      return editor.count()
+    })
+    await editor.pressSequentially(` ${this.#tag('note')}`)
+    await page.keyboard.press(this.#pick(['Enter', 'Enter', 'Escape']))
+    await editor.waitFor({ state: 'detached' })
     await page.locator('.compose textarea').click()
   }
 
@@ -170,6 +194,7 @@ test.each(seeds)('everything sent has the intended recipient and kind (seed %i)'
     for (const line of sent) {
       const kind = line.slice(0, line.indexOf(':'))
       kinds.add(kind)
+      if (kind === 'note' && line.endsWith('.txt]')) kinds.add('note with a file')
       for (const tag of line.match(/tag\d+x/g) ?? []) {
         const intended = shift.intended.get(tag)
         if (intended !== `${customer.name} ${kind}`)
@@ -183,5 +208,5 @@ test.each(seeds)('everything sent has the intended recipient and kind (seed %i)'
   }
   expect(wrong, shift.steps.join(', ')).toEqual([])
   expect(failure?.message, shift.steps.slice(-10).join(', ')).toBeUndefined()
-  expect([...kinds].sort()).toEqual(['message', 'note'])
+  expect([...kinds].sort()).toEqual(['message', 'note', 'note with a file'])
 })

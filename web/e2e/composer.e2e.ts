@@ -77,15 +77,48 @@ test('the composer stays on Note after a note is sent', async () => {
   await expectSent(cat, ['note: Checked the order', 'note: Looks like fraud'])
 })
 
-test('a note refuses files, and they never join a reply', async () => {
+test("a note's files stay with the note, and never join a reply", async () => {
   const dan = await open('Dan')
   await click('Note')
   await bringFile(page, 'drop', 'dropped.txt')
   await bringFile(page, 'paste', 'pasted.txt')
-  await page.getByText("Notes can't have attachments").waitFor()
   await click('Reply')
   await send('Hello')
   await expectSent(dan, ['message: Hello'])
+  await click('Note')
+  await page.keyboard.press('Enter')
+  await expectSent(dan, ['message: Hello', 'note:  [dropped.txt] [pasted.txt]'])
+  await page.locator('.note').getByRole('link', { name: 'pasted.txt' }).waitFor()
+  await click('Reply')
+  await send('Bye')
+  await expect.poll(() => JSON.stringify(dan.chat.state.items), { timeout: WITHIN_MS }).toContain('Bye')
+  expect(JSON.stringify(dan.chat.state.items)).not.toContain('.txt')
+  const transcript = await (await dan.chat.transcript('html')).text()
+  expect(transcript).toContain('Bye')
+  expect(transcript).not.toContain('.txt')
+})
+
+test('a note is edited and deleted in place, also after the chat has ended', async () => {
+  const dot = await open('Dot')
+  const choose = async (name: string) => {
+    await click('Note actions')
+    await page.getByRole('menuitem', { name }).click()
+  }
+  await click('Note')
+  await send('Card 4111')
+  await click('Reply')
+  await choose('Edit')
+  await page.getByRole('textbox', { name: 'Edit note' }).fill('Card on file')
+  await page.keyboard.press('Enter')
+  await page.locator('.note-text').getByText('Card on file').waitFor()
+  await expectSent(dot, ['note: Card on file'])
+  await expectDraft('')
+  dot.chat.endConversation()
+  await page.getByText('This conversation is resolved').waitFor()
+  await choose('Delete')
+  await click('Delete')
+  await page.getByText('This note was deleted').waitFor()
+  expect(JSON.stringify(await node.api('GET', `conversations/${dot.session}/events`))).not.toContain('Card')
 })
 
 test('macros run only from a reply, and list every step', async () => {

@@ -2,8 +2,10 @@ import { useState } from 'preact/hooks'
 import { type Account, lastLogin, login } from '../api/account.ts'
 import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from './console-words.ts'
-import { ForgotPassword } from './forgot-password.tsx'
+import { lazy } from './lazy.tsx'
 import { LoginForm } from './login-form.tsx'
+
+const ForgotPassword = lazy(() => import('./forgot-password.tsx').then(file => file.ForgotPassword))
 
 const ERRORS: Record<number, ConsoleKey> = { 400: 'in.wrong', 401: 'in.wrong', 404: 'in.wrong', 429: 'in.many' }
 const FIELDS = ['site', 'name', 'password'] as const

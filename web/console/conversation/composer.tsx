@@ -11,7 +11,6 @@ import { Markdown } from '../../ui/markdown.tsx'
 import { toTyped } from '../../ui/markdown-parser.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { byteLength } from '../../ui/sizes.ts'
-import type { Files } from '../../ui/use-files.ts'
 import type { Conversation, ConversationState } from '../desk/conversation.ts'
 import { KeyHint } from '../key-hint.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
@@ -28,6 +27,7 @@ import { SuggestionList } from './suggestion-list.tsx'
 import { applyEdit, applyFormat, autosize, handleFormatKey } from './text-field.ts'
 import { Uploads } from './uploads.tsx'
 import { useComposerAssist } from './use-composer-assist.ts'
+import { useComposerFiles } from './use-composer-files.ts'
 import { useComposerFocus } from './use-composer-focus.ts'
 import { useComposerState } from './use-composer-state.ts'
 import { useReplacement } from './use-replacement.ts'
@@ -42,19 +42,18 @@ interface ComposerProps {
   talk: Conversation
   state: ConversationState
   name: string
-  files: Files
   /** Opens the personal canned replies, or the form for a new one with this text. */
   onCanned: (text?: string) => void
 }
 
 /** A reply to the visitor, or a note for the team. */
-export function Composer({ talk, state, name, files, onCanned }: ComposerProps) {
+export function Composer({ talk, state, name, onCanned }: ComposerProps) {
   const say = useWords()
   const screen = useScreen()
   const { me, people } = useDesk()
   const field = useRef<HTMLTextAreaElement>(null)
   const writing = useComposerState(talk)
-  const { mode, text, target, canInvite, isBlocked, setText, aim } = writing
+  const { mode, text, target, uploads, canAttach, canInvite, isBlocked, setText, aim } = writing
   const [caret, setCaret] = useState(0)
   const [hasEmoji, setEmoji] = useState(false)
   const [hasPreview, setPreview] = useState(false)
@@ -68,7 +67,7 @@ export function Composer({ talk, state, name, files, onCanned }: ComposerProps) 
   const replies = useSuggestedReplies(state, text, isOwnReply && !suggestions && !replacement.current && !isAssisting)
   const listed = suggestions ?? replies
   const label = isNote ? say('write.for_team') : say(canInvite ? 'write.first' : 'write.to', { name })
-  const uploads = writing.field === 'reply' ? state.uploads : []
+  const files = useComposerFiles(talk, writing, field)
   const hasFile = uploads.some(upload => upload.state === 'done')
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > NEAR_END_BYTES / 4 ? byteLength(text) : 0
@@ -84,22 +83,23 @@ export function Composer({ talk, state, name, files, onCanned }: ComposerProps) 
   })
 
   // Sent while a file is still on its way: the text stays in sight and goes with it.
-  const [isHeld, setHeld] = useState(false)
+  const [held, setHeld] = useState<typeof writing.field | null>(null)
   const go = () => {
     if (unfilled) {
       field.current?.focus()
       return field.current?.setSelectionRange(unfilled.from, unfilled.to)
     }
     if ((!canSend && !isUploading) || isBlocked) return
-    if (isUploading) setHeld(true)
+    if (isUploading) setHeld(writing.field)
     else writing.send()
   }
   useLayoutEffect(() => {
-    if (!isHeld || (isUploading && isOwnReply)) return
-    setHeld(false)
-    // Only the reply was waiting, and without a failed file it may not say what the agent meant.
-    if (isOwnReply && !uploads.some(upload => upload.failure)) go()
-  }, [isHeld, isUploading, isOwnReply])
+    const isWaiting = held === writing.field && canAttach
+    if (!held || (isWaiting && isUploading)) return
+    setHeld(null)
+    // Only that field was waiting, and without a failed file its text may not say what the agent meant.
+    if (isWaiting && !uploads.some(upload => upload.failure)) go()
+  }, [held, isUploading, writing.field, canAttach])
 
   const put = (insert: string, from: number, to: number) => {
     const select = findUnfilled(insert)
@@ -153,7 +153,7 @@ export function Composer({ talk, state, name, files, onCanned }: ComposerProps) 
     event.stopPropagation()
   }
 
-  return (
+  const form = (
     <form
       class={`compose ${isNote ? 'private' : ''}`}
       onSubmit={event => {
@@ -237,7 +237,7 @@ export function Composer({ talk, state, name, files, onCanned }: ComposerProps) 
       </p>
       <ReplacementBar replacement={replacement} onUndo={withFocus(replacement.undo)} />
       <div class="tools">
-        {isOwnReply && (
+        {canAttach && (
           <button
             type="button"
             class="ib small"
@@ -300,6 +300,12 @@ export function Composer({ talk, state, name, files, onCanned }: ComposerProps) 
       </div>
       {assist.call?.status === 'failed' && <AssistError detail={assist.call.detail} />}
     </form>
+  )
+  return (
+    <>
+      {form}
+      {files.isOver && <p class="drop">{say(isNote ? 'note.drop' : 'file.drop')}</p>}
+    </>
   )
 }
 

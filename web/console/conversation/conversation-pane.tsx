@@ -13,10 +13,9 @@ import type { ConversationAction } from '../screen.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
-import { CannedDialog, usePreload } from './lazy-parts.ts'
+import { CannedDialog, SlaTag, usePreload } from './lazy-parts.ts'
 import { Log } from './log.tsx'
 import './conversation.css'
-import { useFiles } from '../../ui/use-files.ts'
 import { rowFromConversation } from '../desk/inbox-row.ts'
 import { downloadTranscript } from './transcript.ts'
 import type { MessageTarget } from './use-found-message.ts'
@@ -37,7 +36,6 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const { refused } = useStore(screen)
   const isViewer = useDesk().me.role === 'viewer'
   const isKnown = state.view !== null || talk.isMine
-  const files = useFiles(talk, state.uploads, () => screen.writing?.acceptFiles() ?? false)
   const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(line, session, say)
   const [canned, setCanned] = useState<{ text: string | undefined } | null>(null)
@@ -66,7 +64,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
   useEffect(() => (isTheirs ? screen.desk.watch(session) : undefined), [session, isTheirs])
 
   return (
-    <main class="talk" aria-label={say('talk.with', { name })} {...files.drop}>
+    <main class="talk" aria-label={say('talk.with', { name })}>
       <header class="bar">
         <button type="button" class="ib on-phone" aria-label={say('back')} onClick={() => screen.select(null)}>
           <Icon path={back} flips />
@@ -75,6 +73,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
           {name}
         </h2>
         <TeamTag session={session} />
+        <SlaTag state={state} />
         <span class="gap" />
         <ConversationActions state={state} />
       </header>
@@ -94,10 +93,9 @@ export function ConversationPane({ session, target = null }: { session: string; 
       )}
       {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
       {!isViewer && isKnown && !state.isGone && (
-        <Composer talk={talk} state={state} name={name} files={files} onCanned={openCanned} />
+        <Composer talk={talk} state={state} name={name} onCanned={openCanned} />
       )}
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
-      {files.isOver && <p class="drop">{say('file.drop')}</p>}
     </main>
   )
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { findSuggestions, queryAtCaret } from './suggest.ts'
+import { findSuggestions, loadPinyin, queryAtCaret } from './suggest.ts'
 
 describe('what the composer offers', () => {
   const asked = (text: string, mode: 'reply' | 'note' = 'reply') => queryAtCaret(text, text.length, mode)
@@ -37,7 +37,8 @@ describe('what the composer offers', () => {
     return query && findSuggestions(query, { canned, macros: [], people: [] }).map(({ name }) => name)
   }
 
-  it('finds Chinese shortcuts and texts by pinyin', () => {
+  it('finds Chinese shortcuts and texts by pinyin', async () => {
+    await loadPinyin()
     for (const text of ['/tuihuo', '/tuih', '/th', "、tui'huo", '/HUO']) expect(offered(text), text).toEqual(['退货'])
     for (const text of ['/chongzhi', '/czmm']) expect(offered(text), text).toEqual(['重置密码'])
     expect(['/yinhang', '/lvsevip', '/wuliu', '/tuihuan'].map(offered)).toEqual([['银行'], ['绿色VIP'], ['track'], []])

@@ -1,12 +1,17 @@
 import { useEffect } from 'preact/hooks'
 import { lazy } from '../../ui/lazy.tsx'
+import { loadPinyin } from './suggest.ts'
 
 export const EmojiPicker = lazy(() => import('../../ui/emoji-picker.tsx').then(file => file.EmojiPicker))
 export const CannedDialog = lazy(() => import('./canned-dialog.tsx').then(file => file.CannedDialog))
+export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.NoteForm))
+export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
+export const Translation = lazy(() => import('./translation.tsx').then(file => file.Translation))
 
 /** Loads these parts in the background, because the node that served the page may be gone when they are needed. */
 export function usePreload(): void {
   useEffect(() => {
-    for (const part of [EmojiPicker, CannedDialog]) void part.preload()
+    for (const part of [EmojiPicker, CannedDialog, NoteForm, SlaTag, Translation]) void part.preload()
+    loadPinyin().catch(() => {})
   }, [])
 }

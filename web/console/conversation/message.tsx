@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks'
 import type { Person } from '../../api/types.ts'
 import { canEdit, canRecall } from '../../protocol/actions.ts'
 import { check, checks, clock, more, pen, reply, undo } from '../../ui/action-icons.ts'
-import { BotAvatar, botName } from '../../ui/bot.tsx'
+import { botName } from '../../ui/bot.tsx'
 import { bolt, globe } from '../../ui/console-icons.ts'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { FileView } from '../../ui/file-view.tsx'
@@ -16,13 +16,12 @@ import { RichText } from '../../ui/rich-text.tsx'
 import { SendFailure } from '../../ui/send-failure.tsx'
 import { sanitizeName } from '../../ui/text.ts'
 import { timeFormats } from '../../ui/times.ts'
-import { AgentAvatar } from '../agent-avatar.tsx'
 import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
-import { NoteText } from './note-text.tsx'
-import { Translation } from './translation.tsx'
+import { Translation } from './lazy-parts.ts'
+import { Note } from './note.tsx'
 
 interface MessageProps {
   item: MessageItem
@@ -48,20 +47,17 @@ export const Message = memo((props: MessageProps) => {
   const at = timeFormats(say.locale).clock(item.at)
   const sr = <span class="sr">{`${name}, ${at}: `}</span>
   if (item.kind === 'note') {
+    const { talk, people, me } = props
     return (
-      <li class={`note ${isFound ? 'found' : ''}`} aria-current={isFound || undefined}>
-        {item.bot ? <BotAvatar size={24} /> : <AgentAvatar agent={item.agent} size={24} />}
-        <div class="note-lines">
-          <p>
-            <b dir="auto">{name}</b>{' '}
-            <small>
-              {say('talk.a_note')} · {say('talk.only_team')} · {at}
-            </small>
-          </p>
-          <NoteText text={item.text} people={props.people} mentions={item.mentions} />
-          <Failure {...props} />
-        </div>
-      </li>
+      <Note
+        item={item}
+        talk={talk}
+        people={people}
+        author={name}
+        time={at}
+        isMine={item.agent === me}
+        isFound={isFound}
+      />
     )
   }
   const side = item.from === 'visitor' ? 'they' : 'me'
@@ -231,7 +227,7 @@ function Reactions({ item, talk, canWrite }: { item: MessageItem; talk: Conversa
 function MessageFooter(props: MessageProps & { name: string; at: string }) {
   const { item, isLast, hasState, name, at, me } = props
   const say = useWords()
-  if (item.delivery === 'failed') return <Failure {...props} />
+  if (item.delivery === 'failed') return <SendFailure class="meta" item={item} outbox={props.talk} />
   if (item.delivery === 'sending') {
     return (
       <p class="meta comes-late">
@@ -257,6 +253,3 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
     </p>
   )
 }
-
-const Failure = ({ item, talk }: MessageProps) =>
-  item.delivery === 'failed' ? <SendFailure class="meta" item={item} outbox={talk} /> : null

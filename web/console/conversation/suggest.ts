@@ -3,7 +3,6 @@
 import type { CannedView, MacroView, Person } from '../../api/types.ts'
 import { matchesQuery, splitAtMatch } from '../../ui/find-text.ts'
 import type { Mode } from '../desk/drafts.ts'
-import { matchesPinyin } from './pinyin.ts'
 
 export interface SuggestionQuery {
   kind: 'canned' | 'macro' | 'colleague'
@@ -44,6 +43,13 @@ export interface Suggestion {
 }
 
 const CHOICES_MAX = 8
+let matchesPinyin = (_text: string, _query: string) => false
+
+/** Enables pinyin search, whose syllable table is not part of the first download. */
+export async function loadPinyin(): Promise<void> {
+  matchesPinyin = (await import('./pinyin.ts')).matchesPinyin
+}
+
 /** Shorter pinyin matches almost every Chinese text. */
 const PINYIN_IN_TEXT_MIN = 4
 const NO_MATCH = 5

@@ -1,4 +1,5 @@
 import type { Upload } from '../../protocol/state.ts'
+import { FILE_BYTES_MAX } from '../../protocol/uploads.ts'
 import { file, image } from '../../ui/action-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
@@ -30,6 +31,7 @@ export function Uploads(props: {
       {props.uploads.map(upload => {
         const name = sanitizeName(upload.name)
         const preview = props.previews.get(upload.key)
+        const isProxyLimit = upload.failure === 'too_large' && upload.bytes <= FILE_BYTES_MAX
         return (
           <li key={upload.key} class={upload.failure ? 'is-bad' : ''}>
             {preview ? <img src={preview} alt="" /> : <Icon path={PICTURE.test(name) ? image : file} size={16} />}
@@ -40,7 +42,9 @@ export function Uploads(props: {
               {upload.state === 'uploading' && <progress value={upload.progress} max={1} aria-label={name} />}
               {upload.state === 'waiting' && <small>{say(upload.isLimited ? 'file.limited' : 'file.waiting')}</small>}
               {upload.state === 'done' && <small>{fileSize(upload.bytes, say.locale)}</small>}
-              {upload.failure && <small role="alert">{say(WHY[upload.failure])}</small>}
+              {upload.failure && (
+                <small role="alert">{say(isProxyLimit ? 'file.big_proxy' : WHY[upload.failure])}</small>
+              )}
             </span>
             <button
               type="button"

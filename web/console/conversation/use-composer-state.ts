@@ -1,11 +1,11 @@
 // The composer's state. Two invariants keep a note from reaching the customer:
 // - Only the agent switches between reply and note. Sending, an assignment and the end of the conversation do not.
-// - Each way to send reads only its own draft, and only a reply has files.
+// - Each way to send reads only its own draft and its own uploads. A note is edited in the log, not here.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ConsoleKey } from '../../ui/console-words.ts'
 import { useStore } from '../../ui/store.ts'
 import type { Conversation } from '../desk/conversation.ts'
-import type { Mode } from '../desk/drafts.ts'
+import { type Draft, FILE_NAMES, type Mode } from '../desk/drafts.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { mentionsIn } from './mentions.ts'
@@ -23,16 +23,17 @@ export function useComposerState(talk: Conversation) {
   const { session } = talk
   const { claimed } = useStore(screen)
   const draft = useDraft(session)
-  const { lostFiles, dismissLostFiles } = useLostFiles(talk, draft.fileNames)
+  const lost = { reply: useLostFiles(talk, 'reply', draft), note: useLostFiles(talk, 'note', draft) }
   const [target, setTarget] = useState<Target | null>(null)
   const [edit, setEdit] = useState('')
   const [problem, setProblem] = useState<ConsoleKey | null>(null)
   const canInvite = screen.can('invite')
   const canReply = talk.isMine || canInvite
-  const hasReply = draft.reply !== '' || talk.state.uploads.length > 0
+  const hasReply = draft.reply !== '' || talk.state.uploads.reply.length > 0
   const [opensAsNote, setOpensAsNote] = useState(!canReply && !hasReply)
   const mode: Mode = draft.isNote || (opensAsNote && claimed !== session) ? 'note' : 'reply'
   const field: Mode | 'edit' = target?.kind === 'edit' ? 'edit' : mode
+  const canAttach = field === 'note' || (field === 'reply' && talk.isMine)
   useEffect(() => () => talk.setTyping(false), [talk])
 
   const setMode = (next: Mode) => {
@@ -47,9 +48,14 @@ export function useComposerState(talk: Conversation) {
     else drafts.setText(session, field, change(drafts.get(session)[field]))
   }
 
+  const uploaded = (of: Mode) => talk.state.uploads[of].flatMap(({ key, state }) => (state === 'done' ? [key] : []))
+  const clear = (of: Mode) => {
+    drafts.setText(session, of, '')
+    drafts.setFileNames(session, of, [])
+  }
   const sendNote = () => {
     const text = drafts.get(session).note.trim()
-    if (talk.sendNote(text, mentionsIn(text, desk.state.people))) drafts.setText(session, 'note', '')
+    if (talk.sendNote(text, mentionsIn(text, desk.state.people), uploaded('note'))) clear('note')
   }
   const sendEdit = () => {
     const text = edit.trim()
@@ -67,10 +73,9 @@ export function useComposerState(talk: Conversation) {
   }
   const sendReply = () => {
     const text = drafts.get(session).reply.trim()
-    const files = talk.state.uploads.flatMap(({ key, state }) => (state === 'done' ? [key] : []))
+    const files = uploaded('reply')
     if (!talk.isMine || !talk.sendMessage(text, { files, replyTo: target?.item.seq ?? undefined })) return
-    drafts.setText(session, 'reply', '')
-    drafts.setFileNames(session, [])
+    clear('reply')
     setTarget(was => (was === target ? null : was))
   }
 
@@ -84,8 +89,10 @@ export function useComposerState(talk: Conversation) {
     hasReply,
     /** The field is for the customer, but the conversation is not this agent's. The text stays and is not sent. */
     isBlocked: field === 'edit' ? !talk.isMine : field === 'reply' && !canReply,
-    lostFiles: field === 'reply' ? lostFiles : [],
-    dismissLostFiles,
+    uploads: field === 'edit' ? [] : talk.state.uploads[field],
+    canAttach,
+    lostFiles: field === 'edit' ? [] : lost[field].names,
+    dismissLostFiles: lost[mode].dismiss,
     problem,
     setProblem,
     setMode,
@@ -102,9 +109,8 @@ export function useComposerState(talk: Conversation) {
     },
     /** Returns whether files can be attached now, and shows the reason if not. */
     acceptFiles(): boolean {
-      const isAccepted = field === 'reply' && talk.isMine
-      setProblem(isAccepted ? null : field === 'note' ? 'write.no_note_files' : 'write.no_files')
-      return isAccepted
+      setProblem(canAttach ? null : 'write.no_files')
+      return canAttach
     },
     send() {
       setProblem(null)
@@ -120,17 +126,17 @@ export function useComposerState(talk: Conversation) {
   }
 }
 
-/** Records the names of the reply's files in its draft, and returns those that an earlier page had attached. */
-function useLostFiles(talk: Conversation, recorded: readonly string[]) {
+/** Records the names of a field's files in the draft, and returns those that an earlier page had attached. */
+function useLostFiles(talk: Conversation, mode: Mode, draft: Draft) {
   const { drafts } = useScreen().desk
-  const attached = talk.state.uploads.flatMap(({ name, failure }) => (failure ? [] : [name]))
+  const attached = talk.state.uploads[mode].flatMap(({ name, failure }) => (failure ? [] : [name]))
   const previous = useRef<readonly string[]>([])
-  const lostFiles = recorded.filter(name => !attached.includes(name) && !previous.current.includes(name))
+  const lostFiles = draft[FILE_NAMES[mode]].filter(name => !attached.includes(name) && !previous.current.includes(name))
   useLayoutEffect(() => {
-    if (attached.length || previous.current.length) drafts.setFileNames(talk.session, [...lostFiles, ...attached])
+    if (attached.length || previous.current.length) drafts.setFileNames(talk.session, mode, [...lostFiles, ...attached])
     previous.current = attached
   }, [JSON.stringify(attached)])
-  return { lostFiles, dismissLostFiles: () => drafts.setFileNames(talk.session, attached) }
+  return { names: lostFiles, dismiss: () => drafts.setFileNames(talk.session, mode, attached) }
 }
 
 function useDraft(session: string) {

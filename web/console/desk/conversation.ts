@@ -1,5 +1,6 @@
 // One session as the console holds it: what happened in it, what the agent has not sent yet, who writes and who has read.
 // Invariant: the events are those of the server, without gaps; what the socket does not bring is asked for.
+// Replies and notes have separate uploads, and each way to send takes only its own.
 
 import type { SiteApi } from '../../api/site-api.ts'
 import type { ConversationView } from '../../api/types.ts'
@@ -15,6 +16,7 @@ import type { SendRequest } from '../../protocol/session.ts'
 import type { BotDraft, Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
 import { Uploads } from '../../protocol/uploads.ts'
+import type { Mode } from './drafts.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
 import { Sender } from './sender.ts'
 import { buildTimeline, type TimelineItem } from './timeline.ts'
@@ -45,7 +47,7 @@ export interface ConversationState {
   botDraft: BotDraft | null
   /** Whether the visitor has a page open; null: nobody said so. */
   isVisitorOnline: boolean | null
-  uploads: readonly Upload[]
+  uploads: Readonly<Record<Mode, readonly Upload[]>>
 }
 
 export interface ConversationOptions {
@@ -66,7 +68,7 @@ export class Conversation extends Observable<ConversationState> {
   readonly #log = new EventLog()
   readonly #botStream = new BotStream(() => this.#changed())
   readonly #outbox: Outbox
-  readonly #uploads: Uploads
+  readonly #uploads: Record<Mode, Uploads>
   #view: ConversationView | null = null
   #theirRead = 0
   #theirReceived = 0
@@ -103,7 +105,8 @@ export class Conversation extends Observable<ConversationState> {
       token: parts.api.token,
       path: `conversations/${session}/attachments`,
     })
-    this.#uploads = new Uploads(target, () => this.#changed())
+    const createUploads = () => new Uploads(target, () => this.#changed())
+    this.#uploads = { reply: createUploads(), note: createUploads() }
     // What an earlier page left is older: nothing is sent before it is here.
     const who = { visitor: parts.me, session, token: '' }
     void this.#outbox
@@ -162,7 +165,7 @@ export class Conversation extends Observable<ConversationState> {
       visitorDraft: this.#visitorDraft,
       botDraft: this.#view?.state === 'bot' ? this.#botStream.draft : null,
       isVisitorOnline: this.#isVisitorOnline,
-      uploads: this.#uploads.list,
+      uploads: { reply: this.#uploads.reply.list, note: this.#uploads.note.list },
     }
   }
 
@@ -312,7 +315,7 @@ export class Conversation extends Observable<ConversationState> {
   /** The network has come back: nothing is on its way any more. */
   wake(): void {
     this.#outbox.restart()
-    this.#uploads.wake()
+    for (const uploads of Object.values(this.#uploads)) uploads.wake()
   }
 
   // --- what the agent does
@@ -323,7 +326,7 @@ export class Conversation extends Observable<ConversationState> {
     { files = [], replyTo }: { files?: readonly string[]; replyTo?: number | undefined } = {},
   ): boolean {
     if (isTooLong(text) || files.length > FILES_MAX) return false
-    const sent = this.#uploads.take(files)
+    const sent = this.#uploads.reply.take(files)
     if (!text.trim() && !sent.length) return false
     this.#typedAt = 0
     const body: SendBody = { text }
@@ -333,10 +336,19 @@ export class Conversation extends Observable<ConversationState> {
     return true
   }
 
-  sendNote(text: string, mentions: readonly string[] = []): boolean {
-    if (isTooLong(text) || !text.trim()) return false
-    this.#outbox.add({ note: { text, mentions } })
+  sendNote(text: string, mentions: readonly string[] = [], files: readonly string[] = []): boolean {
+    if (isTooLong(text) || files.length > FILES_MAX) return false
+    const sent = this.#uploads.note.take(files)
+    if (!text.trim() && !sent.length) return false
+    const note = { text, mentions, ...(sent.length > 0 && { attachments: sent.map(({ id }) => id) }) }
+    this.#outbox.add({ note }, sent)
     return true
+  }
+
+  /** Edits or deletes one of the agent's notes. It bypasses the outbox, which drops rejected changes silently. */
+  async changeNote(change: Pick<SendBody, 'edit' | 'recall'>): Promise<void> {
+    await this.#options.api.write('POST', `conversations/${this.session}/events`, change)
+    await this.refresh()
   }
 
   /** Everything else that is kept with the messages. */
@@ -366,14 +378,14 @@ export class Conversation extends Observable<ConversationState> {
     this.#outbox.discard(key)
   }
 
-  upload(file: File): string {
+  upload(mode: Mode, file: File): string {
     const key = randomId(12)
-    this.#uploads.add(key, file)
+    this.#uploads[mode].add(key, file)
     return key
   }
 
   cancelUpload(key: string): void {
-    this.#uploads.cancel(key)
+    for (const uploads of Object.values(this.#uploads)) uploads.cancel(key)
   }
 
   setTyping(isTyping: boolean): void {
@@ -415,7 +427,8 @@ function ownEvent(
   attachments: OutboxEntry['files'],
 ): SessionEvent {
   const head = { ...place, from: { kind: 'agent', id: me } as const }
-  if (note) return { ...head, kind: 'note', ...note }
+  if (note)
+    return { ...head, kind: 'note', text: note.text, mentions: note.mentions ?? [], attachments: attachments ?? [] }
   if (edit) return { ...head, kind: 'edited', ...edit }
   if (recall) return { ...head, kind: 'recalled', ...recall }
   if (react) return { ...head, kind: 'reaction', ...react }

@@ -8,16 +8,18 @@ export type Mode = 'reply' | 'note'
 export interface Draft {
   reply: string
   note: string
-  /** The names of the reply's files. The files themselves do not survive a reload. */
+  /** The names of the reply's files, and of the note's. The files themselves do not survive a reload. */
   fileNames: readonly string[]
+  noteFileNames: readonly string[]
   /** The agent chose the note field or wrote in it. Tabs do not share this, so one tab cannot switch another's field. */
   isNote: boolean
 }
 
 type Change = [session: string, mode: Mode, text: string]
 
-const EMPTY: Draft = { reply: '', note: '', fileNames: [], isNote: false }
+const EMPTY: Draft = { reply: '', note: '', fileNames: [], noteFileNames: [], isNote: false }
 const WRITE_AFTER_MS = 300
+export const FILE_NAMES = { reply: 'fileNames', note: 'noteFileNames' } as const
 
 export class Drafts extends Observable {
   #store: Store
@@ -61,8 +63,8 @@ export class Drafts extends Observable {
     if (!text) this.#flush()
   }
 
-  setFileNames(session: string, fileNames: readonly string[]): void {
-    this.#save(session, { fileNames })
+  setFileNames(session: string, mode: Mode, names: readonly string[]): void {
+    this.#save(session, { [FILE_NAMES[mode]]: names })
     this.#flush()
   }
 
@@ -92,7 +94,8 @@ export class Drafts extends Observable {
     const rows = Array.from(this.#changed, session => {
       const draft = this.get(session)
       const key = ['console draft', this.#account, session]
-      return [key, draft.reply || draft.note || draft.fileNames.length ? [session, draft] : undefined] as const
+      const isEmpty = !draft.reply && !draft.note && !draft.fileNames.length && !draft.noteFileNames.length
+      return [key, isEmpty ? undefined : [session, draft]] as const
     })
     this.#changed.clear()
     if (rows.length) this.#store.write(rows).catch(() => {})

@@ -228,7 +228,8 @@ const toActivityItem = (event: SessionEvent, what: ActivityItem['what'], agent: 
   }) satisfies ActivityItem
 
 function applyChange(item: Mutable<MessageItem>, { kind, text = '', emoji = '', on, from }: SessionEvent) {
-  if (kind === 'edited') Object.assign(item, { text, isEdited: true })
+  // The server erases the text of a note's earlier edits.
+  if (kind === 'edited') Object.assign(item, { text: text || item.text, isEdited: true })
   else if (kind === 'recalled') Object.assign(item, { text: '', files: [], isRecalled: true })
   else if (kind === 'reaction') {
     const whose = from?.kind === 'visitor' ? 'byVisitor' : 'byAgent'

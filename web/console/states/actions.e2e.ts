@@ -89,7 +89,7 @@ it('what is begun stays with its conversation', async () => {
   await expect.poll(() => field(page).inputValue()).toBe('')
   await page.keyboard.press('k')
   await expect.poll(() => field(page).inputValue()).toBe('for the visitor')
-  await page.getByRole('button', { name: 'Note' }).click()
+  await page.getByRole('button', { name: 'Note', exact: true }).click()
   await expect.poll(() => field(page).inputValue()).toBe('for the team')
 })
 

@@ -37,7 +37,7 @@ export const composerEn = {
   'saved.bad_text': 'Enter a text of up to 8,192 bytes.',
   'saved.refused': "Couldn't save this change. If you have many replies, delete some and try again.",
 
-  'pane.due': 'Reply due in {time}',
+  'pane.due': 'Due in {time}',
   'pane.overdue': 'Overdue by {time}',
   'pane.first_response': 'SLA: first response by {time}',
   'pane.next_response': 'SLA: next response by {time}',

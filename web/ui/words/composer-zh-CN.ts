@@ -37,7 +37,7 @@ export const composerZhCN: Record<keyof typeof composerEn, Word> = {
   'saved.bad_text': '请输入内容，最多约 2,700 个汉字',
   'saved.refused': '保存失败。如果快捷回复过多，请删除一些后重试',
 
-  'pane.due': '距回复时限：{time}',
+  'pane.due': '剩余 {time}',
   'pane.overdue': '已超时：{time}',
   'pane.first_response': 'SLA：首次响应时限 {time}',
   'pane.next_response': 'SLA：后续响应时限 {time}',

@@ -235,7 +235,6 @@ export const consoleEn = {
   'write.macros_with': 'Type {key} for macros',
   'write.no_macro': "The macro didn't finish. The steps before the error were still applied.",
   'write.run': 'run',
-  'write.no_note_files': "Notes can't have attachments, so the file wasn't added.",
   'write.no_files': "You can't attach files to this message.",
   'write.lost_files': 'No longer attached: {names}. Attach again before sending.',
   'write.dismiss': 'Dismiss',

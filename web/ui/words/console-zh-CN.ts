@@ -227,7 +227,6 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'write.macros_with': '输入 {key} 使用快捷操作',
   'write.no_macro': '快捷操作未全部完成，之前的步骤已生效',
   'write.run': '执行',
-  'write.no_note_files': '备注不支持附件，文件未添加',
   'write.no_files': '这条消息不能添加附件',
   'write.lost_files': '附件已失效：{names}。请重新添加后再发送',
   'write.dismiss': '知道了',

@@ -1,0 +1,80 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { TEXT_BYTES_MAX } from '../../protocol/actions.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
+import { isComposing, isSendKey } from '../../ui/keys.ts'
+import { byteLength } from '../../ui/sizes.ts'
+import type { Conversation } from '../desk/conversation.ts'
+import type { MessageItem } from '../desk/timeline.ts'
+import { autosize, handleFormatKey } from './text-field.ts'
+
+interface NoteFormProps {
+  item: MessageItem
+  talk: Conversation
+  isEdit: boolean
+  onDone: () => void
+}
+
+/** Edits the note, or confirms its deletion. It stays open if the change is rejected. */
+export function NoteForm({ item, talk, isEdit, onDone }: NoteFormProps) {
+  const say = useWords()
+  const field = useRef<HTMLTextAreaElement>(null)
+  const cancel = useRef<HTMLButtonElement>(null)
+  const [problem, setProblem] = useState<ConsoleKey | null>(null)
+  useLayoutEffect(() => {
+    autosize(field.current)
+    field.current?.setSelectionRange(item.text.length, item.text.length)
+    // The menu returns the focus to its button first.
+    const timer = setTimeout(() => (field.current ?? cancel.current)?.focus())
+    return () => clearTimeout(timer)
+  }, [])
+  const submit = () => {
+    const of = item.seq ?? 0
+    const text = field.current?.value.trim() ?? ''
+    if (isEdit && text === item.text) return onDone()
+    if (isEdit && !text) return setProblem('note.empty')
+    if (byteLength(text) > TEXT_BYTES_MAX) return setProblem('talk.too_long')
+    talk
+      .changeNote(isEdit ? { edit: { of, text } } : { recall: { of } })
+      .then(onDone, error => setProblem(error instanceof ApiError && !error.isTemporary ? 'note.refused' : 'in.nobody'))
+  }
+  const onKeyDown = (event: KeyboardEvent) => {
+    event.stopPropagation()
+    if (event.key === 'Escape' && !isComposing(event)) onDone()
+  }
+  return (
+    <form
+      class="note-form"
+      onKeyDown={onKeyDown}
+      onSubmit={event => {
+        event.preventDefault()
+        submit()
+      }}
+    >
+      {isEdit && (
+        <textarea
+          ref={field}
+          class="in"
+          dir="auto"
+          aria-label={say('note.edit')}
+          defaultValue={item.text}
+          onInput={event => autosize(event.currentTarget)}
+          onKeyDown={event => {
+            if (isSendKey(event)) submit()
+            else if (isComposing(event) || !handleFormatKey(event)) return
+            event.preventDefault()
+          }}
+        />
+      )}
+      <span class={`gap hint ${problem ? 'bad' : ''}`} role="alert">
+        {problem ? say(problem) : !isEdit && say('note.confirm')}
+      </span>
+      <button ref={cancel} type="button" class="btn small" onClick={onDone}>
+        {say('cancel')}
+      </button>
+      <button type="submit" class={`btn small ${isEdit ? '' : 'danger'}`}>
+        {say(isEdit ? 'write.save' : 'saved.delete')}
+      </button>
+    </form>
+  )
+}

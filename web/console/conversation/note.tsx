@@ -1,0 +1,77 @@
+import { useRef, useState } from 'preact/hooks'
+import type { Person } from '../../api/types.ts'
+import { more, pen } from '../../ui/action-icons.ts'
+import { BotAvatar } from '../../ui/bot.tsx'
+import { useWords } from '../../ui/console-words.ts'
+import { FileView } from '../../ui/file-view.tsx'
+import { close } from '../../ui/icons.ts'
+import { MenuButton, MenuItem } from '../../ui/menu.tsx'
+import { SendFailure } from '../../ui/send-failure.tsx'
+import { AgentAvatar } from '../agent-avatar.tsx'
+import type { Conversation } from '../desk/conversation.ts'
+import type { MessageItem } from '../desk/timeline.ts'
+import { NoteForm } from './lazy-parts.ts'
+import { NoteText } from './note-text.tsx'
+
+interface NoteProps {
+  item: MessageItem
+  talk: Conversation
+  people: readonly Person[]
+  author: string
+  time: string
+  isMine: boolean
+  isFound: boolean
+}
+
+/** A private note. Its author edits it in place, so its text never enters the composer. */
+export function Note({ item, talk, people, author, time, isMine, isFound }: NoteProps) {
+  const say = useWords()
+  const root = useRef<HTMLLIElement>(null)
+  const [action, setAction] = useState<'edit' | 'delete' | null>(null)
+  const canChange = isMine && item.seq !== null && !item.isRecalled
+  const done = () => {
+    // The focus stays on the note. In the composer, the agent's next words could go to the visitor.
+    if (root.current?.contains(document.activeElement)) root.current.focus()
+    setAction(null)
+  }
+  return (
+    <li ref={root} tabIndex={-1} class={`note ${isFound ? 'found' : ''}`} aria-current={isFound || undefined}>
+      {item.bot ? <BotAvatar size={24} /> : <AgentAvatar agent={item.agent} size={24} />}
+      <div class="note-lines">
+        <p>
+          <b dir="auto">{author}</b>{' '}
+          <small>
+            {say('talk.a_note')} · {say('talk.only_team')} · {time}
+            {item.isEdited && !item.isRecalled && ` · ${say('talk.edited')}`}
+          </small>
+        </p>
+        {item.isRecalled && <small>{say('note.deleted')}</small>}
+        {item.text && action !== 'edit' && <NoteText text={item.text} people={people} mentions={item.mentions} />}
+        {item.files.length > 0 && (
+          <div class="shots">
+            {item.files.map(file => (
+              <FileView key={file.id} file={file} />
+            ))}
+          </div>
+        )}
+        {action && canChange && <NoteForm item={item} talk={talk} isEdit={action === 'edit'} onDone={done} />}
+        {item.delivery === 'sending' && <small class="comes-late">{say('talk.sending')}</small>}
+        {item.delivery === 'failed' && <SendFailure class="meta" item={item} outbox={talk} />}
+      </div>
+      {canChange && !action && (
+        <MenuButton label={say('note.actions')} icon={more} buttonClass="ib small">
+          {() => (
+            <>
+              <MenuItem icon={pen} onPick={() => setAction('edit')}>
+                {say('act.edit')}
+              </MenuItem>
+              <MenuItem icon={close} onPick={() => setAction('delete')}>
+                {say('saved.delete')}
+              </MenuItem>
+            </>
+          )}
+        </MenuButton>
+      )}
+    </li>
+  )
+}

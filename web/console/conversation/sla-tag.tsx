@@ -1,0 +1,49 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { LineView } from '../../protocol/agent-frames.ts'
+import { clock } from '../../ui/action-icons.ts'
+import { useWords } from '../../ui/console-words.ts'
+import { Icon } from '../../ui/icon.tsx'
+import type { ConversationState } from '../desk/conversation.ts'
+import { formatFutureTime, formatWait } from '../format-time.ts'
+import { useNow, useScreen } from '../use-screen.ts'
+
+const TICK_MS = 1000
+/** A change of the site's targets sends no frame. */
+const RELOAD_MS = 30_000
+
+/** The time that is left for the next reply, if the site has an SLA. */
+export function SlaTag({ state: { session, view } }: { state: ConversationState }) {
+  const { api } = useScreen().desk
+  const [sla, setSla] = useState<LineView['sla']>()
+  const reloadedAt = useNow(RELOAD_MS)
+  const canBeDue = view !== null && view.state !== 'closed' && view.state !== 'bot'
+  // The open conversation need not be in the list that is shown.
+  useEffect(() => {
+    if (!canBeDue) return setSla(undefined)
+    let isCurrent = true
+    api.get<{ lines: LineView[] }>(`inbox/lines?sessions=${session}`).then(
+      ({ lines }) => isCurrent && setSla(lines[0]?.sla),
+      () => {},
+    )
+    return () => {
+      isCurrent = false
+    }
+  }, [session, canBeDue, view?.head, reloadedAt])
+  return sla ? <Countdown sla={sla} skew_ms={api.skewMs} /> : null
+}
+
+function Countdown({ sla, skew_ms }: { sla: NonNullable<LineView['sla']>; skew_ms: number }) {
+  const say = useWords()
+  const now = useNow(TICK_MS) + skew_ms
+  const isBreached = now > sla.due_ms
+  const time = isBreached ? formatWait(sla.due_ms, now, say) : formatWait(now, sla.due_ms, say)
+  return (
+    <span
+      class={`tag sla-tag ${isBreached ? 'danger' : now >= sla.warn_ms ? 'warn' : ''}`}
+      title={say(`pane.${sla.target}`, { time: formatFutureTime(sla.due_ms, say) })}
+    >
+      <Icon path={clock} size={14} />
+      <span class="cut">{say(isBreached ? 'pane.overdue' : 'pane.due', { time })}</span>
+    </span>
+  )
+}

@@ -1,0 +1,75 @@
+// The conversation pane's header and log, against a real node.
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { ConversationView } from '../api/types.ts'
+import { PASSWORD } from './cluster.ts'
+import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+
+const node = new SingleNode()
+let page: Page
+
+beforeAll(async () => {
+  await node.start()
+  node.front.servesDist = true
+  await node.api('PUT', 'seats/a1', { capacity: 2, teams: [] })
+  await node.api('POST', 'agents', { name: 'kim', password: PASSWORD })
+  page = await node.logIn()
+})
+afterAll(() => node.stop())
+
+const header = () => page.getByRole('main').locator('header')
+const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: WITHIN_MS })
+const viewOf = ({ session }: Customer) => node.api<ConversationView>('GET', `conversations/${session}`)
+
+async function open({ name, session }: Customer) {
+  await page.goto(`${node.base}console/#all/${session}`)
+  await page.getByRole('main', { name: `Conversation with ${name}` }).waitFor()
+}
+
+test('a search result early in a long conversation is scrolled to and marked', async () => {
+  const ann = await node.customer('Ann')
+  await page.locator(`#row-${ann.session}`).waitFor()
+  for (let at = 0; at < 130; at++) {
+    await node.api('POST', `conversations/${ann.session}/events`, { text: at === 12 ? 'The zipper' : `Reply ${at}` })
+  }
+  await page.reload()
+  await page.locator(`#row-${ann.session}`).waitFor()
+  await page.keyboard.press('Control+k')
+  await page.getByRole('combobox').fill('zipper')
+  await page.getByRole('option', { name: 'The zipper' }).click()
+  const found = page.getByRole('log').locator('[aria-current=true]', { hasText: 'The zipper' })
+  await found.waitFor()
+  const top = (await found.boundingBox())?.y
+  expect(top).toBeGreaterThan(100)
+  expect(top).toBeLessThan(600)
+})
+
+test('the header shows the SLA deadline until the agent replies', async () => {
+  await node.api('PUT', 'sla', { first_response_seconds: 3600, next_response_seconds: 1 })
+  const bob = await node.customer('Bob')
+  await open(bob)
+  await header().getByText('Due in').waitFor()
+  await page.getByRole('textbox', { name: 'Reply to Bob' }).fill('Hi')
+  await page.keyboard.press('Enter')
+  await header().getByText('Due in').waitFor({ state: 'detached' })
+  bob.chat.send('Are you there?')
+  await header().getByText('Overdue by').waitFor()
+})
+
+test("a supervisor resolves a waiting conversation and reassigns a colleague's", async () => {
+  await node.api('PUT', 'seats/a1', { capacity: 0, teams: [] })
+  const spam = await node.customer('Spam')
+  await open(spam)
+  await header().getByRole('button', { name: 'Assign', exact: true }).waitFor()
+  await header().getByRole('button', { name: 'Resolve' }).click()
+  await eventually(() => viewOf(spam)).toMatchObject({ state: 'closed' })
+
+  await node.logIn('/desk/console/', 'kim')
+  const cat = await node.customer('Cat')
+  await eventually(() => viewOf(cat)).toMatchObject({ agent: 'a2' })
+  await node.api('PUT', 'seats/a1', { capacity: 5, teams: [] })
+  await open(cat)
+  await header().getByRole('button', { name: 'Assign', exact: true }).click()
+  await page.getByRole('option', { name: 'Assign to me' }).click()
+  await eventually(() => viewOf(cat)).toMatchObject({ state: 'open', agent: 'a1' })
+})
