@@ -1,1 +1,0 @@
-import{t as e}from"./code-mWExBiBO.js";import{t}from"./sheet-CoiIgHL1.js";import{H as n,M as r}from"./admin-YJhOTJ41.js";function i({title:i,about:a,secret:o,onClose:s}){let c=r();return n(t,{title:c(i),onClose:s,children:[n(`p`,{children:c(a)}),n(e,{text:o,label:c(i)}),n(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

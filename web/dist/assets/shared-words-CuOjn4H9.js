@@ -1,0 +1,1 @@
+import{q as e}from"./admin-Bh9SCetI.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{G as e}from"./admin-YJhOTJ41.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{H as e,V as t,j as n}from"./admin-YJhOTJ41.js";function r({children:r}){return e(`p`,{class:`warning`,children:[e(t,{path:n,size:16}),e(`span`,{children:r})]})}export{r as t};
