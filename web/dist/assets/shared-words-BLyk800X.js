@@ -1,0 +1,1 @@
+import{q as e}from"./admin-Bku15mm5.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{q as e}from"./admin-Bh9SCetI.js";var t=()=>e();export{t};
