@@ -68,7 +68,6 @@ async function visitorAsks(text: string): Promise<FrameLocator> {
   return widget
 }
 
-/** The complete messages of bots, without a streamed one. */
 /** A bot's complete answers. Agents' messages are Markdown too, and have the class `text`. */
 const answers = (widget: FrameLocator) => widget.locator('.said:not(.is-streaming) .markdown:not(.text)')
 const openView = (name: string) =>
@@ -165,10 +164,12 @@ test("an admin approves the agent's reply, and the next visitor gets it from the
 
 test('"Talk to a person" leads to the queue, and a suggested reply answers the visitor', async () => {
   await site.api('PUT', 'me/seat', { state: 'busy' })
+  // The node caches the site's status for a few seconds.
+  await expect.poll(() => site.api('GET', 'sites/demo/widget'), { timeout: 10_000 }).toMatchObject({ available: false })
   const widget = await visitorAsks('When will my parcel arrive?')
   await answers(widget).waitFor()
   await widget.getByRole('button', { name: 'Talk to a person' }).click()
-  await widget.getByText("You're next in line").waitFor()
+  await widget.getByText("We're away right now").waitFor()
 
   await openView('Queue')
   await firstRow().click()
@@ -178,7 +179,7 @@ test('"Talk to a person" leads to the queue, and a suggested reply answers the v
   await agent.getByRole('option', { name: /^Returns/, selected: true }).waitFor()
   await replyField(agent).press('Tab')
   await replyField(agent).press('Enter')
-  await widget.getByText('You can return anything within 30 days. Start a return (').waitFor()
+  await widget.locator('.markdown.text').getByRole('link', { name: 'Start a return' }).waitFor()
   expect(await answers(widget).count()).toBe(1)
   await resolve()
 })
