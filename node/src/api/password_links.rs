@@ -23,7 +23,7 @@ use crate::util::secrets;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
-use addresses::{AddressBook, StoredAddress};
+use addresses::AddressBook;
 use cluster::meta::{AgentRow, MetaState};
 use cluster::shard::now_ms;
 use proto::ids::{AgentId, SiteId};
@@ -61,7 +61,7 @@ enum Creator {
     Agent(AgentId, u32),
     /// The hash of an operator's token, or of the stored admin password.
     Operator(TokenHash),
-    /// A node's own credential, which other nodes do not know. Also used for a reset that goes to the agent's confirmed address.
+    /// A node's own credential, which other nodes do not know. Also used for a reset that goes to an address that the agent saved.
     Node,
 }
 
@@ -150,25 +150,20 @@ pub struct LinkBody {
 pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Answer<LoggedIn> {
     let LinkBody { link, password } = body.into_inner();
     // Hashing takes much time and memory, so it is done only for a valid link. The link can end while the hash waits for its turn.
-    let (site, name, _) = check(&app, &link).await?;
+    let (site, name) = check(&app, &link).await?;
     let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
-    let (_, _, mailed_to) = check(&app, &link).await?;
+    check(&app, &link).await?;
     let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
     let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected()) };
     let address = audit::address_text(crate::util::client_address::of(&request, &app.trusted_proxies));
     tracing::info!(%agent, %address, "a password was set using a link");
-    if let Some(stored) = mailed_to
-        && let Err(problem) = addresses::confirm(&app, site, agent, stored).await
-    {
-        tracing::warn!(%agent, reason = problem.detail, "failed to confirm an agent's email address");
-    }
     let known = read_meta(&app, |state| state.active_agent(agent).map(|row| (agent, row.site, row.role)))?;
     let known = known.ok_or_else(|| Problem::not_found("no such agent"))?;
     log_in_after_password(&app, known, &request, LINK_PATH).await
 }
 
-/// Checks a link against the newest state of the meta group, and returns its site, the username, and the address that it was emailed to.
-async fn check(app: &App, link: &str) -> Result<(SiteId, String, Option<StoredAddress>), Problem> {
+/// Checks a link against the newest state of the meta group, and returns its site and the username.
+async fn check(app: &App, link: &str) -> Result<(SiteId, String), Problem> {
     let node = app.cluster.clone();
     if app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
@@ -178,9 +173,9 @@ async fn check(app: &App, link: &str) -> Result<(SiteId, String, Option<StoredAd
         account_of(state, now_ms(), link).map(|(agent, row)| (agent, row.site, row.name.clone()))
     })?;
     let (agent, site, name) = account.ok_or_else(ended)?;
-    let Some((_, Some(address))) = stamps_of(link) else { return Ok((site, name, None)) };
+    let Some((_, Some(address))) = stamps_of(link) else { return Ok((site, name)) };
     let stored = AddressBook::read(app, site).await?.addresses.remove(&agent);
-    Ok((site, name, Some(stored.filter(|stored| stored.stamp() == address).ok_or_else(ended)?)))
+    stored.filter(|stored| stored.stamp() == address).map(|_| (site, name)).ok_or_else(ended)
 }
 
 /// The stamps of the account and of the address. `None` for a link from an older build.

@@ -31,7 +31,7 @@ const APPROVED_URL_ITEM: &str = "url";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct StoredAddress {
     pub email: String,
-    /// The admin who entered the address. `None` once the agent has saved it or used a link that was sent to it.
+    /// The admin who entered the address. `None` once the agent has saved it. Using a link proves nothing, because the admin may own the mailbox.
     entered_by: Option<AgentId>,
 }
 
@@ -95,15 +95,6 @@ pub async fn approve_base_url(app: &App, caller: &Caller) -> Result<(), Problem>
     if matches!(caller.who, Who::Agent { role: AgentRole::Owner, .. }) && app.cluster.version() >= KIND.version() {
         let (_, rules) = site_of(app, caller.site)?;
         resources::put(app, caller.site, KIND, APPROVED_URL_ITEM.to_owned(), Some(&rules.base_url)).await?;
-    }
-    Ok(())
-}
-
-/// Records that the agent has used a link that was sent to this address.
-pub(super) async fn confirm(app: &App, site: SiteId, agent: AgentId, stored: StoredAddress) -> Result<(), Problem> {
-    if stored.entered_by.is_some() {
-        let confirmed = StoredAddress { entered_by: None, ..stored };
-        resources::put(app, site, KIND, agent.to_string(), Some(&confirmed)).await?;
     }
     Ok(())
 }
@@ -182,7 +173,6 @@ pub async fn set_mine(
         return Err(Problem::refused("password: the current password is incorrect").of_kind("wrong-password"));
     }
     resources::put(&app, caller.site, KIND, agent.to_string(), stored.as_ref()).await?;
-    approve_base_url(&app, &caller).await?;
     show(&app, caller.site, agent).await
 }
 

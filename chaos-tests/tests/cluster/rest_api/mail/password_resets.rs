@@ -44,10 +44,13 @@ async fn an_invited_agent_sets_and_resets_a_password_by_email() -> anyhow::Resul
         post.set_email(&admins, "fern", "fern@shop.example").await?;
         ensure!(use_link(&post.cluster, &link).await? == status, "{to}");
     }
-    http::login(&post.cluster.node(1).client, SITE, "fern", NEW_PASSWORD).await?;
+    let ferns = http::login(&post.cluster.node(1).client, SITE, "fern", NEW_PASSWORD).await?.token;
 
-    // Fern has confirmed the address, so it outlives the admin who entered it.
+    // The mailbox may be the admin's own, so the address ends with their access, until Fern saves it.
     post.done("DELETE", &format!("/v1/agents/{admin}"), None).await?;
+    ensure!(!post.can_reset(&ferns).await?);
+    let own = json!({ "email": "fern@shop.example", "password": NEW_PASSWORD });
+    done_by_any(&post.cluster, &ferns, "PUT", "/v1/me/email", Some(own)).await?;
     ensure!(post.done("GET", &format!("/v1/sites/{SITE}/password-reset"), None).await?["available"] == true);
     ensure!(post.done("GET", "/v1/sites/nowhere/password-reset", None).await?["available"] == false);
     for name in ["nobody", "ann", " Fern@Shop.example"] {
@@ -85,6 +88,7 @@ async fn resets_give_an_admin_no_access_to_higher_roles() -> anyhow::Result<()> 
     let moved = Some(json!({ "base_url": "https://other.example" }));
     done_by_any(&post.cluster, &admins, "PUT", "/v1/mail", moved.clone()).await?;
     ensure!(!post.can_reset(&post.owner).await?, "an owner's link would go to an admin's URL");
+    ensure!(post.done("PUT", "/v1/me/email", own(PASSWORD)).await?["can_reset"] == false);
     post.done("PUT", "/v1/mail", moved).await?;
     ensure!(post.can_reset(&post.owner).await?);
 
