@@ -35,6 +35,8 @@ pub struct Customer {
     pub last_ms: u64,
     pub blocked_ms: Option<u64>,
     pub merged_into: Option<SessionId>,
+    /// Whether the visitor was erased and nothing is known of them any more.
+    pub is_erased: bool,
 }
 
 impl Shard {
@@ -149,6 +151,7 @@ impl Session {
 
     fn customer(&self) -> Customer {
         let own = self.attributes.iter().filter(|row| row.whose == Whose::Visitor);
+        let has_facts = !self.about.facts.is_empty();
         Customer {
             visitor: self.visitor,
             name: self.known("name"),
@@ -162,6 +165,7 @@ impl Session {
             last_ms: self.log.last_ms(),
             blocked_ms: self.blocked_ms,
             merged_into: self.merged_into,
+            is_erased: self.erased > 0 && self.tokens.is_empty() && self.attributes.is_empty() && !has_facts,
         }
     }
 }

@@ -229,6 +229,15 @@ impl Shard {
         })
     }
 
+    /// Whether only agents may see the event at `seq`. An archived event counts as visible.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn is_internal_event(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
+        let find = |session: &Session| (seq > session.log.cold.last()).then(|| session.log.find(rows, id, seq));
+        let event = self.with_session(rows, id, find)?.flatten().transpose()?.flatten();
+        Ok(event.is_some_and(|event| event.body.is_internal()))
+    }
+
     /// A session's site, and whether it has an open conversation.
     /// # Errors
     /// `ApplyError` when rows cannot be read.

@@ -1,7 +1,7 @@
 //! Formats a report as JSON and as a table for other programs (CSV). Invariant: both hold the same figures, and no cell of a table is a formula.
 
 use super::desk::ChannelName;
-use super::report_sheet::{self, BYTE_ORDER_MARK, escape_formula, is_figure};
+use super::report_sheet::{self, BYTE_ORDER_MARK, escape_formula, text_cell};
 use crate::http::problem::Problem;
 use proto::client::SlaTarget;
 use proto::ids::{AgentId, ShardId, TeamId};
@@ -274,10 +274,8 @@ const TEXTS: [&str; 2] = ["name", "label"];
 pub fn csv_of(view: &ReportView, for_excel: bool) -> Result<Vec<u8>, Problem> {
     let empty = RowView::new(0, 0, None, ReportKind::Site, &Figures::default());
     let names = view.rows.first().unwrap_or(&empty).cells().into_iter().map(|(name, _)| name).collect();
-    let cell = |(name, value): (String, String)| {
-        let is_changed = for_excel && TEXTS.contains(&&*name) && is_figure(&value);
-        if is_changed { format!("'{value}") } else { value }
-    };
+    let cell =
+        |(name, value): (String, String)| if for_excel && TEXTS.contains(&&*name) { text_cell(&value) } else { value };
     let rows = view.rows.iter().map(|row| row.cells().into_iter().map(cell).collect());
     report_sheet::lines(if for_excel { BYTE_ORDER_MARK } else { "" }, std::iter::once(names).chain(rows))
 }
@@ -335,8 +333,8 @@ mod tests {
             label: Some(label.into()),
             ..RowView::new(0, 0, None, ReportKind::Label, &Figures::default())
         };
-        let view = view(["007", "1/2", "2nd floor"].map(row).into());
-        for (for_excel, wanted) in [(true, ["'007", "'1/2", "2nd floor"]), (false, ["007", "1/2", "2nd floor"])] {
+        let view = view(["007", "a;=1", "2nd floor"].map(row).into());
+        for (for_excel, wanted) in [(true, ["'007", "a;'=1", "2nd floor"]), (false, ["007", "a;=1", "2nd floor"])] {
             let text = String::from_utf8(csv_of(&view, for_excel).unwrap()).unwrap();
             let labels: Vec<&str> = text.lines().skip(1).filter_map(|line| line.split(',').nth(6)).collect();
             assert_eq!(labels, wanted);

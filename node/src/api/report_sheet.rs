@@ -136,7 +136,7 @@ pub fn escape_formula(text: &str) -> String {
 }
 
 /// Whether a spreadsheet would read a text as a number or a date, such as the labels `007` and `1/2`.
-pub fn is_figure(text: &str) -> bool {
+fn is_figure(text: &str) -> bool {
     let is_part = |c: char| c.is_ascii_digit() || " .,:/-+%eE".contains(c);
     text.starts_with(|c: char| c.is_ascii_digit()) && text.chars().all(is_part)
 }

@@ -9,7 +9,7 @@ use proto::model::attachment::Variant;
 use proto::peer::{Refused, ShardReply};
 use std::sync::Arc;
 
-/// The description of a finished attachment. If a token is given, it must be the visitor's.
+/// The description of a finished attachment. If a token is given, it must be the visitor's, and the files of notes are not found.
 pub async fn attachment(
     shard: &Arc<Shard>,
     session: SessionId,
@@ -23,7 +23,12 @@ pub async fn attachment(
         if token.is_some_and(|token| !view.tokens.iter().any(|known| same_hash(known, &token))) {
             return Ok(ShardReply::Refused(Refused::BadToken));
         }
-        let found = state.attachment(rows, session, id)?;
+        let mut found = state.attachment(rows, session, id)?;
+        if let Some(seq) = token.and(found.as_ref()).and_then(|found| found.seq)
+            && state.is_internal_event(rows, session, seq)?
+        {
+            found = None;
+        }
         Ok(found
             .map_or(ShardReply::Refused(Refused::AttachmentInvalid), |found| ShardReply::Attachment(Box::new(found))))
     };

@@ -237,7 +237,7 @@ pub fn local_customers(node: &ClusterNode, ask: &InboxRequest) -> Result<InboxPa
     let contacts = InboxFilter { contacts: true, ..ask.filter(Vec::new()) };
     read_list(node, ask, &[open, closed, Some(contacts)], |shard, session| {
         let customer = peek(shard, |state, rows| state.customer(rows, ask.site, session))?;
-        Ok(customer.map(|customer| Customer::of(session, customer)))
+        Ok(customer.filter(|customer| !customer.is_erased).map(|customer| Customer::of(session, customer)))
     })
 }
 

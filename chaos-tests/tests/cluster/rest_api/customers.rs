@@ -96,6 +96,7 @@ async fn a_note_with_a_file_is_edited_and_deleted_without_the_visitor_seeing_it(
     let seen = desk.ann.client.history(session, HistoryFrom::After(seq - 1), None).await?;
     let url = seen.events[0].note_files.first().context("no file")?.url.to_string();
     ensure!(get(addr, "", &url).await?.body == b"a scan");
+    ensure!(get(addr, &new.token, url.split('?').next().unwrap_or_default()).await?.status == 404);
 
     desk.ann.client.act(session, Act::Recall { seq }).await?;
     is_found("voucher", 0).await?;
