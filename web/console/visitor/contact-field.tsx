@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { pen } from '../../ui/action-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
-import { isSendKey } from '../../ui/keys.ts'
+import { isComposing, isSendKey } from '../../ui/keys.ts'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { type ContactName, INPUT_MODES, normalizeContact, VALUE_BYTES_MAX } from './contact.ts'
 import { useAction } from './use-action.ts'
@@ -71,7 +71,7 @@ export function ContactField({ session, field, value, children }: Props) {
           onBlur={event => document.hasFocus() && void save(event.currentTarget)}
           onKeyDown={event => {
             if (isSendKey(event)) void save(event.currentTarget)
-            else if (event.key === 'Escape' && !event.isComposing) close()
+            else if (event.key === 'Escape' && !isComposing(event)) close()
             else return
             event.preventDefault()
           }}
