@@ -100,7 +100,7 @@ async fn a_note_with_a_file_is_edited_and_deleted_without_the_visitor_seeing_it(
 
     desk.ann.client.act(session, Act::Recall { seq }).await?;
     is_found("voucher", 0).await?;
-    ensure!(get(addr, "", &url).await?.status == 404);
+    ensure!(get(addr, "", &url).await?.status == 401);
     ensure!(!desk.all_texts(session, new.visitor).await?.contains("voucher"));
     desk.ann.client.send(session, "done").await?;
     let events = visitor

@@ -394,7 +394,7 @@ mod tests {
         let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
         assert_eq!(
             passwords,
-            ["/v1/agents", "/v1/me/password", "/v1/connectors/{name}"],
+            ["/v1/agents", "/v1/me/password", "/v1/me/email", "/v1/connectors/{name}"],
             "their bodies are not hashed"
         );
     }

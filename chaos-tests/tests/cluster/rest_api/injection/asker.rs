@@ -11,7 +11,8 @@ use std::time::Duration;
 const ANSWERED_WITHIN: Duration = Duration::from_secs(20);
 
 /// Every header that a node's answer may have. None of them contains a text that somebody wrote.
-const HEADERS: [&str; 18] = [
+const HEADERS: [&str; 19] = [
+    "accept-ranges",
     "allow",
     "cache-control",
     "connection",

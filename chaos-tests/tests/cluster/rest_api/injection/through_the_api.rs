@@ -192,6 +192,14 @@ impl Site {
         if form == Form::Named {
             return Ok(true);
         }
+        // These parameters select what a page or a CSV file shows, and are not part of it.
+        if ["conversations_transcript ", "reports_conversations ", "reports_export "]
+            .iter()
+            .any(|of| field.name().starts_with(of))
+        {
+            ensure!(!answer.text().contains("alert("), "it is in the document");
+            return Ok(true);
+        }
         let told = body_of(&answer)?;
         if form == Form::Secret {
             ensure!(!holds(&told, text), "it is told");

@@ -15,8 +15,10 @@ async fn transcripts_have_shown_names_pictures_and_the_visitors_language() -> an
     post.knows(&visitor, session, &[("language", "de-CH"), ("timezone", "Europe/Zurich")]).await?;
     post.ann.client.send(session, "**Dienstag**").await?;
     let path = format!("/v1/conversations/{session}");
-    let image = uploaded(addr, &post.owner, &format!("{path}/attachments?name=a.png"), "", &png(640, 480)).await?;
-    post.done("POST", &format!("{path}/events"), Some(json!({ "text": "", "attachments": [image["id"]] }))).await?;
+    let anns = http::login(addr, SITE, "ann", PASSWORD).await?.token;
+    let image = uploaded(addr, &anns, &format!("{path}/attachments?name=a.png"), "", &png(640, 480)).await?;
+    let message = json!({ "text": "", "attachments": [image["id"]] });
+    done_by_any(&post.cluster, &anns, "POST", &format!("{path}/events"), Some(message)).await?;
 
     let page = get(addr, &token, "/v1/visitors/transcript").await?.text();
     for part in ["Chatverlauf: Pinemoss", ">Fern<", ">Zoë<", "<strong>Dienstag", "src=\"data:image/png;base64,iVBOR"] {
