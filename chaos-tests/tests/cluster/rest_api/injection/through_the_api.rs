@@ -192,12 +192,13 @@ impl Site {
         if form == Form::Named {
             return Ok(true);
         }
-        // These parameters select what a page or a CSV file shows, and are not part of it.
+        // These routes return a page or a CSV file. A label that is a filter may also be a cell of the file.
         if ["conversations_transcript ", "reports_conversations ", "reports_export "]
             .iter()
             .any(|of| field.name().starts_with(of))
         {
-            ensure!(!answer.text().contains("alert("), "it is in the document");
+            let page = answer.text();
+            ensure!(!(page.starts_with("<!doctype") && page.contains("alert(")), "it is in the page");
             return Ok(true);
         }
         let told = body_of(&answer)?;
