@@ -109,6 +109,8 @@ test.each([
 ])('an unread answer is shown first: %s', async (name, hasFired) => {
   const page = await startChat(name)
   const session = await sessionOf(name)
+  // An open panel would stay open on the next page.
+  await page.getByRole('button', { name: 'Close chat' }).click()
   await page.goto('about:blank')
   await agent.do('events', { text: 'Your refund is on its way' }, session)
   await agent.do('close', {}, session)
