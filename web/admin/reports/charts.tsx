@@ -133,6 +133,13 @@ export function LineChart(props: ChartProps & { lines: readonly Series[]; format
   const { chart, width } = useWidth()
   const bottom = height - 20
   const y = (value: number) => bottom - (value / max) * (bottom - TOP)
+  const ends = lines.map(({ values }) => y(values.filter(value => value !== null).at(-1) ?? 0))
+  /** A name that would cover the next line's moves below its point or, near the axis, above the other name. */
+  const nameY = (line: number, top: number) => {
+    const next = ends[line + 1] ?? Number.POSITIVE_INFINITY
+    if (Math.abs(top - next) >= 14) return top - 9
+    return top + 16 < bottom ? top + 16 : Math.min(top, next) - 23
+  }
   return (
     <svg class="chart" viewBox={`0 0 ${width} ${height}`} height={height} ref={chart} role="img" aria-label={title}>
       <ChartFrame isTime max={max} width={width} height={height} columns={columns} format={format} />
@@ -146,7 +153,7 @@ export function LineChart(props: ChartProps & { lines: readonly Series[]; format
             <path d={points.map(([x, top], at) => `${at ? 'L' : 'M'}${x.toFixed(1)} ${top.toFixed(1)}`).join('')} />
             {end && <circle cx={end[0]} cy={end[1]} r="3" />}
             {end && (
-              <text class="v" x={Math.min(end[0] + 32, width)} y={end[1] - 9} text-anchor="end">
+              <text class="v" x={Math.min(end[0] + 32, width)} y={nameY(line, end[1])} text-anchor="end">
                 {name}
               </text>
             )}

@@ -1,1 +1,0 @@
-import{q as e}from"./admin-Bku15mm5.js";var t=()=>e();export{t};

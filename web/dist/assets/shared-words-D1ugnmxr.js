@@ -1,0 +1,1 @@
+import{q as e}from"./admin-DBdXE2HD.js";var t=()=>e();export{t};
