@@ -27,7 +27,7 @@ BESIDE = {
     "client": ["proto"],
     "encoder": [],
     "host": ["proto", "chat"],
-    "channels": ["proto", "chat", "host", "knowledge"],
+    "channels": ["proto", "chat", "host"],
     "llm": [],
     "knowledge": [],
     "matcher": ["encoder"],

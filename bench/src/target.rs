@@ -20,7 +20,7 @@ pub struct TargetArgs {
     external: Vec<String>,
     /// Additional argument for `everdesk start`. Can be repeated.
     #[arg(long = "node-arg", allow_hyphen_values = true)]
-    pub node_args: Vec<String>,
+    node_args: Vec<String>,
 }
 
 /// The nodes under load.

@@ -209,7 +209,6 @@ mod tests {
             kind: EventKind::Closed { by: Party::System, reason: None },
             bot: None,
             note_files: Vec::new(),
-            delivery: None,
         }
     }
 
@@ -221,7 +220,6 @@ mod tests {
             kind: EventKind::Assigned { agent: AgentId(1), name: None },
             bot: None,
             note_files: Vec::new(),
-            delivery: None,
         }
     }
 

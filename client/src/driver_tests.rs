@@ -66,7 +66,6 @@ impl Log {
             self.events.push(Event {
                 bot: None,
                 note_files: Vec::new(),
-                delivery: None,
                 session: S,
                 seq,
                 ts: seq,

@@ -12,7 +12,6 @@ mod auth;
 pub mod backup;
 pub mod bots;
 mod calls;
-mod channels;
 pub mod cli;
 pub mod connection;
 mod email;

@@ -41,10 +41,7 @@ export type ConversationView = SiteResponse<
   | 'visitor_cursor'
   | 'agent_cursor'
 > &
-  Pick<SiteSchema<'Conversation'>, 'bot' | 'link'>
-
-/** The account through which a visitor writes, and the platform's limits on replies. */
-export type ChannelLink = SiteSchema<'ChannelLinkView'>
+  Pick<SiteSchema<'Conversation'>, 'bot'>
 
 export type TeamView = SiteResponse<'TeamView', 'team' | 'name'>
 export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels'>

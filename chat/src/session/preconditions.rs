@@ -141,7 +141,6 @@ impl Shard {
                 EventBody::Act { act: Act::Snooze { .. }, .. } => changes.push(Change::Snoozed),
                 EventBody::Act { .. }
                 | EventBody::Private(_)
-                | EventBody::Delivery(_)
                 | EventBody::Message { .. }
                 | EventBody::Gone
                 | EventBody::Erased { .. } => {}
@@ -162,7 +161,6 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         | EventBody::Private(_)
         | EventBody::Gone
         | EventBody::Erased { .. }
-        | EventBody::Delivery(_)
         | EventBody::BotRecord { .. } => None,
     }
 }

@@ -8,7 +8,6 @@ mod attachments;
 mod audit;
 mod balance;
 mod bots;
-mod channels;
 mod checkpoints;
 mod customers;
 mod desk;

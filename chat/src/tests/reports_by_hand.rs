@@ -157,11 +157,7 @@ impl Told {
             }
             EventBody::Closed { .. } => self.closed(hand, now),
             EventBody::Act { from, act, .. } => self.act(hand, now, *from, act),
-            EventBody::Gone
-            | EventBody::Erased { .. }
-            | EventBody::BotRecord { .. }
-            | EventBody::Private(_)
-            | EventBody::Delivery(_) => {}
+            EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } | EventBody::Private(_) => {}
         }
     }
 

@@ -87,8 +87,6 @@ pub enum ChannelName {
     Wechat,
     Wecom,
     Feishu,
-    Telegram,
-    Whatsapp,
 }
 
 impl ChannelName {
@@ -101,8 +99,6 @@ impl ChannelName {
         ChannelName::Wechat,
         ChannelName::Wecom,
         ChannelName::Feishu,
-        ChannelName::Telegram,
-        ChannelName::Whatsapp,
     ];
 
     pub fn of(channel: Channel) -> ChannelName {

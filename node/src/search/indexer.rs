@@ -461,7 +461,6 @@ impl Open {
             }
             EventBody::Act { .. }
             | EventBody::Assigned { .. }
-            | EventBody::Delivery(_)
             | EventBody::BotRecord { .. }
             | EventBody::Closed { .. }
             | EventBody::Queued { .. } => {

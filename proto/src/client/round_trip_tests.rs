@@ -146,7 +146,6 @@ fn event() -> impl Strategy<Value = Event<'static>> {
         kind,
         bot,
         note_files: Vec::new(),
-        delivery: None,
     })
 }
 

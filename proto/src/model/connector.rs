@@ -9,12 +9,10 @@ pub enum ConnectorKind {
     Bot,
     /// The endpoint of a large language model.
     Llm,
-    /// An account on a messaging platform.
-    Channel,
 }
 
 impl ConnectorKind {
-    pub const ALL: [ConnectorKind; 3] = [ConnectorKind::Bot, ConnectorKind::Llm, ConnectorKind::Channel];
+    pub const ALL: [ConnectorKind; 2] = [ConnectorKind::Bot, ConnectorKind::Llm];
 }
 
 /// Identifies a connector.

@@ -17,7 +17,6 @@ mod archive;
 mod attachments;
 mod audit;
 mod bots;
-mod channels;
 mod customers;
 mod desk;
 mod emails;
