@@ -14,6 +14,7 @@ export const settingsIn: Readonly<Record<string, readonly Setting[]>> = {
     'look.topics',
     'look.ask_name',
     'look.ask_email',
+    'look.agents',
     'look.branding',
     'field.add',
     'look.bubble',

@@ -5,7 +5,7 @@ import { encode } from 'uqr'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD, until } from './cluster.ts'
 import { MockSmtp } from './mock-smtp.ts'
-import { SingleNode, WITHIN_MS } from './single-node.ts'
+import { openWidget, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const POLL = { timeout: WITHIN_MS }
 
@@ -132,4 +132,19 @@ test("exports contain the page's figures and the conversations", async () => {
   await field('Date range').selectOption('Custom range')
   await field('From').fill('2020-01-01')
   await admin.getByText('Choose a range of 1 to 399 days').waitFor()
+})
+
+test("a switch hides the team's pictures in the widget", async () => {
+  await node.api('PUT', 'me/profile', { name: 'Olga' })
+  const faces = async (settings: object) => {
+    await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject(settings)
+    const panel = await openWidget(await node.open('/'))
+    await panel.locator('.start').waitFor()
+    return panel.locator('.faces').count()
+  }
+  expect(await faces({ agents: [{ name: 'Olga' }] })).toBe(1)
+  await follow('Appearance')
+  await admin.getByRole('switch', { name: 'Show your teammates before a chat starts' }).click()
+  await click('Publish')
+  expect(await faces({ appearance: { hide_agents: true } })).toBe(0)
 })

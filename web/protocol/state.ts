@@ -88,6 +88,7 @@ export interface Appearance {
   /** An absolute URL. */
   logo?: string | null
   hide_branding?: boolean
+  hide_agents?: boolean
   greeting?: Translations
   topics?: Readonly<Record<string, readonly string[]>>
   /** Asked before the first message. `name` is `name`, `email`, or whatever the site wants to know. */

@@ -92,7 +92,7 @@ function Start({ state, onStart }: HomeProps) {
   return (
     <section class="card start">
       <div class="start-who">
-        {site.agents.length > 0 && (
+        {site.agents.length > 0 && !site.appearance.hide_agents && (
           <span class="faces">
             {site.agents.slice(0, FACES_MAX).map(({ agent, name, picture }) => (
               <Avatar key={agent} id={agent} name={name} picture={picture} />

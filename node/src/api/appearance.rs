@@ -83,6 +83,9 @@ pub struct Appearance {
     /// Set to true to hide the "Everdesk" line in the widget.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hide_branding: bool,
+    /// Set to true to hide the agents' pictures in the widget until one of them joins the conversation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hide_agents: bool,
     /// The public URL of the logo. It is ignored in requests: use `PUT /v1/appearance/logo`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logo: Option<String>,
@@ -175,7 +178,8 @@ impl Appearance {
     /// Whether it has settings that were added in `EXTENDED_SINCE`.
     fn is_extended(&self) -> bool {
         let has_offset = self.offset_x.is_some() || self.offset_y.is_some();
-        has_offset || self.hide_branding || !self.label.is_empty() || self.fields.iter().any(Field::is_extended)
+        let hides = self.hide_branding || self.hide_agents;
+        has_offset || hides || !self.label.is_empty() || self.fields.iter().any(Field::is_extended)
     }
 
     /// The `ETag` of this appearance. It does not depend on the logo.
@@ -359,6 +363,7 @@ mod tests {
             json!({ "offset_y": 80 }),
             json!({ "label": { "en": "Help" } }),
             json!({ "hide_branding": true }),
+            json!({ "hide_agents": true }),
             json!({ "fields": [{ "name": "a", "type": "text" }] }),
             json!({ "fields": [{ "name": "a", "label": { "en": "A" } }] }),
         ] {

@@ -102,6 +102,11 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
           <ColorField color={settings.color ?? ''} onPick={color => change({ color })} />
           <GreetingFields {...editor} onLanguage={setLanguage} />
           <Switch
+            label={say('look.agents')}
+            isOn={!settings.hide_agents}
+            onSwitch={isOn => change({ hide_agents: !isOn })}
+          />
+          <Switch
             label={say('look.branding')}
             isOn={!settings.hide_branding}
             onSwitch={isOn => change({ hide_branding: !isOn })}

@@ -57,6 +57,7 @@ export interface components {
             readonly greeting?: {
                 readonly [key: string]: string;
             };
+            readonly hide_agents?: boolean;
             readonly hide_branding?: boolean;
             readonly label?: {
                 readonly [key: string]: string;

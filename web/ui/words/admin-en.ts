@@ -139,6 +139,7 @@ export const adminEn = {
   'look.language_why':
     "Set the texts on this page for each language. The widget's built-in texts are machine-translated, except in English and Simplified Chinese.",
   'look.customized': '{name} (customized)',
+  'look.agents': 'Show your teammates before a chat starts',
   'look.branding': 'Show “Everdesk” in the widget',
   'look.bubble': 'Bubble',
   'look.label': 'Label ({language})',

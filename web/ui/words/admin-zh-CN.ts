@@ -135,6 +135,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'look.bad_logo': '无法使用此文件，请选择不超过 {n} MiB 的 PNG、JPEG、WebP 或 GIF 图片',
   'look.language_why': '本页的文案可按语言分别设置。除英语和简体中文外，聊天窗口的内置文案均为机器翻译',
   'look.customized': '{name}（已自定义）',
+  'look.agents': '对话开始前显示客服头像',
   'look.branding': '在聊天窗口中显示“Everdesk”',
   'look.bubble': '聊天按钮',
   'look.label': '显示文字（{language}）',

@@ -95,7 +95,7 @@ export function ConversationScreen({
             />
           ) : (
             <span class="faces">
-              {state.site.agents.slice(0, 2).map(each => (
+              {state.site.agents.slice(0, state.site.appearance.hide_agents ? 0 : 2).map(each => (
                 <Avatar key={each.agent} id={each.agent} name={each.name} picture={each.picture} />
               ))}
             </span>

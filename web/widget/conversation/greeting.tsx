@@ -12,7 +12,7 @@ export function Greeting({ site }: { site: SiteInfo }) {
   const minutes = replyMinutes(site)
   return (
     <li class="hello">
-      {site.agents.length > 0 && (
+      {site.agents.length > 0 && !site.appearance.hide_agents && (
         <span class="faces">
           {site.agents.slice(0, FACES_MAX).map(({ agent, name, picture }) => (
             <Avatar key={agent} size={44} id={agent} name={name} picture={picture} />

@@ -1,1 +1,0 @@
-import{q as e}from"./admin-DBdXE2HD.js";var t=()=>e();export{t};

@@ -1,0 +1,1 @@
+import{q as e}from"./admin-D3lASYjt.js";var t=()=>e();export{t};
