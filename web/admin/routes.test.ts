@@ -10,6 +10,10 @@ const PAGES: Record<string, readonly string[]> = {
   install: ['GET /v1/appearance/pages'],
   // The page builds the link itself.
   link: [],
+  channels: [
+    ...['GET /v1/channel-accounts', 'PUT /v1/channel-accounts/{name}', 'DELETE /v1/channel-accounts/{name}'],
+    'POST /v1/channel-accounts/{name}/test',
+  ],
   people: [
     ...['GET /v1/agents', 'POST /v1/agents', 'DELETE /v1/agents/{agent}', 'DELETE /v1/agents/{agent}/logins'],
     ...['PUT /v1/agents/{agent}/role', 'PUT /v1/agents/{agent}/suspended', 'POST /v1/agents/{agent}/link'],
@@ -66,7 +70,7 @@ const PAGES: Record<string, readonly string[]> = {
 const NO_PAGE: Record<string, readonly string[]> = {
   'agents do this in the console': [
     ...['* /v1/conversations*', '* /v1/inbox/*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
-    ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*'],
+    ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*', '* /v1/mailboxes*'],
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
   'other systems follow what happens': ['GET /v1/events'],
@@ -75,6 +79,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     'DELETE /v1/visitors/{visitor}/logins',
   ],
   'the list of people has it already': ['GET /v1/agents/{agent}/profile'],
+  'messaging platforms call them': ['* /v1/channels/*'],
   'mail servers pass on answers': ['POST /v1/mail/inbound/mime'],
   'the page before the login asks them': [
     'POST /v1/agents/login',

@@ -4,18 +4,17 @@ import type { Page } from 'playwright-core'
 import { encode } from 'uqr'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD, until } from './cluster.ts'
-import { MockSmtp } from './mock-smtp.ts'
 import { openWidget, SingleNode, WITHIN_MS } from './single-node.ts'
+import { SmtpServer, textOf } from './smtp.ts'
 
 const POLL = { timeout: WITHIN_MS }
 
 const node = new SingleNode()
-let smtp: MockSmtp
+const smtp = new SmtpServer()
 let admin: Page
 
 beforeAll(async () => {
-  smtp = await MockSmtp.start()
-  await node.start(1, ['--smtp-url', smtp.url, '--mail-from', 'chat@shop.example'])
+  await node.start(1, await smtp.start())
   admin = await node.logIn('/desk/admin/')
 })
 afterAll(async () => {
@@ -98,7 +97,7 @@ test('a teammate joins through an emailed invitation', async () => {
   await field('Email address').fill('clover@shop.example')
   await click('Send invitation')
   await admin.getByText('was sent to clover@shop.example').waitFor()
-  const [link = ''] = /\/desk\/console\/#invite\.[\w.-]+/.exec(smtp.messages[0] ?? '') ?? []
+  const [link = ''] = /\/desk\/console\/#invite\.[\w.-]+/.exec(textOf(smtp.emails[0]?.data ?? '')) ?? []
   const theirs = await node.open(link)
   await theirs.getByLabel('Password').fill(PASSWORD)
   await theirs.keyboard.press('Enter')
@@ -106,7 +105,7 @@ test('a teammate joins through an emailed invitation', async () => {
 
   await click('More actions for clover')
   await admin.getByRole('menuitem', { name: 'Email a password link' }).click()
-  await until('the second email arrives', WITHIN_MS, () => smtp.messages.length === 2)
+  await until('the second email arrives', WITHIN_MS, () => smtp.emails.length === 2)
 })
 
 test("exports contain the page's figures and the conversations", async () => {

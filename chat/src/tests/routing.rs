@@ -248,6 +248,7 @@ fn skills_and_channels_are_asked_for_and_nobody_waits_behind_who_needs_more() {
 #[test]
 fn a_channel_that_nobody_gave_a_name_is_the_web() {
     let mut desk = Desk::new();
+    desk.world.apply(Command::SetShardVersion { version: Channel(CHANNEL_MAX).version() });
     let channel = |channel| Ask { channel: Channel(channel), ..Ask::default() };
     let rules = SeatRules { capacity: 3, channels: vec![(Channel(CHANNEL_MAX), 1)], ..SEAT_DEFAULT };
     desk.rules(3, rules);

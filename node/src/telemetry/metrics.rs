@@ -116,6 +116,9 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Gauge, "chat_email_waiting", Unit::Count, "Queued emails in shards led by this node"),
     (Gauge, "chat_email_dead", Unit::Count, "Undeliverable emails in shards led by this node"),
     (Counter, "chat_email_received_total", Unit::Count, "Inbound emails, by result"),
+    (Counter, "chat_channel_messages_total", Unit::Count, "Messages of channels, by platform, direction and result"),
+    (Counter, "chat_channel_callbacks_rejected_total", Unit::Count, "Channel callbacks without a valid signature"),
+    (Histogram, "chat_channel_callback_seconds", Unit::Seconds, "Time until a channel's callback is answered"),
     (Counter, "chat_email_given_up_total", Unit::Count, "Emails abandoned as undeliverable"),
     (Counter, "chat_email_missed_total", Unit::Count, "Events that expired before the email worker processed them"),
     (Counter, "chat_bot_answers_total", Unit::Count, "Answers of bots, by the step that gave them"),
@@ -236,6 +239,7 @@ fn register() {
         }
     }
     crate::rate_limits::register_metrics();
+    crate::channels::register_metrics();
     for (name, label, values) in labeled_counters() {
         for value in values {
             metrics::counter!(name, label => value).absolute(0);

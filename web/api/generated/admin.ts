@@ -64,7 +64,17 @@ export interface components {
             capacity: number;
             channel: components["schemas"]["ChannelName"];
         };
-        ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu";
+        ChannelLinkView: {
+            account: string;
+            address: string;
+            messages_left?: number | null;
+            queued: number[];
+            reply_until_ms?: number | null;
+            subject?: string | null;
+            text_max?: number | null;
+            text_unit: string;
+        };
+        ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp";
         CloseBody: {
             closed: boolean;
         };
@@ -100,6 +110,7 @@ export interface components {
             invitation?: components["schemas"]["InvitationView"] | null;
             labels: string[];
             last_agent?: string | null;
+            link?: components["schemas"]["ChannelLinkView"] | null;
             merged: string[];
             merged_into?: string | null;
             prompts: components["schemas"]["PromptView"][];

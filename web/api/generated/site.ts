@@ -250,11 +250,70 @@ export interface components {
             readonly team?: string | null;
             readonly text: string;
         };
+        readonly ChannelAccount: {
+            readonly away_text: string;
+            readonly base_url: string;
+            readonly callback_path: string;
+            readonly error?: components["schemas"]["ChannelError"] | null;
+            readonly failures: readonly components["schemas"]["ChannelFailure"][];
+            readonly fields: {
+                readonly [key: string]: string;
+            };
+            readonly handoff_text: string;
+            readonly name: string;
+            readonly on: boolean;
+            readonly platform: components["schemas"]["ChannelName"];
+            readonly received_ms?: number | null;
+            readonly secrets: readonly string[];
+            readonly use_proxy: boolean;
+        };
+        readonly ChannelAccountBody: {
+            readonly away_text?: string | null;
+            readonly base_url?: string | null;
+            readonly fields?: {
+                readonly [key: string]: string;
+            };
+            readonly handoff_text?: string | null;
+            readonly on?: boolean | null;
+            readonly platform?: components["schemas"]["ChannelName"] | null;
+            readonly use_proxy?: boolean | null;
+        };
+        readonly ChannelAccounts: {
+            readonly accounts: readonly components["schemas"]["ChannelAccount"][];
+            readonly has_proxy: boolean;
+        };
+        readonly ChannelError: {
+            readonly at_ms: number;
+            readonly detail: string;
+        };
+        readonly ChannelFailure: {
+            readonly at_ms: number;
+            readonly detail: string;
+            readonly seq: number;
+            readonly session: string;
+        };
         readonly ChannelLimit: {
             readonly capacity: number;
             readonly channel: components["schemas"]["ChannelName"];
         };
-        readonly ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu";
+        readonly ChannelLinkView: {
+            readonly account: string;
+            readonly address: string;
+            readonly messages_left?: number | null;
+            readonly queued: readonly number[];
+            readonly reply_until_ms?: number | null;
+            readonly subject?: string | null;
+            readonly text_max?: number | null;
+            readonly text_unit: string;
+        };
+        readonly ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp";
+        readonly ChannelTest: {
+            readonly error?: string | null;
+            readonly ok: boolean;
+        };
+        readonly ChannelTestBody: {
+            readonly public_url: string;
+        };
         readonly CloseBody: {
             readonly reason?: string;
             readonly seen?: number | null;
@@ -312,6 +371,7 @@ export interface components {
             readonly invitation?: components["schemas"]["InvitationView"] | null;
             readonly labels: readonly string[];
             readonly last_agent?: string | null;
+            readonly link?: components["schemas"]["ChannelLinkView"] | null;
             readonly merged: readonly string[];
             readonly merged_into?: string | null;
             readonly prompts: readonly components["schemas"]["PromptView"][];
@@ -765,6 +825,13 @@ export interface components {
             readonly on?: boolean | null;
             readonly sender?: string | null;
         };
+        readonly Mailboxes: {
+            readonly mailboxes: readonly components["schemas"]["MailboxView"][];
+        };
+        readonly MailboxView: {
+            readonly address: string;
+            readonly name: string;
+        };
         readonly MailedLink: {
             readonly to: string;
             readonly until_ms: number;
@@ -824,6 +891,13 @@ export interface components {
             readonly phone?: string | null;
             readonly session?: string | null;
             readonly user?: string | null;
+        };
+        readonly NewEmail: {
+            readonly session: string;
+        };
+        readonly NewEmailBody: {
+            readonly subject: string;
+            readonly to: string;
         };
         readonly NewKey: {
             readonly expires_in_s?: number | null;
@@ -999,6 +1073,9 @@ export interface components {
             readonly to: number;
             readonly zone: string;
         };
+        readonly ResendBody: {
+            readonly seq: number;
+        };
         readonly ResetBody: {
             readonly language?: string | null;
             readonly name: string;
@@ -1037,7 +1114,7 @@ export interface components {
             readonly abandonment: components["schemas"]["TimesView"];
             readonly agent?: string | null;
             readonly assigned: number;
-            readonly channel?: ("web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu") | null;
+            readonly channel?: ("web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp") | null;
             readonly closed: number;
             readonly csat: components["schemas"]["CsatView"];
             readonly first_response: components["schemas"]["TimesView"];

@@ -10,6 +10,7 @@ import { BlockedTag } from '../visitor/block.tsx'
 import { useIsSupervisor } from '../visitor/profile.tsx'
 import { AddDialog } from './add-dialog.tsx'
 import { type Customer, customerName } from './customer.ts'
+import { EmailDialog, useMailboxes } from './email-dialog.tsx'
 import { ExportDialog } from './export-dialog.tsx'
 import { ImportDialog } from './import-dialog.tsx'
 import { type Results, useCustomers } from './use-customers.ts'
@@ -25,7 +26,8 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
   /** The cursors of the pages after the first, up to the one that is shown. */
   const [cursors, setCursors] = useState<readonly string[]>([])
   const [revision, setRevision] = useState(0)
-  const [dialog, setDialog] = useState<'add' | 'import' | 'export' | null>(null)
+  const [dialog, setDialog] = useState<'add' | 'import' | 'export' | 'email' | null>(null)
+  const mailboxes = useMailboxes()
   const results = useCustomers(query, cursors[cursors.length - 1] ?? null, PAGE_SIZE, revision)
   const scroller = useRef<HTMLDivElement>(null)
   const reload = () => setRevision(before => before + 1)
@@ -64,6 +66,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
         />
         {isSupervisor && dialogButton('import', say('import.go'))}
         {isSupervisor && dialogButton('export', say('export.go'))}
+        {mailboxes.length > 0 && dialogButton('email', say('email.new'))}
         {canAdd && dialogButton('add', say('cust.add'))}
       </div>
       {results.isPartial && <p class="strip warn">{say('cust.partial')}</p>}
@@ -76,6 +79,7 @@ export function CustomerList({ isHidden, onSelect }: { isHidden: boolean; onSele
       </div>
       <Pager results={results} cursors={cursors} onChange={goTo} />
       {dialog === 'add' && <AddDialog onAdded={onSelect} onClose={close} />}
+      {dialog === 'email' && <EmailDialog mailboxes={mailboxes} onClose={close} />}
       {dialog === 'export' && <ExportDialog query={query.trim()} onClose={close} />}
       {dialog === 'import' && (
         <ImportDialog

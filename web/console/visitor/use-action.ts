@@ -20,6 +20,7 @@ export class InputError extends Error {
 const INVALID = new Map<string, VisitorKey>([
   ['name', 'contact.bad_name'],
   ['email', 'pre.bad_email'],
+  ['to', 'pre.bad_email'],
   ['phone', 'contact.bad_phone'],
 ])
 

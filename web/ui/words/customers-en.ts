@@ -17,6 +17,12 @@ export const customersEn = {
   'cust.no_conversations': 'No conversations yet.',
   'cust.open': 'Open in inbox',
   'cust.merged': 'From a merged customer',
+  'email.new': 'New email',
+  'email.write': 'Write email',
+  'email.to': 'To',
+  'email.subject': 'Subject',
+  'email.from': 'From',
+  'email.why': 'If this person has an open email conversation, it opens instead and keeps its subject.',
   'cust.add': 'Add customer',
   'cust.add_why': 'If you have added or imported this customer before, their details are updated.',
 

@@ -17,6 +17,12 @@ export const customersZhCN: Record<keyof typeof customersEn, Word> = {
   'cust.no_conversations': '暂无对话',
   'cust.open': '打开对话',
   'cust.merged': '来自已合并的客户',
+  'email.new': '新邮件',
+  'email.write': '撰写邮件',
+  'email.to': '收件人',
+  'email.subject': '主题',
+  'email.from': '发件人',
+  'email.why': '如果对方已有进行中的邮件对话，将打开该对话并沿用原主题。',
   'cust.add': '新建客户',
   'cust.add_why': '如果此前新建或导入过该客户，将更新其资料',
 

@@ -1,0 +1,53 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { ChannelLink } from '../../api/types.ts'
+import { ApiError } from '../../protocol/api.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import type { Conversation } from '../desk/conversation.ts'
+import { formatFutureTime } from '../format-time.ts'
+import { countParts, windowState } from './limits.ts'
+import { useChannelWords } from './words.ts'
+
+const TICK_MS = 15_000
+
+/** The platform's limits on replies, above the composer. `text` is the reply that is being written. */
+export function ReplyWindow({ talk, link, text }: { talk: Conversation; link: ChannelLink; text: string }) {
+  const say = useChannelWords()
+  const [, draw] = useState(0)
+  useEffect(() => {
+    const timer = setInterval(() => draw(count => count + 1), TICK_MS)
+    return () => clearInterval(timer)
+  }, [])
+  const now = Date.now()
+  const state = windowState(link, now)
+  const isOver = state === 'closed' || state === 'used'
+  const n = link.messages_left
+  const time = link.reply_until_ms ? formatFutureTime(link.reply_until_ms, say, now) : ''
+  const left = n ? say(time ? 'window.left_until' : 'window.left', { n, time }) : time && say('window.until', { time })
+  const parts = isOver ? 0 : countParts(link, text.trim())
+  return (
+    <div class="reply-window" role="status">
+      {link.subject && <p dir="auto">{say('window.subject', { subject: sanitizeName(link.subject) })}</p>}
+      {(isOver || left) && <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? say(`window.${state}`) : left}</p>}
+      {state === 'closed' && talk.state.view?.channel === 'whatsapp' && <TemplateButton talk={talk} />}
+      {parts > 1 && <p class="is-ending">{say(n && parts > n ? 'window.too_long' : 'window.split')}</p>}
+    </div>
+  )
+}
+
+function TemplateButton({ talk }: { talk: Conversation }) {
+  const say = useChannelWords()
+  const [result, setResult] = useState<'sent' | 'missing' | 'failed' | null>(null)
+  const send = () =>
+    talk.sendTemplate().then(
+      () => setResult('sent'),
+      error => setResult(error instanceof ApiError && error.status === 422 ? 'missing' : 'failed'),
+    )
+  return (
+    <p>
+      <button type="button" class="btn small" onClick={() => void send()}>
+        {say('template.send')}
+      </button>{' '}
+      {result && say(`template.${result}`)}
+    </p>
+  )
+}

@@ -1,0 +1,62 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { SiteResponse } from '../../api/schemas.ts'
+import { useDesk, useScreen } from '../use-screen.ts'
+import { normalizeContact } from '../visitor/contact.ts'
+import { FormDialog } from '../visitor/form-dialog.tsx'
+import { useCustomerWords } from './words.ts'
+
+type Mailboxes = SiteResponse<'Mailboxes'>['mailboxes']
+
+const SUBJECT_MAX = 200
+
+/** The site's email channels. Empty until they are loaded. */
+export function useMailboxes(): Mailboxes {
+  const { api } = useScreen().desk
+  const isViewer = useDesk().me.role === 'viewer'
+  const [mailboxes, setMailboxes] = useState<Mailboxes>([])
+  useEffect(() => {
+    if (isViewer) return
+    api.get<SiteResponse<'Mailboxes'>>('mailboxes').then(
+      list => setMailboxes(list.mailboxes),
+      () => {},
+    )
+  }, [api, isViewer])
+  return mailboxes
+}
+
+/** Asks for the recipient and the subject, and opens a conversation in which the agent writes the email. */
+export function EmailDialog({ mailboxes, onClose }: { mailboxes: Mailboxes; onClose: () => void }) {
+  const say = useCustomerWords()
+  const screen = useScreen()
+  const start = async (data: FormData) => {
+    const path = `mailboxes/${encodeURIComponent(String(data.get('from')))}/sessions`
+    const body = { to: normalizeContact('email', String(data.get('to'))), subject: data.get('subject') }
+    const { session } = await screen.desk.api.write<SiteResponse<'NewEmail'>>('POST', path, body)
+    await screen.desk.conversation(session).refresh()
+    screen.select(session)
+    await screen.startConversation()
+  }
+  return (
+    <FormDialog title={say('email.new')} action={say('email.write')} onSubmit={start} onClose={onClose}>
+      <label class="field">
+        <span>{say('email.to')}</span>
+        <input class="in" name="to" inputMode="email" required autocomplete="off" data-first />
+      </label>
+      <label class="field">
+        <span>{say('email.subject')}</span>
+        <input class="in" name="subject" maxLength={SUBJECT_MAX} required autocomplete="off" dir="auto" />
+      </label>
+      <label class="field">
+        <span>{say('email.from')}</span>
+        <select class="in" name="from">
+          {mailboxes.map(({ name, address }) => (
+            <option key={name} value={name}>
+              {address}
+            </option>
+          ))}
+        </select>
+      </label>
+      <p class="hint">{say('email.why')}</p>
+    </FormDialog>
+  )
+}

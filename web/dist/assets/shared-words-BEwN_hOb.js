@@ -1,0 +1,1 @@
+import{J as e}from"./admin-Bh8yCDz5.js";var t=()=>e();export{t};

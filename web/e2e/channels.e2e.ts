@@ -1,0 +1,111 @@
+// An admin connects channels, and an agent talks to visitors through them, on a real node.
+import { createHmac } from 'node:crypto'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { until } from './cluster.ts'
+import { replyField } from './desk.ts'
+import { MockWechat } from './mock-wechat.ts'
+import { SingleNode } from './single-node.ts'
+import { SmtpServer, textOf } from './smtp.ts'
+
+const WINDOW_CLOSED = 45015
+
+const node = new SingleNode()
+const wechat = new MockWechat()
+const smtp = new SmtpServer()
+beforeAll(async () => {
+  await wechat.start()
+  await node.start(1, ['--webhook-allow', '127.0.0.1/32', ...(await smtp.start())])
+  node.front.servesDist = true
+})
+afterAll(async () => {
+  wechat.stop()
+  smtp.stop()
+  await node.stop()
+})
+
+test('a WeChat visitor gets replies until the quota is used, and a failed one is resent', async () => {
+  const admin = await node.logIn('/desk/admin/#channels')
+  await admin.getByRole('button', { name: 'Add channel' }).click()
+  const sheet = admin.getByRole('dialog')
+  await sheet.getByLabel('Name', { exact: true }).fill('shop')
+  await sheet.getByLabel('App ID').fill('wx0123456789abcdef')
+  await sheet.getByLabel('App secret').fill('0123456789abcdef0123456789abcdef')
+  const tokenField = sheet.getByLabel('Token', { exact: true })
+  const token = await tokenField.inputValue()
+  await sheet.getByText('Advanced').click()
+  await sheet.getByLabel('Base URL').fill(wechat.url)
+  await sheet.getByRole('button', { name: 'Save' }).click()
+  await sheet.getByRole('button', { name: 'Test connection' }).click()
+  await sheet.getByText('The connection works').waitFor()
+  expect(await tokenField.inputValue()).toBe('')
+  const callback = { token, url: await sheet.getByRole('figure', { name: 'Callback URL' }).locator('pre').innerText() }
+
+  const agent = await node.logIn()
+  await wechat.write(callback, 'Where is my tent?')
+  await sheet.getByText('Last message:').waitFor()
+  await agent.getByRole('option').filter({ hasText: 'WeChat' }).click()
+  await agent.getByText('5 messages left').waitFor()
+  const message = (text: string) => agent.locator('.said').filter({ hasText: text })
+  const reply = async (text: string, state: RegExp) => {
+    await replyField(agent).fill(text)
+    await replyField(agent).press('Enter')
+    await message(text).getByText(state).waitFor()
+  }
+  await reply('It left today', /^Sent/)
+  await agent.getByText('4 messages left').waitFor()
+
+  wechat.errcode = WINDOW_CLOSED
+  await reply('It arrives on Friday', /^Not delivered/)
+  await sheet.getByRole('link', { name: 'Open conversation' }).waitFor()
+  wechat.errcode = 0
+  await agent.getByRole('button', { name: 'Resend' }).click()
+  await message('It arrives on Friday').getByText(/^Sent/).waitFor()
+  await agent.getByText('3 messages left').waitFor()
+
+  for (const text of ['Third', 'Fourth', 'Fifth']) await reply(text, /^Sent/)
+  await agent.getByText('No messages left').waitFor()
+  await wechat.write(callback, 'Thank you')
+  await agent.getByText('5 messages left').waitFor()
+  expect(wechat.received).toEqual(['It left today', 'It arrives on Friday', 'Third', 'Fourth', 'Fifth'])
+})
+
+test('an agent writes an email to a new customer', async () => {
+  await node.api('PUT', 'channel-accounts/support', { platform: 'email', fields: { address: 'help@shop.example' } })
+  const agent = await node.logIn('/desk/console/#customers')
+  await agent.getByRole('button', { name: 'New email' }).click()
+  await agent.getByLabel('To', { exact: true }).fill('Ada@Example.org')
+  await agent.getByLabel('Subject').fill('Your refund')
+  await agent.getByRole('button', { name: 'Write email' }).click()
+  await agent.getByText('Assigned to you').waitFor()
+  await agent.getByText('Your refund').first().waitFor()
+  await replyField(agent).fill('We have refunded you.')
+  await replyField(agent).press('Enter')
+  // Replies are collected for 30 s.
+  const { to, data } = await until('the email has arrived', 60_000, () => smtp.emails[0])
+  expect(to).toBe('ada@example.org')
+  expect(data).toContain('Subject: Your refund')
+  expect(textOf(data)).toContain('We have refunded you.')
+}, 90_000)
+
+test('an agent sends the template after the reply window of WhatsApp', async () => {
+  const fields = { phone_number_id: '1001', access_token: 'access', app_secret: 'secret', verify_token: 'verify' }
+  await node.api('PUT', 'channel-accounts/orders', { platform: 'whatsapp', base_url: wechat.url, fields })
+  const agent = await node.logIn()
+  const message = { id: 'wamid.1', from: '15550101', type: 'text', text: { body: 'Is it in stock?' } }
+  const value = { metadata: { phone_number_id: '1001' }, messages: [message] }
+  const body = JSON.stringify({ entry: [{ changes: [{ field: 'messages', value }] }] })
+  const headers = { 'X-Hub-Signature-256': `sha256=${createHmac('sha256', 'secret').update(body).digest('hex')}` }
+  await fetch(`${node.base}v1/channels/demo/orders`, { method: 'POST', headers, body })
+  await agent.getByRole('option').filter({ hasText: 'WhatsApp' }).click()
+  await agent.getByText('You can reply until').waitFor()
+
+  await agent.clock.setSystemTime(Date.now() + 25 * 3_600_000)
+  await replyField(agent).fill('Yes')
+  const button = agent.getByRole('button', { name: 'Send follow-up template' })
+  await button.click()
+  await agent.getByText('This channel has no template').waitFor()
+  await node.api('PUT', 'channel-accounts/orders', { fields: { template_name: 'follow_up', template_language: 'en' } })
+  await button.click()
+  await agent.getByText('[Template: follow_up]').first().waitFor()
+  expect(await until('WhatsApp has the template', 10_000, () => wechat.bodies.at(-1)?.includes('follow_up'))).toBe(true)
+})
