@@ -9,6 +9,7 @@ const BUILT_IN = new Map<string, ConsoleKey>([
   ['phone', 'pre.phone'],
   ['date', 'who.date'],
   ['amount', 'who.amount'],
+  ['subject', 'who.subject'],
   ['page', 'who.page'],
 ])
 

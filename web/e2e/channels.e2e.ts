@@ -85,6 +85,11 @@ test('an agent writes an email to a new customer', async () => {
   expect(to).toBe('ada@example.org')
   expect(data).toContain('Subject: Your refund')
   expect(textOf(data)).toContain('We have refunded you.')
+
+  await agent.getByRole('button', { name: 'Edit email' }).click()
+  await agent.getByRole('textbox', { name: 'Email', exact: true }).fill('ada2@example.org')
+  await agent.keyboard.press('Enter')
+  await agent.getByText('Replies still go to ada@example.org').waitFor()
 }, 90_000)
 
 test('an agent sends the template after the reply window of WhatsApp', async () => {

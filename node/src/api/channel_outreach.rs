@@ -68,6 +68,9 @@ pub async fn new_email(
     let to =
         email::address(&body.to).ok_or_else(|| Problem::refused("to: enter an address such as ada@example.org"))?;
     let (to, subject) = (to.to_string().to_ascii_lowercase(), email::one_line(&body.subject));
+    if to.eq_ignore_ascii_case(account.get("address")) {
+        return Err(Problem::refused("the recipient must not be the mailbox itself"));
+    }
     if subject.is_empty() {
         return Err(Problem::refused("subject: enter a subject"));
     }

@@ -134,9 +134,10 @@ impl Worker {
         };
         self.log(work, ChannelChange::Failed { seq: of.seq, attempt: of.attempt, reason, detail: detail.clone() })
             .await;
-        if let Some(account) = account {
-            count(account, "out", "failed");
-            status::add_failure(&self.app, account, self.session, of.seq, detail).await;
+        // An account that is off lists its failures, too.
+        if let Some(account) = accounts::find(&self.app, work.site, &work.link.account) {
+            count(&account, "out", "failed");
+            status::add_failure(&self.app, &account, self.session, of.seq, detail).await;
         }
         Ok(())
     }

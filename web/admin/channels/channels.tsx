@@ -5,6 +5,9 @@ import { ACCOUNTS, type Account, type Accounts, accountPath } from './platforms.
 import { LastError, LastMessage } from './status.tsx'
 import { useChannelWords } from './words.ts'
 
+/** An error that persists is reported again within this time, by a retry. */
+const ERROR_REPEATS_MS = 900_000
+
 /** The site's accounts on messaging platforms. */
 export function Channels() {
   return (
@@ -26,13 +29,14 @@ export function Channels() {
 function AccountRow({ account }: { account: Account }) {
   const say = useChannelWords()
   const { name, platform, on, error, failures } = account
+  const isFailing = !!error && (Date.now() - error.at_ms < ERROR_REPEATS_MS || (account.received_ms ?? 0) < error.at_ms)
   return (
     <div class="channel-row">
       <p>
         <b>{name}</b> <span class="tag">{say(`channel.${platform}`)}</span>{' '}
         {!on && <span class="tag warn">{say('account.off')}</span>}
-        {on && error && <span class="tag danger">{say('account.failing')}</span>}
-        {on && !error && account.received_ms !== null && <span class="tag ok">{say('account.active')}</span>}{' '}
+        {on && isFailing && <span class="tag danger">{say('account.failing')}</span>}
+        {on && !isFailing && account.received_ms !== null && <span class="tag ok">{say('account.active')}</span>}{' '}
         {failures.length > 0 && <span class="tag danger">{say('account.failed_count', { n: failures.length })}</span>}
       </p>
       {on && <LastMessage account={account} />}

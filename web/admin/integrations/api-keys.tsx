@@ -20,6 +20,7 @@ const SCOPES = [
     'audit:read',
     'reports:read',
     'settings:write',
+    'mail:receive',
   ],
 ]
 const DAY = 86_400

@@ -48,7 +48,7 @@ function Failure({ item: { seq, outbound }, talk, link }: DeliveryStateProps) {
     <p class="meta is-bad undelivered">
       <span title={outbound?.detail}>
         <b>{say('delivery.failed')}</b> {say(`delivery.${reason}`)}{' '}
-        {reason === 'other' && <span lang="en">{outbound?.detail}</span>}
+        {['other', 'unreachable'].includes(reason) && outbound?.detail && <span lang="en">({outbound.detail})</span>}
       </span>
       {isRefused && <span role="alert">{say('delivery.resend_failed')}</span>}
       {isOpen && seq !== null && me.role !== 'viewer' && (

@@ -3,6 +3,7 @@ import type { ChannelLink } from '../../api/types.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { sanitizeName } from '../../ui/text.ts'
 import type { Conversation } from '../desk/conversation.ts'
+import { factOf } from '../desk/inbox-row.ts'
 import { formatFutureTime } from '../format-time.ts'
 import { countParts, windowState } from './limits.ts'
 import { useChannelWords } from './words.ts'
@@ -26,11 +27,26 @@ export function ReplyWindow({ talk, link, text }: { talk: Conversation; link: Ch
   const parts = isOver ? 0 : countParts(link, text.trim())
   return (
     <div class="reply-window" role="status">
-      {link.subject && <p dir="auto">{say('window.subject', { subject: sanitizeName(link.subject) })}</p>}
+      {talk.state.view?.channel === 'email' && <Envelope link={link} shown={factOf(talk.state.view, 'email')} />}
       {(isOver || left) && <p class={state === 'open' ? '' : 'is-ending'}>{isOver ? say(`window.${state}`) : left}</p>}
       {state === 'closed' && talk.state.view?.channel === 'whatsapp' && <TemplateButton talk={talk} />}
       {parts > 1 && <p class="is-ending">{say(n && parts > n ? 'window.too_long' : 'window.split')}</p>}
     </div>
+  )
+}
+
+/** Replies go to the sender's address, also after an agent has edited the customer's. */
+function Envelope({ link: { address, subject }, shown }: { link: ChannelLink; shown: string | null }) {
+  const say = useChannelWords()
+  const isEdited = shown !== null && shown.toLowerCase() !== address
+  return (
+    <>
+      <p dir="auto">
+        {say('window.to', { address })}
+        {subject && ` · ${say('window.subject', { subject: sanitizeName(subject) })}`}
+      </p>
+      {isEdited && <p class="is-ending">{say('window.other_address', { address })}</p>}
+    </>
   )
 }
 

@@ -85,6 +85,6 @@ export const adminChannelsEn = {
   'connect.whatsapp':
     "Enter this URL and the verify token in the Meta app's webhook settings, and subscribe to messages.",
   'connect.email':
-    'With an IMAP server, new mail is fetched automatically. Otherwise, have your mail server post it to /v1/mail/inbound/mime.',
+    'With an IMAP server, new mail is fetched automatically. Otherwise, have your mail server post it to /v1/mail/inbound/mime, with an API key that has the mail:receive scope.',
   'connect.api': "Have your app post customers' messages to this URL.",
 } satisfies Record<string, Word>

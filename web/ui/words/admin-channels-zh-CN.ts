@@ -80,6 +80,7 @@ export const adminChannelsZhCN: Record<keyof typeof adminChannelsEn, Word> = {
   'connect.feishu': '将此地址填入事件与回调配置，订阅 im.message.receive_v1，然后发布应用。',
   'connect.telegram': '测试连接时会向 Telegram 注册此地址，它必须能通过 HTTPS 访问。',
   'connect.whatsapp': '在 Meta 应用的 Webhook 设置中填入此地址和验证令牌，并订阅 messages。',
-  'connect.email': '填写 IMAP 服务器后会自动收取新邮件，否则请让邮件服务器将邮件提交到 /v1/mail/inbound/mime。',
+  'connect.email':
+    '填写 IMAP 服务器后会自动收取新邮件，否则请让邮件服务器使用具有 mail:receive 权限的 API 密钥，将邮件提交到 /v1/mail/inbound/mime。',
   'connect.api': '让你的应用将客户消息提交到此地址。',
 }

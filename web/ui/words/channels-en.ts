@@ -4,6 +4,8 @@ import type { Word } from '../words.ts'
 export const channelsEn = {
   'window.left': { one: '1 message left', other: '{n} messages left' },
   'window.left_until': { one: '1 message left, until {time}', other: '{n} messages left, until {time}' },
+  'window.to': 'To: {address}',
+  'window.other_address': 'Replies still go to {address}. To use the edited address, click New email in Customers.',
   'window.subject': 'Subject: {subject}',
   'window.until': 'You can reply until {time}',
   'window.closed': 'The reply window has closed. You can reply when the visitor writes again. Notes still work.',

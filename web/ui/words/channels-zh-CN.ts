@@ -4,6 +4,8 @@ import type { channelsEn } from './channels-en.ts'
 export const channelsZhCN: Record<keyof typeof channelsEn, Word> = {
   'window.left': '还可发送 {n} 条消息',
   'window.left_until': '还可发送 {n} 条消息，截至 {time}',
+  'window.to': '收件人：{address}',
+  'window.other_address': '回复仍会发往 {address}。如需发往修改后的地址，请在“客户”中点击“新邮件”。',
   'window.subject': '主题：{subject}',
   'window.until': '可在 {time} 前回复',
   'window.closed': '已超过回复时限。访客再次发来消息后才能回复，你仍可添加备注。',

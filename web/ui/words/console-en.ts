@@ -375,6 +375,7 @@ export const consoleEn = {
   'who.device': 'Device',
   'who.language': 'Language',
   'who.channel': 'Channel',
+  'who.subject': 'Subject',
   'who.order_number': 'Order number',
   'who.date': 'Date',
   'who.amount': 'Amount',

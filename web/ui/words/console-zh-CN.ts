@@ -367,6 +367,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'who.device': '设备',
   'who.language': '语言',
   'who.channel': '渠道',
+  'who.subject': '主题',
   'who.order_number': '订单号',
   'who.date': '日期',
   'who.amount': '金额',

@@ -101,6 +101,14 @@ fn a_later_email_loses_the_quotation_of_our_reply() {
 }
 
 #[test]
+fn a_short_quoted_reply_is_not_reported_as_left_out() {
+    let (fixture, ours) = (fixture(), message(2, Party::System, ("api", "c"), "Hi Eva,\n\nSorry."));
+    let body = "Thanks!\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Hi Eva,\n>\n> Sorry.";
+    accept_after(&fixture, &[ours], email(PASS, 1, body));
+    assert_eq!(stored(&fixture), ["channel: Thanks!", "subject: Order 7"]);
+}
+
+#[test]
 fn only_the_trusted_server_s_dmarc_pass_verifies_a_sender() {
     assert!(email(PASS, 1, "").passes_dmarc("MX.shop.example"));
     assert!(!email(PASS, 1, "").passes_dmarc(""));

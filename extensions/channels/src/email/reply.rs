@@ -84,7 +84,8 @@ pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
     }
     let no_sender = || Error::new(400, "the body is not an email with a sender: send the raw message");
     let from = email.headers.from().and_then(|from| from.first()?.address()).ok_or_else(no_sender)?.to_owned();
-    let no_recipient = || Error::new(400, "no recipient of the email is a reply address (reply+...@...)");
+    let no_recipient =
+        || Error::new(400, "no recipient of the email is a reply address (reply+...@...) or a channel's mailbox");
     let to = reply_address(&email).ok_or_else(no_recipient)?;
     // Each server adds headers, but the Message-ID stays.
     let id = email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned);

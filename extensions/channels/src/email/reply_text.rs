@@ -116,6 +116,8 @@ impl<'a> Line<'a> {
 fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
     let paragraphs: Vec<String> = sent.paragraphs.iter().map(|text| normalized(text, &sent.session)).collect();
     let all = paragraphs.join("\n");
+    let first_lines = sent.paragraphs.iter().filter_map(|text| text.lines().next());
+    let first_lines: Vec<String> = first_lines.map(|text| normalized(text, &sent.session)).collect();
     // What is left of each paragraph that the lines so far could belong to.
     let mut expected: Vec<&str> = Vec::new();
     // If the previous line had one of our links: whether that line was marked.
@@ -129,7 +131,8 @@ fn mark_sent(lines: &mut [Line<'_>], sent: &SentText) {
             line.kind = if has_link { Kind::Sent } else { line.kind };
             continue;
         }
-        let begun = paragraphs.iter().map(String::as_str).filter(|_| text.len() >= MATCH_BYTES_MIN);
+        let can_begin = text.len() >= MATCH_BYTES_MIN || line.is_marked && first_lines.contains(&text);
+        let begun = paragraphs.iter().map(String::as_str).filter(|_| can_begin);
         let mut rests: Vec<&str> =
             expected.iter().copied().chain(begun).filter_map(|rest| rest.strip_prefix(&text)).collect();
         rests.truncate(paragraphs.len());

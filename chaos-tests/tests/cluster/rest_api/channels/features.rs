@@ -114,6 +114,7 @@ async fn bots_choices_handoff_text_and_away_text_reach_the_platform() -> anyhow:
     let day = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"][(now_s()? / 86_400 % 7) as usize];
     let hours = json!({ "zone": "UTC", "week": [{ "day": day, "from": "09:00", "to": "17:00" }] });
     shop.put("/v1/rules", json!({ "hours": hours })).await?;
+    shop.wait_for(&format!("/v1/sites/{}", shop.site), |site| site["open"] == false).await?;
     shop.put("/v1/channel-accounts/whatsapp", json!({ "away_text": "We are closed" })).await?;
     let late = inbox.user(Kind::Whatsapp, 1);
     late.write(1, "hello").await?;

@@ -1,1 +1,0 @@
-import{J as e}from"./admin-Bh8yCDz5.js";var t=()=>e();export{t};

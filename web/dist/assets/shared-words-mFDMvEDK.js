@@ -1,0 +1,1 @@
+import{J as e}from"./admin-BmBRKale.js";var t=()=>e();export{t};
