@@ -196,6 +196,14 @@ llm-test: build-tests ## test the LLM client and a bot against llama.cpp and a s
 	@scripts/llm.sh cargo test --release --locked -p llm --test llm -- --ignored $(ARGS)
 	@scripts/llm.sh env $(NEXTEST) --run-ignored only -E 'test(/^bots::services::real_llm/)'
 
+.PHONY: channel-oracles
+channel-oracles: ## record again what other libraries sign, encrypt and parse for the channels' tests (ARGS: platforms)
+	@scripts/channel-oracles.sh $(ARGS)
+
+.PHONY: imap-test
+imap-test: build-tests ## test the email channel against Dovecot (needs Debian's dovecot-imapd)
+	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
+
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
@@ -225,6 +233,11 @@ bench-guard: build ## the same beside the build of BASE, a commit; fails when th
 bench-bots: build ## measure a bot with 10,000 entries on three nodes (ARGS="--encoder DIR" also measures messages during encoding)
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' bots $(ARGS)
+
+.PHONY: bench-channels
+bench-channels: build ## measure 500 signed callbacks a second on three nodes, alone and beside a stalled platform
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' channels $(ARGS)
 
 .PHONY: bench-encoder
 bench-encoder: setup-build ## measure the encoder against onnxruntime on the same files (downloads 570 MB)

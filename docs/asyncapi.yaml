@@ -1311,7 +1311,8 @@ components:
         reaction (of, emoji, "on"), label (label, "on"), snoozed (conversation, until), reopened (conversation),
         rated (conversation, score, [comment]), attribute (whose, name, [value]), merged (earlier, upto),
         prompt (trigger, text, [name]), invited (text, until) and declined (of).
-        An erased event has upto. The placeholders hidden and gone have no additional fields.
+        An erased event has upto. The placeholders hidden and gone have no additional fields, except that
+        agents receive the state of a message to a channel as hidden with delivery.
         A bot's events are from the system and have bot. The text of its messages is Markdown.
       type: object
       required: [session, seq, kind, ts]
@@ -1399,6 +1400,20 @@ components:
           type: string
         bot:
           $ref: '#/components/schemas/bot'
+        delivery:
+          type: object
+          required: [of, state]
+          properties:
+            of:
+              $ref: '#/components/schemas/seq'
+            state:
+              enum: [queued, sent, failed]
+            reason:
+              enum: [window_closed, quota_used, unreachable, unsupported, account_off, expired, other]
+            detail:
+              type: string
+            platform_id:
+              type: string
         ts:
           $ref: '#/components/schemas/ts'
     bot:

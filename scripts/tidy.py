@@ -27,7 +27,7 @@ BESIDE = {
     "client": ["proto"],
     "encoder": [],
     "host": ["proto", "chat"],
-    "channels": ["proto", "chat", "host"],
+    "channels": ["proto", "chat", "host", "knowledge"],
     "llm": [],
     "knowledge": [],
     "matcher": ["encoder"],

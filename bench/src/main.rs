@@ -34,6 +34,8 @@ mod search;
 
 mod bots;
 
+mod channels;
+
 mod talk;
 mod texts;
 
@@ -93,6 +95,8 @@ enum Other {
     },
     /// Measure a bot's answers, its answer cache, and other messages while the encoder works.
     Bots(bots::BotsArgs),
+    /// Measure the callbacks of a messaging platform, alone and while another platform stalls.
+    Channels(channels::ChannelsArgs),
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -206,6 +210,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(Other::Guard(args)) => guard::run(&args).await,
         Some(Other::Flood { only }) => flood::run(&only).await,
         Some(Other::Bots(args)) => bots::run(&args).await,
+        Some(Other::Channels(args)) => channels::run(args).await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,

@@ -20,7 +20,7 @@ pub struct TargetArgs {
     external: Vec<String>,
     /// Additional argument for `everdesk start`. Can be repeated.
     #[arg(long = "node-arg", allow_hyphen_values = true)]
-    node_args: Vec<String>,
+    pub node_args: Vec<String>,
 }
 
 /// The nodes under load.

@@ -233,6 +233,9 @@ impl Shard {
                 self.send(rows, session, Sender { from, site: Some(site), device, n: 0, cid }, content)?
             }
             Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change)?,
+            Command::Channel { session, site, account, change } => {
+                self.change_channel(rows, (session, site), account, *change)?
+            }
             Command::Bar { session, from, device, n, cid } => {
                 self.send(rows, session, Sender { from, site: None, device, n, cid }, SendContent::Barred)?
             }
@@ -355,6 +358,7 @@ impl Shard {
                 }
                 DueRow::Bot { .. } => self.bot_due(rows, due.session)?,
                 DueRow::BotRestored => _ = self.handoff(rows, due.session, u64::MAX, HandoffReason::Disabled)?,
+                DueRow::Channel { .. } => {}
                 DueRow::AgentTime => self.agent_time_due(rows, due)?,
                 DueRow::Missed { .. } | DueRow::Again | DueRow::Absent { .. } => self.desk_due(rows, due, what)?,
             }

@@ -3,6 +3,7 @@
 
 use crate::reports::departures::DepartureRow;
 use crate::reports::sla::SlaRow;
+use crate::session::channel::ChannelRow;
 use crate::state::rows::*;
 use crate::{Changes, Rows, RowsError};
 use proto::codec::CodecError;
@@ -55,6 +56,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
-        OutreachRow, BotRow, SlaRow, DepartureRow,
+        OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow,
     )
 }

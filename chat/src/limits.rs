@@ -124,6 +124,10 @@ pub const ROUTES_PER_SITE_MAX: usize = 256;
 pub const LANES_PER_SITE_MAX: usize = 4_096;
 /// The highest number of a channel.
 pub const CHANNEL_MAX: u8 = proto::model::desk::Channel::NAMES.len() as u8 - 1;
+/// Messages of a session that wait for a messaging platform, and failed ones that can be resent.
+pub const CHANNEL_QUEUE_MAX: usize = 256;
+/// The size of one change to a session's channel link, in bytes: a whole message, with its ids.
+pub const CHANNEL_TEXT_BYTES_MAX: usize = TEXT_BYTES_MAX + 1_024;
 /// Conversations offered to one agent at once.
 pub const OFFERS_PER_SEAT_MAX: usize = 16;
 /// The longest time that an agent has to accept an offer, in milliseconds.

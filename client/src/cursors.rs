@@ -209,6 +209,7 @@ mod tests {
             kind: EventKind::Closed { by: Party::System, reason: None },
             bot: None,
             note_files: Vec::new(),
+            delivery: None,
         }
     }
 
@@ -220,6 +221,7 @@ mod tests {
             kind: EventKind::Assigned { agent: AgentId(1), name: None },
             bot: None,
             note_files: Vec::new(),
+            delivery: None,
         }
     }
 

@@ -431,7 +431,15 @@ impl Driver {
             }
             Content::Act(act) => EventKind::Act { from, act, cid: own },
         };
-        let event = Event { session: ack.session, seq: ack.seq, ts: ack.ts, kind, bot: None, note_files: Vec::new() };
+        let event = Event {
+            session: ack.session,
+            seq: ack.seq,
+            ts: ack.ts,
+            kind,
+            bot: None,
+            note_files: Vec::new(),
+            delivery: None,
+        };
         let ack = Ack { session: ack.session, cid: Cow::Owned(cid), seq: ack.seq, ts: ack.ts, dup: ack.dup };
         // Deliver the event before the ack, because the caller may look for it then. A caller that stopped waiting misses only the ack.
         self.deliver_event(verdict, event).await;

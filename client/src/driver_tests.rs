@@ -66,6 +66,7 @@ impl Log {
             self.events.push(Event {
                 bot: None,
                 note_files: Vec::new(),
+                delivery: None,
                 session: S,
                 seq,
                 ts: seq,

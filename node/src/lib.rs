@@ -12,6 +12,7 @@ mod auth;
 pub mod backup;
 pub mod bots;
 mod calls;
+mod channels;
 pub mod cli;
 pub mod connection;
 mod email;

@@ -10,6 +10,10 @@ const PAGES: Record<string, readonly string[]> = {
   install: ['GET /v1/appearance/pages'],
   // The page builds the link itself.
   link: [],
+  channels: [
+    ...['GET /v1/channel-accounts', 'PUT /v1/channel-accounts/{name}', 'DELETE /v1/channel-accounts/{name}'],
+    'POST /v1/channel-accounts/{name}/test',
+  ],
   people: [
     ...['GET /v1/agents', 'POST /v1/agents', 'DELETE /v1/agents/{agent}', 'DELETE /v1/agents/{agent}/logins'],
     ...['PUT /v1/agents/{agent}/role', 'PUT /v1/agents/{agent}/suspended', 'POST /v1/agents/{agent}/link'],
@@ -75,6 +79,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     'DELETE /v1/visitors/{visitor}/logins',
   ],
   'the list of people has it already': ['GET /v1/agents/{agent}/profile'],
+  'messaging platforms call them': ['* /v1/channels/*'],
   'mail servers pass on answers': ['POST /v1/mail/inbound/mime'],
   'the page before the login asks them': [
     'POST /v1/agents/login',

@@ -1,7 +1,7 @@
 // Every page of the administration. Each section has an address of its own, and its code comes when it is opened.
 
 import type { Role } from '../api/types.ts'
-import { clock, mail } from '../ui/action-icons.ts'
+import { bubble, clock, mail } from '../ui/action-icons.ts'
 import { bolt, shield, tag, users } from '../ui/console-icons.ts'
 import { lazy } from '../ui/lazy.tsx'
 import { findLast } from '../ui/list.ts'
@@ -41,6 +41,13 @@ export const pages: readonly [Page, ...Page[]] = [
       section('appearance', 'tab.widget', () => import('./appearance/appearance.tsx').then(file => file.Appearance)),
       section('install', 'tab.install', () => import('./appearance/install.tsx').then(file => file.Install)),
       section('link', 'tab.link', () => import('./appearance/chat-link.tsx').then(file => file.ChatLink)),
+    ],
+  },
+  {
+    name: 'nav.channels',
+    icon: bubble,
+    sections: [
+      section('channels', 'nav.channels', () => import('./channels/channels.tsx').then(file => file.Channels)),
     ],
   },
   {

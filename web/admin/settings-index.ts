@@ -26,6 +26,7 @@ export const settingsIn: Readonly<Record<string, readonly Setting[]>> = {
   ],
   install: ['put.origins'],
   link: ['link.qr'],
+  channels: ['channels.one'],
   people: ['who.invite', ['csv.people', 'csv.import']],
   teams: [['team.new', 'team.one']],
   routing: [

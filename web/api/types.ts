@@ -41,7 +41,10 @@ export type ConversationView = SiteResponse<
   | 'visitor_cursor'
   | 'agent_cursor'
 > &
-  Pick<SiteSchema<'Conversation'>, 'bot'>
+  Pick<SiteSchema<'Conversation'>, 'bot' | 'link'>
+
+/** The account through which a visitor writes, and the platform's limits on replies. */
+export type ChannelLink = SiteSchema<'ChannelLinkView'>
 
 export type TeamView = SiteResponse<'TeamView', 'team' | 'name'>
 export type SeatView = Omit<SiteResponse<'SeatView'>, 'skills' | 'channels'>

@@ -112,6 +112,16 @@ export interface SessionEvent {
   reason?: string
   whose?: 'visitor' | 'conversation'
   value?: string
+  delivery?: Delivery
+}
+
+/** A change in the state of the message at `of`, on its way to a messaging platform. */
+export interface Delivery {
+  of: number
+  state: 'queued' | 'sent' | 'failed'
+  reason?: string
+  /** The cause of a failure, in English. */
+  detail?: string
 }
 
 export interface WireTrigger {

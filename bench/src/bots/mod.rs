@@ -53,7 +53,7 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
     }
     let target = Target::Own(Box::new(Target::own(&args.target).await?));
     let Target::Own(cluster) = &target else { anyhow::bail!("the nodes are not the benchmark's own") };
-    let (token, entries) = (add_site(cluster).await?, usize::from(args.entries));
+    let (token, entries) = (add_site(cluster, SITE).await?, usize::from(args.entries));
     let (addr, started) = (&cluster.node(1).client, Instant::now());
     request(addr, &token, "PUT", "/v1/knowledge?file=entries.json", &questions::knowledge_base(entries)).await?;
     request(addr, &token, "PUT", "/v1/bots/bench", &json!({ "cooldown_s": 0 })).await?;
@@ -117,12 +117,12 @@ fn install(from: &Path, to: &Path) -> std::io::Result<()> {
     std::fs::rename(draft, to)
 }
 
-/// Creates the site, and returns the token of its admin.
-async fn add_site(cluster: &Cluster) -> anyhow::Result<String> {
+/// Creates a site, and returns the token of its admin.
+pub async fn add_site(cluster: &Cluster, site: &str) -> anyhow::Result<String> {
     let node = cluster.node(1);
-    cluster.command(&["admin", "sites", "add", "--name", SITE], "").await?;
-    cluster.command(&["agent", "add", "--site", SITE, "--name", "owner", "--password-stdin"], PASSWORD).await?;
-    let login = everdesk_client::http::login(&node.client, SITE, "owner", PASSWORD).await?;
+    cluster.command(&["admin", "sites", "add", "--name", site], "").await?;
+    cluster.command(&["agent", "add", "--site", site, "--name", "owner", "--password-stdin"], PASSWORD).await?;
+    let login = everdesk_client::http::login(&node.client, site, "owner", PASSWORD).await?;
     let path = format!("/admin/v1/agents/{}/role", login.agent);
     request(&node.admin, &cluster.admin_token()?, "PUT", &path, &json!({ "role": "admin" })).await?;
     Ok(login.token)
@@ -150,7 +150,7 @@ async fn models_are(cluster: &Cluster, token: &str, wanted: &Value) -> anyhow::R
     Ok(true)
 }
 
-async fn request(addr: &str, token: &str, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
+pub async fn request(addr: &str, token: &str, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
     let (bearer, body) = (format!("Bearer {token}"), if body.is_null() { String::new() } else { body.to_string() });
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "application/json")];
     let answer = Connection::open(addr).await?.request(method, path, &headers, body.as_bytes()).await?;

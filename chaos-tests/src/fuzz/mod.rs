@@ -64,6 +64,7 @@ pub const TARGETS: &[Target] = &[
     // A chunk gets as much memory as its header announces, up to the limit for chunks.
     Target { extra_bytes: 48 << 20, ..target("backup_chunk", nodes::backup_chunk, seeds::backup_chunks) },
     target("inbound_email", node::testing::fuzzing::email, seeds::emails),
+    target("channel_callback", node::testing::fuzzing::channel::run, node::testing::fuzzing::channel::seeds),
     // Regular expressions are compiled on first use, and their caches grow.
     Target { extra_bytes: 32 << 20, ..target("knowledge_import", knowledge::fuzzing::run, knowledge::fuzzing::seeds) },
     target("llm_stream", llm::testing::fuzz, llm::testing::fuzz_seeds),

@@ -60,8 +60,9 @@ impl Shard {
         agent: AgentId,
         rules: SeatRules,
     ) -> Result<Reply, ApplyError> {
+        let is_too_new = rules.channels.iter().any(|(channel, _)| channel.version() > self.work.version);
         let mut at = self.at_desk(rows, site)?;
-        if let Some(what) = invalid_seat_field(&rules) {
+        if let Some(what) = invalid_seat_field(&rules).or(is_too_new.then_some("the agent's channel list")) {
             return Ok(Reply::Rejected(Rejection::RulesInvalid(what)));
         }
         if !at.desk.seats.contains_key(&agent) && !at.desk.change().make_room() {

@@ -63,7 +63,7 @@ fn line(
         channel: row.channel.name().to_owned(),
         name: session.known("name"),
         email: session.known("email"),
-        identified: !session.proofs.is_empty(),
+        identified: session.is_identified(),
         text: said.text,
         by: said.from.map(|from| match from {
             Party::Visitor => SaidBy::Visitor,

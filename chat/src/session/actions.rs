@@ -41,6 +41,12 @@ impl Session {
         act: &Act,
     ) -> Result<Option<Rejection>, ApplyError> {
         Ok(match act {
+            // The platform would keep showing the original.
+            Act::Edit { .. } | Act::Recall { .. } | Act::React { .. }
+                if self.link.get().is_some() && doer.party != Party::Visitor =>
+            {
+                Some(Rejection::ActInvalid)
+            }
             Act::Note { text, mentions } => self
                 .check_site(doer)
                 .or_else(|| check_text(text))
@@ -158,7 +164,9 @@ impl Session {
         }
         let is_own = |event: &Arc<Event>| matches!(&event.body, EventBody::Message { from, .. } if *from == doer.party);
         let Some(event) = self.target(rows, id, seq)?.filter(is_own) else { return Ok(Some(Rejection::TargetInvalid)) };
-        let is_late = doer.now_ms > event.ts_ms + within_ms || self.log.head() - seq > SEEN_LOOK_MAX;
+        // A messaging platform has its own time limits.
+        let is_old = doer.now_ms > event.ts_ms + within_ms && self.link.get().is_none();
+        let is_late = is_old || self.log.head() - seq > SEEN_LOOK_MAX;
         Ok(is_late.then_some(Rejection::TooLate))
     }
 

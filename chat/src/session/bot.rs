@@ -166,8 +166,8 @@ impl Session {
         work.tally_bot(site, bot, Tally::Requeued);
         row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::Requeued));
         let conversation = open.number;
-        let first_seq = self.append(id, work, EventBody::Queued { by: Party::Bot(bot), conversation });
-        self.append(id, work, EventBody::BotRecord { bot, name, record: Box::new(record) });
+        let first_seq = self.append(id, work, dues, EventBody::Queued { by: Party::Bot(bot), conversation });
+        self.append(id, work, dues, EventBody::BotRecord { bot, name, record: Box::new(record) });
         self.open = Some(OpenRow { first_seq, waits_again: true, team, ..open });
         self.count_handed_off(work);
         let ask = Box::new(Ask { team, ..self.ask(self.last_agent.map(|agent| (agent, self.closed_ms))) });
@@ -192,10 +192,10 @@ impl Session {
         }
     }
 
-    fn append(&mut self, id: SessionId, work: &mut Work, body: EventBody) -> u64 {
+    fn append(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, body: EventBody) -> u64 {
         let event = self.log.append(work.clock_ms, body);
         let seq = event.seq;
-        work.event(self.site, id, event);
+        self.publish(id, work, dues, event);
         seq
     }
 
@@ -266,14 +266,14 @@ impl Shard {
             } else {
                 of_act(cid, Act::Ask { text, choices })
             };
-            session.append(id, work, body);
+            session.append(id, work, dues, body);
             session.count_message(work, from);
         }
         let author = Author { party: from, site: Some(session.site), now_ms: work.clock_ms, version: work.version };
         for act in acts {
             let is_allowed = matches!(act, Act::Label { .. } | Act::Note { .. } | Act::Attribute { .. });
             if is_allowed && session.check_act(rows, id, author, &act)?.is_none() {
-                let seq = session.append(id, work, of_act("".into(), act.clone()));
+                let seq = session.append(id, work, dues, of_act("".into(), act.clone()));
                 session.do_act(rows, id, work, dues, (from, seq), act)?;
             }
         }
@@ -282,7 +282,7 @@ impl Shard {
             return Ok(Reply::Done);
         }
         if has_text {
-            session.append(id, work, EventBody::BotRecord { bot, name, record: Box::new(record) });
+            session.append(id, work, dues, EventBody::BotRecord { bot, name, record: Box::new(record) });
         }
         let has_question = session.bot.active().is_some_and(BotRow::has_question);
         drop(held);

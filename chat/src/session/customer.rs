@@ -135,7 +135,7 @@ impl Session {
 
     /// Whether the site knows this visitor as one of its users.
     fn has_identity(&self) -> bool {
-        !self.proofs.is_empty() || self.attribute("user").is_some()
+        !self.proofs.is_empty() || self.attribute("user").is_some() || self.link.get().is_some()
     }
 
     fn check_details(&self, site: SiteId, values: &[(String, Option<String>)]) -> Option<Rejection> {
@@ -158,7 +158,7 @@ impl Session {
             email: self.known(EMAIL),
             phone: self.known("phone"),
             attributes: own.map(|row| (row.name.clone(), row.value.clone())).collect(),
-            is_identified: !self.proofs.is_empty(),
+            is_identified: self.is_identified(),
             channel: self.about.channel,
             standing: self.standing(),
             conversations: self.conversations,

@@ -50,6 +50,7 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
             size_of_val(&**private) + private.act.text_bytes() + files
         }
         EventBody::Closed { reason, .. } => reason.len(),
+        EventBody::Delivery(state) => size_of_val(&**state) + state.detail.len() + state.platform_id.len(),
         EventBody::BotRecord { record, .. } => {
             size_of_val(&**record) + record.entries.iter().map(String::len).sum::<usize>()
         }

@@ -100,7 +100,7 @@ impl Shard {
             Repeat::New => {}
         }
         let doer = Author { party: from, site, now_ms: work.clock_ms, version: work.version };
-        let said = session.private_if_about_note(rows, id, doer, said)?;
+        let said = session.with_choice(from, session.private_if_about_note(rows, id, doer, said)?);
         let (refusal, attachments) = match validate_send(&session, &self.attachments, rows, id, doer, &said)? {
             Ok(attachments) => (None, attachments),
             Err(refusal) => (Some(refusal), Vec::new()),
@@ -131,19 +131,18 @@ impl Shard {
         let is_private = matches!(body, EventBody::Private(_));
         let event = session.log.append(sent.ts_ms, body);
         assert_eq!(event.seq, sent.seq, "the answer is the event's place");
-        work.event(session.site, id, event);
-        match act {
-            Some(act) => {
-                let files = match act {
-                    Act::Edit { seq, text } if is_private => session.rewrite_note(rows, id, seq, Some(text))?,
-                    Act::Recall { seq } if is_private => session.rewrite_note(rows, id, seq, None)?,
-                    act => session.do_act(rows, id, work, dues, (from, sent.seq), act)?,
-                };
-                for gone in files {
-                    self.attachments.remove(rows, work, dues, &mut self.objects, (id, gone))?;
-                }
+        session.publish(id, work, dues, event);
+        let files = match act {
+            Some(Act::Edit { seq, text }) if is_private => session.rewrite_note(rows, id, seq, Some(text))?,
+            Some(Act::Recall { seq }) if is_private => session.rewrite_note(rows, id, seq, None)?,
+            Some(act) => session.do_act(rows, id, work, dues, (from, sent.seq), act)?,
+            None => {
+                session.said(id, work, dues, (from, sent.seq), &bots);
+                Vec::new()
             }
-            None => session.said(id, work, dues, (from, sent.seq), &bots),
+        };
+        for gone in files {
+            self.attachments.remove(rows, work, dues, &mut self.objects, (id, gone))?;
         }
         Ok(Reply::Sent { seq: sent.seq, ts_ms: sent.ts_ms, dup: false })
     }

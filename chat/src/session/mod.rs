@@ -3,6 +3,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod bot;
+pub(crate) mod channel;
 pub(crate) mod customer;
 pub(crate) mod dedup;
 pub(crate) mod erase;
@@ -24,6 +25,7 @@ use crate::limits::{REASON_BYTES_MAX, TOKENS_MAX};
 use crate::outcome::{ApplyError, Effect, Rejection, Reply};
 use crate::reports::conversation_stats::ConversationStats;
 use crate::session::bot::BotState;
+use crate::session::channel::LinkState;
 use crate::session::dedup::Devices;
 use crate::session::event_log::Log;
 use crate::session::proactive::Outreach;
@@ -50,6 +52,8 @@ pub(crate) struct Session {
     /// Prompts and invitations to the visitor.
     pub reach: Outreach,
     pub bot: BotState,
+    /// The link to a messaging platform.
+    pub link: LinkState,
     /// The session's entry in the index of the inbox.
     pub indexed: Indexed,
     #[cfg(feature = "next")]
@@ -86,6 +90,7 @@ impl Weight for Session {
             + self.merged.capacity() * size_of::<SessionId>()
             + self.reach.bytes()
             + self.bot.bytes()
+            + self.link.bytes()
             + self.log.bytes()
             + self.devices.bytes()
     }
@@ -132,6 +137,7 @@ impl Session {
             talk: ConversationStats::default(),
             reach: Outreach::default(),
             bot: BotState::default(),
+            link: LinkState::default(),
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
             tally: 0,
@@ -169,6 +175,7 @@ impl Session {
             talk: ConversationStats::load(rows, id)?,
             reach: Outreach::load(rows, id)?,
             bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
+            link: LinkState::load(rows, id, row.about.channel)?,
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
             tally: 0,
@@ -184,6 +191,7 @@ impl Session {
         self.talk.save(id, out);
         self.reach.save(id, out);
         self.bot.save(id, out);
+        self.link.save(id, out);
         (self.row.head, self.row.block_first) = (self.log.head(), self.log.block_first());
         self.row.devices = self.devices.total;
         #[cfg(feature = "next")]
@@ -200,6 +208,7 @@ impl Session {
         self.talk.saved(written);
         self.reach.saved(written);
         self.bot.saved(written);
+        self.link.saved(written);
         self.index_saved(written);
     }
 
@@ -223,6 +232,14 @@ impl Session {
             None => self.last_agent == Some(agent),
         }
     }
+}
+
+/// A visitor has one session for ever; its id is the hash of site and visitor.
+pub fn session_of(site: SiteId, visitor: VisitorId) -> SessionId {
+    let mut key = [0; 20];
+    key[..4].copy_from_slice(&site.0.to_be_bytes());
+    key[4..].copy_from_slice(&visitor.0.to_be_bytes());
+    SessionId(xxhash_rust::xxh3::xxh3_128(&key))
 }
 
 pub(crate) fn hold<'a>(

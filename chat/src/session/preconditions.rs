@@ -141,6 +141,7 @@ impl Shard {
                 EventBody::Act { act: Act::Snooze { .. }, .. } => changes.push(Change::Snoozed),
                 EventBody::Act { .. }
                 | EventBody::Private(_)
+                | EventBody::Delivery(_)
                 | EventBody::Message { .. }
                 | EventBody::Gone
                 | EventBody::Erased { .. } => {}
@@ -161,6 +162,7 @@ fn is_open_after(body: &EventBody) -> Option<bool> {
         | EventBody::Private(_)
         | EventBody::Gone
         | EventBody::Erased { .. }
+        | EventBody::Delivery(_)
         | EventBody::BotRecord { .. } => None,
     }
 }

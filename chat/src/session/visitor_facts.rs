@@ -11,7 +11,7 @@ use proto::ids::SessionId;
 use proto::log::command::Party;
 use proto::model::desk::About;
 
-fn is_well_formed(about: &About) -> bool {
+pub(crate) fn is_well_formed(about: &About) -> bool {
     let is_text = |text: &String| !text.chars().any(char::is_control);
     let is_fact = |(name, value): &(String, String)| {
         (1..=FACT_NAME_BYTES_MAX).contains(&name.len())
@@ -36,7 +36,7 @@ impl Shard {
         if work.version >= 2 && session.check_visitor(Party::Visitor, work.clock_ms).is_some() {
             return Ok(Reply::Rejected(Rejection::Blocked));
         }
-        if !is_well_formed(&about) {
+        if !is_well_formed(&about) || about.channel.version() > work.version || session.link.get().is_some() {
             return Ok(Reply::Rejected(Rejection::RulesInvalid("what is known of a visitor")));
         }
         if session.about != about {

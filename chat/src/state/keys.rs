@@ -173,6 +173,11 @@ pub(crate) fn bot(session: SessionId) -> Vec<u8> {
     key(b'd', &[&session.0.to_be_bytes()])
 }
 
+/// A session's link to a messaging platform: `ChannelRow`.
+pub(crate) fn channel(session: SessionId) -> Vec<u8> {
+    key(b'm', &[&session.0.to_be_bytes()])
+}
+
 /// Prompts and invitations to a session's visitor: `OutreachRow`.
 pub(crate) fn reach(session: SessionId) -> Vec<u8> {
     key(b'e', &[&session.0.to_be_bytes()])

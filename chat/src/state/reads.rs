@@ -14,6 +14,7 @@ use proto::ids::{AgentId, BotId, SessionId, ShardId, SiteId, TeamId, VisitorId};
 use proto::log::command::{Mail, Party, TokenHash};
 use proto::model::action::Whose;
 use proto::model::agent::Login;
+use proto::model::channel::ChannelLink;
 use proto::model::desk::{Channel, SeatRules, SeatState, SiteRules, TeamRules};
 use proto::peer::search::Standing;
 use std::collections::BTreeMap;
@@ -49,6 +50,8 @@ pub struct SessionView {
     pub facts: Vec<(String, String)>,
     /// The channel through which the visitor writes.
     pub channel: Channel,
+    /// Set if the visitor writes through a messaging platform.
+    pub link: Option<ChannelLink>,
     /// Triggers that have spoken, ascending by name. For each: when it last spoke, in milliseconds since 1970, and the number of that visit.
     pub prompts: Vec<(String, u64, u64)>,
     /// The last invitation, unless it was answered: the agent, its seq, and when it ends in milliseconds since 1970.
@@ -204,11 +207,12 @@ impl Shard {
             rating: session.rating.map(|rating| (rating.conversation, rating.score)),
             blocked_ms: session.blocked_ms,
             erased: session.erased,
-            is_identified: !session.proofs.is_empty(),
+            is_identified: session.is_identified(),
             merged: session.merged.clone(),
             merged_into: session.merged_into,
             facts: session.about.facts.clone(),
             channel: session.about.channel,
+            link: session.link.get().cloned(),
             prompts: session.reach.prompts().map(|(trigger, ms, visit)| (trigger.to_owned(), ms, visit)).collect(),
             invite: session.reach.invite(),
             conversations: session.conversations,

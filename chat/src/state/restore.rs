@@ -11,6 +11,7 @@ use crate::desk::Desk;
 use crate::outcome::ApplyError;
 use crate::session::Session;
 use crate::session::bot::BotState;
+use crate::session::channel::PARKED_MS;
 use crate::session::event_log::Log;
 use crate::state::keys;
 use crate::state::rows::{
@@ -196,8 +197,9 @@ impl Reconciliation {
         // The time of agents that was running at the backup is not counted.
         for kind in [keys::QUEUES, keys::WANTS, keys::DUES, keys::OUTBOX, keys::AGENT_TIMES] {
             each(rows, kind, &mut |key, value| {
-                // Timers of uploads stay, because nothing else knows them.
-                if kind == keys::DUES && keys::read_due(key).is_some_and(|(_, site, _)| site == OF_ATTACHMENTS) {
+                // Timers of uploads and channels stay, because nothing else knows them.
+                let stays = |(due_ms, site, _)| site == OF_ATTACHMENTS || due_ms == PARKED_MS;
+                if kind == keys::DUES && keys::read_due(key).is_some_and(stays) {
                     return Ok(());
                 }
                 if kind == keys::OUTBOX {

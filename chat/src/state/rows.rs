@@ -356,6 +356,8 @@ pub(crate) enum DueRow {
     Bot { bot: BotId, has_question: bool },
     /// A bot had the conversation when a backup was made, and hands it off. Since version 4.
     BotRestored,
+    /// Never due: lists a session with work for a messaging platform. Since version 4.
+    Channel { has_sends: bool, has_downloads: bool },
 }
 
 /// A resource of a site.

@@ -40,6 +40,7 @@ pub(crate) enum Note {
     Email = 145,
     Sla = 210,
     Departure = 211,
+    Channel = 212,
     #[cfg(feature = "next")]
     Tally = 240,
 }
@@ -133,7 +134,7 @@ impl Journal {
                 self.bytes.push(6);
                 self.number(*upto);
             }
-            EventBody::BotRecord { .. } | EventBody::Private(_) => {
+            EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_) => {
                 self.bytes.push(7);
                 self.text(&proto::codec::encode_bare(&event.body));
             }

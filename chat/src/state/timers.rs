@@ -66,6 +66,12 @@ impl TimerQueue {
         self.is_loaded.then(|| self.table.range(self.from).filter_map(|(due, what)| Some((*due, (*what)?))))
     }
 
+    /// The timers from this time on. Empty before the rows are loaded.
+    pub(crate) fn from(&self, due_ms: u64) -> impl Iterator<Item = (Due, DueRow)> {
+        let all = self.is_loaded.then(|| self.table.range(Due { due_ms, ..EVER })).into_iter().flatten();
+        all.filter_map(|(due, what)| Some((*due, (*what)?)))
+    }
+
     fn first(&self) -> Option<(Due, DueRow)> {
         self.table.range(self.from).find_map(|(due, what)| Some((*due, (*what)?)))
     }

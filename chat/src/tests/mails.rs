@@ -283,7 +283,7 @@ impl Cluster {
                         moved += usize::from(owner.replace(*agent).is_some());
                     }
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
-                    EventBody::BotRecord { .. } => panic!("there are no bots"),
+                    EventBody::BotRecord { .. } | EventBody::Delivery(_) => panic!("there are no bots or channels"),
                     EventBody::Private(_) => panic!("there are no notes"),
                     EventBody::Closed { conversation, .. } => {
                         assert_eq!(*conversation, closed + 1);

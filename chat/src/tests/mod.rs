@@ -8,6 +8,7 @@ mod attachments;
 mod audit;
 mod balance;
 mod bots;
+mod channels;
 mod checkpoints;
 mod customers;
 mod desk;

@@ -157,7 +157,11 @@ impl Told {
             }
             EventBody::Closed { .. } => self.closed(hand, now),
             EventBody::Act { from, act, .. } => self.act(hand, now, *from, act),
-            EventBody::Gone | EventBody::Erased { .. } | EventBody::BotRecord { .. } | EventBody::Private(_) => {}
+            EventBody::Gone
+            | EventBody::Erased { .. }
+            | EventBody::BotRecord { .. }
+            | EventBody::Private(_)
+            | EventBody::Delivery(_) => {}
         }
     }
 

@@ -40,7 +40,7 @@ impl MetaState {
             self.connectors_of(key.site, key.kind).count() >= PER_SITE_MAX || self.connectors.len() >= CONNECTORS_MAX;
         if is_full && !self.connectors.contains_key(&key) {
             return refused(
-                "a site can have at most 50 bots and 50 LLMs, and a cluster 5,000 in all: remove unused ones",
+                "a site can have at most 50 bots, 50 LLMs and 50 channels, and a cluster 5,000 in all: remove unused ones",
             );
         }
         match secret {

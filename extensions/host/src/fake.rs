@@ -81,6 +81,8 @@ impl Host for FakeHost {
         Ok(parser())
     }
 
+    async fn sleep(&self, _: std::time::Duration) {}
+
     fn now_ms(&self) -> u64 {
         self.state().now_ms
     }

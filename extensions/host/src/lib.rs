@@ -10,11 +10,16 @@ pub use fake::{FakeHost, FakeState};
 use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::Target;
 use proto::peer::{ShardCall, ShardReply};
+use std::time::Duration;
 
 /// An outbound HTTP request.
 pub type Request = http::Request<Vec<u8>>;
 /// The response to a [`Request`], with its whole body.
 pub type Response = http::Response<Vec<u8>>;
+
+/// As an extension of a [`Request`]: send it through the operator's proxy.
+#[derive(Debug, Clone, Copy)]
+pub struct ViaProxy;
 
 /// A file that a visitor sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,6 +63,9 @@ pub trait Host: Send + Sync {
         &self,
         parser: impl FnOnce() -> T + Send + 'static,
     ) -> impl Future<Output = Result<T, Error>> + Send;
+
+    /// Completes after this time.
+    fn sleep(&self, time: Duration) -> impl Future<Output = ()> + Send;
 
     /// The node's time, in milliseconds since 1970.
     fn now_ms(&self) -> u64;

@@ -87,6 +87,8 @@ pub enum ChannelName {
     Wechat,
     Wecom,
     Feishu,
+    Telegram,
+    Whatsapp,
 }
 
 impl ChannelName {
@@ -99,6 +101,8 @@ impl ChannelName {
         ChannelName::Wechat,
         ChannelName::Wecom,
         ChannelName::Feishu,
+        ChannelName::Telegram,
+        ChannelName::Whatsapp,
     ];
 
     pub fn of(channel: Channel) -> ChannelName {

@@ -1,4 +1,4 @@
-//! The route that receives visitors' email replies from a mail server or provider. `channels::email` verifies and stores them.
+//! The route that receives visitors' replies, and emails to a site's mailboxes, from a mail server or provider. `channels::email` verifies and stores them.
 
 use super::Caller;
 use super::conversations::{call_session, own};
@@ -6,14 +6,14 @@ use super::transcript::{Reader, clock_and_names, fact, visitor_name};
 use crate::app::App;
 use crate::attachments::is_form;
 use crate::calls::sessions::SessionView;
-use crate::email::{self, InboundSlots, Site};
+use crate::email::{self, INBOUND_BYTES_MAX, INBOUND_SLOTS, Site};
 use crate::extensions::NodeHost;
 use crate::http::extractors::{Answer, read_body};
 use crate::http::problem::Problem;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Payload, ReqData};
 use actix_web::{HttpMessage, HttpRequest};
-use channels::email::{Conversation, Received, SentText, Stored, Wrapping, deliver, read};
+use channels::email::{Arrival, Conversation, Received, SentText, Stored, Wrapping, deliver, read, unwrapped};
 use host::{Error, Host};
 use proto::client::limits::HISTORY_LIMIT_MAX;
 use proto::ids::{SessionId, SiteId};
@@ -23,10 +23,6 @@ use utoipa::ToSchema;
 
 /// Where replies are sent. Mailgun sends raw emails only to URLs that end with `mime`.
 pub const PATH: &str = "/v1/mail/inbound/mime";
-
-static PLACES: InboundSlots = InboundSlots::new();
-/// Largest email, in bytes. Gmail sends up to 25 MiB of files, which the encoding makes longer by more than a third.
-const EMAIL_BYTES_MAX: usize = 36 << 20;
 
 /// The result of receiving an email. Do not deliver the email again.
 #[derive(Debug, Default, Serialize, ToSchema)]
@@ -66,10 +62,14 @@ pub async fn receive(
 
 async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Payload) -> Result<ReceivedView, Error> {
     let busy = || Problem::unavailable("this node is receiving too many emails for this site: try again");
-    let _place = PLACES.take(site).ok_or_else(busy)?;
-    let body = read_body(request, body, EMAIL_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
+    let _place = INBOUND_SLOTS.take(site).ok_or_else(busy)?;
+    let body = read_body(request, body, INBOUND_BYTES_MAX, |_| Ok(())).await?.ok_or_else(too_large)?;
     let (host, wrapping) = (NodeHost(app.clone()), wrapping_of(request));
-    let reply = match host.parse(move || read(body.into(), &wrapping)).await?? {
+    let raw = host.parse(move || unwrapped(body.into(), &wrapping)).await??;
+    if let Some(arrival) = Box::pin(crate::channels::email::receive(app, site, raw.clone())).await? {
+        return Ok(view_of(arrival));
+    }
+    let reply = match host.parse(move || read(raw, &Wrapping::None)).await?? {
         Received::Reply(reply) => reply,
         Received::Automatic(header) => {
             let ignored = Some(format!("the header {header} marks this email as automatic"));
@@ -87,8 +87,20 @@ async fn process(app: &Data<App>, site: SiteId, request: &HttpRequest, body: Pay
     Ok(ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None })
 }
 
+fn view_of(arrival: Arrival) -> ReceivedView {
+    let ignored = |why: String| ReceivedView { ignored: Some(why), ..ReceivedView::default() };
+    match arrival {
+        Arrival::Message(session, Stored { seq, dup }) => {
+            ReceivedView { session: Some(session), seq: Some(seq), dup, ignored: None }
+        }
+        Arrival::Bounce(_) => ignored("this email is a bounce".to_owned()),
+        Arrival::Ignored(why) => ignored(why),
+    }
+}
+
 fn too_large() -> Problem {
-    let why = format!("an email with its files must not exceed {EMAIL_BYTES_MAX} bytes: send large files in the chat");
+    let why =
+        format!("an email with its files must not exceed {INBOUND_BYTES_MAX} bytes: send large files in the chat");
     Problem::new(StatusCode::PAYLOAD_TOO_LARGE, why)
 }
 

@@ -8,7 +8,7 @@ mod conversation_writes;
 mod desk_changes;
 mod dry_run;
 mod guard;
-mod resources;
+pub(crate) mod resources;
 mod routes;
 mod send_body;
 
@@ -21,6 +21,7 @@ mod attributes;
 mod blocklist;
 mod bots;
 mod canned;
+mod channel_accounts;
 pub(crate) mod conversations;
 pub(crate) mod customers;
 mod inbox;

@@ -78,6 +78,8 @@ impl Sheet {
             ChannelName::Wechat => ("WeChat", "微信"),
             ChannelName::Wecom => ("WeCom", "企业微信"),
             ChannelName::Feishu => ("Feishu", "飞书"),
+            ChannelName::Telegram => ("Telegram", "Telegram"),
+            ChannelName::Whatsapp => ("WhatsApp", "WhatsApp"),
         })
     }
 

@@ -22,7 +22,7 @@ pub use address::{for_client, for_email, preview_for_email};
 pub use admission::{Sender, Uploads};
 pub use form::is_form;
 pub use portrait::{logo, portrait, read_picture};
-pub use serve::read_preview;
+pub use serve::{read_file, read_preview};
 pub use upload::{UploadQuery, Uploaded, check_visitor, from_agent, of_channel};
 
 use crate::api::conversations::done;

@@ -150,11 +150,23 @@ pub async fn read_preview<'a>(
         return None;
     }
     let wanted = AttachmentRequest { session, id: image.id, as_image: true, variant };
+    Some((media, read_all(app, wanted, end).await.ok()?))
+}
+
+/// Reads a whole attachment, for a caller who may read the session.
+/// # Errors
+/// It was deleted, or cannot be read now.
+pub async fn read_file(app: &Data<App>, session: SessionId, file: &Attachment) -> Result<Vec<u8>, Problem> {
+    read_all(app, AttachmentRequest { session, id: file.id, as_image: false, variant: Variant::Whole }, file.bytes)
+        .await
+}
+
+async fn read_all(app: &Data<App>, wanted: AttachmentRequest, end: u64) -> Result<Vec<u8>, Problem> {
     let (mut reader, mut bytes) = (Reader { app: app.clone(), wanted, end, at: 0, object: None }, Vec::new());
     while reader.at < end {
-        bytes.extend_from_slice(&reader.next().await.ok()?);
+        bytes.extend_from_slice(&reader.next().await?);
     }
-    Some((media, bytes))
+    Ok(bytes)
 }
 
 /// Returns the attachment if the caller may read it.

@@ -5,6 +5,7 @@ use super::Bots;
 use cluster::shard::Shard;
 use proto::log::command::{Command, Party};
 use proto::model::bot::Candidate;
+use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::model::connector::ConnectorKind;
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
@@ -33,7 +34,7 @@ impl Opening {
         let now = Instant::now();
         let is_open = self.open_until.replace(now + OPEN_FOR).is_some_and(|until| now < until);
         // An email is a reply to an agent's email, so it goes to agents.
-        if is_open || *device == channels::email::DEVICE {
+        if is_open || *device == channels::email::DEVICE || *device == DEVICE_WITHOUT_BOTS {
             return None;
         }
         let node = bots.node()?;

@@ -175,6 +175,9 @@ pub struct Conversation {
     pub facts: Vec<FactView>,
     /// The channel that the visitor uses.
     pub channel: ChannelName,
+    /// Set if the visitor writes through a messaging platform.
+    #[serde(default)]
+    pub link: Option<ChannelLinkView>,
     /// The triggers that have sent a message to the visitor.
     pub prompts: Vec<PromptView>,
     /// The last invitation that the visitor has neither accepted nor declined. It may have expired.
@@ -186,6 +189,41 @@ pub struct Conversation {
     pub bot: Option<ConversationBot>,
     pub visitor_cursor: CursorView,
     pub agent_cursor: CursorView,
+}
+
+/// A visitor's channel account, and the platform's limits on replies.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ChannelLinkView {
+    /// The name of the channel account.
+    pub account: String,
+    /// The platform's id of the visitor.
+    pub address: String,
+    /// When the reply window closes, in milliseconds since 1970. Null if the platform has none.
+    pub reply_until_ms: Option<u64>,
+    /// How many messages can be sent until the visitor writes again. Null if there is no limit.
+    pub messages_left: Option<u32>,
+    /// Longer texts are split into several messages. Null if there is no limit.
+    pub text_max: Option<usize>,
+    /// The unit of `text_max`: `bytes` of UTF-8, or `utf16` code units.
+    pub text_unit: String,
+    /// The sequence numbers of the messages that are waiting to be sent.
+    pub queued: Vec<u64>,
+}
+
+impl ChannelLinkView {
+    fn of(channel: proto::model::desk::Channel, link: proto::model::channel::ChannelLink) -> Option<ChannelLinkView> {
+        let spec = channels::platforms::by_name(channel.name())?.spec();
+        let (reply_until_ms, messages_left) = channels::outbound::allowance(spec, &link);
+        Some(ChannelLinkView {
+            account: link.account,
+            address: link.to.address,
+            reply_until_ms,
+            messages_left,
+            text_max: Some(spec.text_max).filter(|max| *max < usize::MAX),
+            text_unit: spec.text_unit.name().to_owned(),
+            queued: link.queue.iter().map(|queued| queued.seq).collect(),
+        })
+    }
 }
 
 /// A session as its leader sees it.
@@ -264,6 +302,7 @@ impl Conversation {
             erased: view.erased,
             facts: view.facts.into_iter().map(|(name, value)| FactView { name, value }).collect(),
             channel: ChannelName::of(view.channel),
+            link: view.link.and_then(|link| ChannelLinkView::of(view.channel, link)),
             prompts: view.prompts.into_iter().map(prompt).collect(),
             invitation: view.invite.map(|(agent, seq, until_ms)| InvitationView { agent, seq, until_ms }),
             bot: view.bot.map(|bot| ConversationBot { id: bot.bot, name: bot.name }),

@@ -47,6 +47,7 @@ pub fn client_event(
         }
         EventBody::Queued { by, .. } => EventKind::Queued { by: client_party(*by, visitor) },
         EventBody::Gone => EventKind::Gone,
+        EventBody::Delivery(_) => EventKind::Hidden,
         EventBody::Erased { upto } => EventKind::Erased { upto: *upto },
         // Clients that do not know bots show the record as a note.
         EventBody::BotRecord { record, .. } => {
@@ -59,7 +60,11 @@ pub fn client_event(
         EventBody::Private(private) if for_agents => client_attachments(session, &private.attachments),
         _ => Vec::new(),
     };
-    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files }
+    let delivery = match &event.body {
+        EventBody::Delivery(delivery) if for_agents => Some(delivery.clone()),
+        _ => None,
+    };
+    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files, delivery }
 }
 
 fn bot_of(body: &EventBody) -> Option<Box<Bot>> {

@@ -175,6 +175,7 @@ impl Subscription {
             | EventBody::Private(_)
             | EventBody::Gone
             | EventBody::Erased { .. }
+            | EventBody::Delivery(_)
             | EventBody::BotRecord { .. } => {}
             EventBody::Assigned { .. } => self.set_state(seq, ConversationState::Assigned),
             EventBody::Closed { .. } => self.set_state(seq, ConversationState::Closed),

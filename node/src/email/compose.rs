@@ -92,7 +92,8 @@ impl Site<'_> {
         one_line(chosen.or(self.names.site.as_deref()).unwrap_or(self.name))
     }
 
-    fn sender_name(&self) -> String {
+    /// The name in `From` of the cluster's emails.
+    pub fn sender_name(&self) -> String {
         sender_name(self.name, &self.sender())
     }
 

@@ -195,6 +195,8 @@ impl EmailWorker {
             }
             let Some(view) = self.shard.peek(|state, rows| state.session(rows, item.session))? else { continue };
             let (kind, after_s) = match from {
+                // The visitor gets the message through their channel.
+                Party::Agent(_) | Party::Bot(_) if view.link.is_some() => continue,
                 Party::Agent(_) | Party::Bot(_) if rules.missed_after_s > 0 && view.visitor_cursor.read < event.seq => {
                     (EmailKind::Missed, rules.missed_after_s)
                 }

@@ -7,6 +7,11 @@ use proto::ids::SiteId;
 /// Emails that a node receives at the same time.
 const SLOTS_MAX: usize = 8;
 
+/// Largest email, in bytes. Gmail sends up to 25 MiB of files, which the encoding makes longer by more than a third.
+pub const INBOUND_BYTES_MAX: usize = 36 << 20;
+
+pub static INBOUND_SLOTS: InboundSlots = InboundSlots::new();
+
 /// The site of each email that is being received.
 pub struct InboundSlots(Mutex<Vec<SiteId>>);
 
@@ -14,7 +19,7 @@ pub struct InboundSlots(Mutex<Vec<SiteId>>);
 pub struct InboundSlot<'a>(&'a InboundSlots, SiteId);
 
 impl InboundSlots {
-    pub const fn new() -> InboundSlots {
+    const fn new() -> InboundSlots {
         InboundSlots(Mutex::new(Vec::new()))
     }
 

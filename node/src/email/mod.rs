@@ -27,10 +27,12 @@ mod visitors;
 
 pub use channels::email::address;
 pub use compose::{Site, sent_text, test};
-pub use inbound_slots::InboundSlots;
+pub use inbound_slots::{INBOUND_BYTES_MAX, INBOUND_SLOTS};
 pub use link_email::{LinkEmail, LinkPurpose};
 pub use presence::on_this_node;
+pub use refusals::Fault;
 pub use sender::{Mailer, SmtpSettings};
+pub use smtp::{Failure as SmtpFailure, Server, Stage};
 pub use visitors::{Downloads, TranscriptRange, address_of, configure, open_routes, order, site_of};
 
 use crate::leader_tasks::LeaderTasks;

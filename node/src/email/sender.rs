@@ -179,6 +179,25 @@ impl Mailer {
         email: Option<Refused>,
         is_trial: bool,
     ) -> Result<(), SendError> {
+        if message.formatted().len() > EMAIL_BYTES_MAX {
+            return Err(SendError { why: "it is too long".to_owned(), fault: Fault::Email });
+        }
+        self.send_in_task(message, email, is_trial).await
+    }
+
+    /// Like [`Mailer::send`], for an email whose size the caller has limited.
+    /// # Errors
+    /// `SendError`.
+    pub async fn send_with_files(self: Arc<Self>, message: Message, is_trial: bool) -> Result<(), SendError> {
+        self.send_in_task(message, None, is_trial).await
+    }
+
+    async fn send_in_task(
+        self: Arc<Self>,
+        message: Message,
+        email: Option<Refused>,
+        is_trial: bool,
+    ) -> Result<(), SendError> {
         let mailer = self.clone();
         let sending = self.runtime.spawn(async move { mailer.deliver(message, email, is_trial).await });
         let ended = || Err(SendError { why: "this node ends".to_owned(), fault: Fault::Transient });
@@ -186,9 +205,6 @@ impl Mailer {
     }
 
     async fn deliver(&self, message: Message, email: Option<Refused>, is_trial: bool) -> Result<(), SendError> {
-        if message.formatted().len() > EMAIL_BYTES_MAX {
-            return Err(SendError { why: "it is too long".to_owned(), fault: Fault::Email });
-        }
         let _place = self.places.acquire().await;
         let started = Instant::now();
         let sent = self.server.deliver(&message).await;

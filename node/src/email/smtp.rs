@@ -1,7 +1,9 @@
 //! Talks to the SMTP server: opens one connection per email, and reports at which command a failure happened.
 //! Invariant: an answer always belongs to the last command, because a connection is never used for a second email.
 
+use crate::util::egress::Checked;
 use crate::util::secrets::Secret;
+use channels::email::MailServer;
 use chat::percent;
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -58,6 +60,8 @@ enum Encryption {
 pub struct Server {
     host: String,
     port: u16,
+    /// Set if a user chose the server. Its name is then not resolved again.
+    checked: Option<Checked>,
     encryption: Encryption,
     credentials: Option<Credentials>,
     hello: ClientId,
@@ -92,7 +96,39 @@ impl Server {
             credentials = Some(Credentials::new(user, password.expose().to_owned()));
         }
         let (host, port) = (host.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(port));
-        Ok(Server { host, port, encryption, credentials, hello: ClientId::Domain(from.domain().to_owned()) })
+        let hello = ClientId::Domain(from.domain().to_owned());
+        Ok(Server { host, port, checked: None, encryption, credentials, hello })
+    }
+
+    /// The server of an email channel.
+    /// # Errors
+    /// TLS cannot be set up.
+    pub fn of_mailbox(
+        server: &MailServer,
+        checked: Checked,
+        login: Option<(&str, &str)>,
+        from: &Address,
+    ) -> Result<Server, String> {
+        let _ = rustls::crypto::ring::default_provider().install_default();
+        let tls = TlsParameters::new(server.host.clone()).map_err(|error| reason(&error))?;
+        Ok(Server {
+            host: server.host.clone(),
+            port: server.port,
+            checked: Some(checked),
+            encryption: if server.is_implicit_tls { Encryption::ImplicitTls(tls) } else { Encryption::StartTls(tls) },
+            credentials: login.map(|(user, password)| Credentials::new(user.to_owned(), password.to_owned())),
+            hello: ClientId::Domain(from.domain().to_owned()),
+        })
+    }
+
+    /// Connects and signs in, without sending an email.
+    /// # Errors
+    /// `Failure`.
+    pub async fn check(&self) -> Result<(), Failure> {
+        let mut connection = within(Stage::Connect, ANSWER_WITHIN, self.connect()).await?;
+        let signed_in = self.sign_in(&mut connection).await;
+        let _ = tokio::time::timeout(QUIT_WITHIN, connection.quit()).await;
+        signed_in
     }
 
     /// Delivers an email. When this returns `Ok`, the server has accepted it.
@@ -113,17 +149,28 @@ impl Server {
             Encryption::StartTls(_) | Encryption::Never => None,
         };
         let within = Some(ANSWER_WITHIN / 2);
-        let mut connection = AsyncSmtpConnection::connect_tokio1(server, within, &self.hello, tls, None).await?;
-        if let Encryption::StartTls(tls) = &self.encryption {
+        let mut connection = match &self.checked {
+            Some(to) => {
+                Box::pin(AsyncSmtpConnection::connect_tokio1(&to.addresses[..], within, &self.hello, tls, None)).await?
+            }
+            None => Box::pin(AsyncSmtpConnection::connect_tokio1(server, within, &self.hello, tls, None)).await?,
+        };
+        let stays_plain = !connection.can_starttls() && self.checked.as_ref().is_some_and(|to| to.allows_plain_text);
+        if let (Encryption::StartTls(tls), false) = (&self.encryption, stays_plain) {
             connection.starttls(tls.clone(), &self.hello).await?;
         }
         Ok(connection)
     }
 
-    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
+    async fn sign_in(&self, connection: &mut AsyncSmtpConnection) -> Result<(), Failure> {
         if let Some(credentials) = &self.credentials {
             within(Stage::Login, ANSWER_WITHIN, connection.auth(DEFAULT_MECHANISMS, credentials)).await?;
         }
+        Ok(())
+    }
+
+    async fn send_message(&self, connection: &mut AsyncSmtpConnection, message: &Message) -> Result<(), Failure> {
+        self.sign_in(connection).await?;
         let text = message.formatted();
         let envelope = message.envelope();
         let parameters = match text.is_ascii() {

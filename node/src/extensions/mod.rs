@@ -58,6 +58,10 @@ impl Host for NodeHost {
         parsed.ok_or_else(|| Error::new(500, "the message could not be parsed"))
     }
 
+    async fn sleep(&self, time: std::time::Duration) {
+        tokio::time::sleep(time).await;
+    }
+
     fn now_ms(&self) -> u64 {
         cluster::shard::now_ms()
     }

@@ -2,7 +2,7 @@
 
 use crate::util::circuit_breaker::{Breaker, State};
 use crate::util::egress::{self, ANSWER_WITHIN, Allowed, Egress, Senders};
-use host::{FetchError, Request, Response};
+use host::{FetchError, Request, Response, ViaProxy};
 use lru::LruCache;
 use parking_lot::Mutex;
 use std::num::NonZeroUsize;
@@ -18,6 +18,7 @@ const RESPONSE_BYTES_MAX: usize = proto::client::limits::ATTACHMENT_BYTES_MAX;
 pub struct Outbound {
     allowed: Arc<Allowed>,
     senders: Mutex<Senders>,
+    proxy: Option<Arc<Egress>>,
     /// By site name and origin.
     breakers: Mutex<LruCache<(String, String), Breaker>>,
 }
@@ -41,7 +42,18 @@ impl Attempt {
 
 impl Outbound {
     pub fn new(allowed: Arc<Allowed>) -> Outbound {
-        Outbound { allowed, senders: Mutex::default(), breakers: Mutex::new(LruCache::new(BREAKERS_MAX)) }
+        Outbound { allowed, senders: Mutex::default(), proxy: None, breakers: Mutex::new(LruCache::new(BREAKERS_MAX)) }
+    }
+
+    /// Sets the proxy for the requests that ask for one.
+    /// # Errors
+    /// The URL is not that of a proxy.
+    pub fn with_proxy(self, url: Option<&str>) -> Result<Outbound, String> {
+        Ok(Outbound { proxy: url.map(Egress::through_proxy).transpose()?.map(Arc::new), ..self })
+    }
+
+    pub fn has_proxy(&self) -> bool {
+        self.proxy.is_some()
     }
 
     /// The addresses that a site may call.
@@ -62,10 +74,13 @@ impl Outbound {
 
     /// Asks the receiver's circuit breaker. Callers that stream the response use this, and then [`Outbound::record`].
     pub(crate) fn admit(&self, site: &str, request: Request) -> Result<Attempt, FetchError> {
+        let egress = match request.extensions().get::<ViaProxy>() {
+            Some(_) => self.proxy.clone().ok_or("this node was started without --channel-proxy"),
+            None => self.senders.lock().of_site(site, &self.allowed).ok_or("this node has no HTTP client"),
+        };
+        let egress = egress.map_err(|why| FetchError::Failed(why.into()))?;
         let request =
             reqwest::Request::try_from(request).map_err(|_| FetchError::Refused("the URL is invalid".into()))?;
-        let egress = self.senders.lock().of_site(site, &self.allowed);
-        let egress = egress.ok_or_else(|| FetchError::Failed("this node has no HTTP client".into()))?;
         let key = (site.to_owned(), request.url().origin().ascii_serialization());
         let is_trial = self.with_breaker(&key, |breaker, now| match breaker.state(now) {
             State::Open(pause) => Err(FetchError::Paused(pause)),

@@ -14,6 +14,7 @@ mod pictures;
 mod public_sites;
 mod widget;
 
+pub use chat::session_of;
 pub use cors::{ForeignPage, allow as allow_origins, allow_members, allow_operators_pages};
 pub use login::{NewLogin, audit_login, device_of, new_token};
 pub use login_limit::{Account, LoginLimit, Queue};
@@ -21,7 +22,7 @@ pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
 pub use pictures::kept as kept_picture;
 pub use public_sites::PublicSites;
-pub use visitors::{new_visitor, session_of};
+pub use visitors::new_visitor;
 
 use crate::http::body::{self, BodyError};
 use crate::http::problem::PROBLEM_JSON;
@@ -118,6 +119,7 @@ pub fn routes(config: &mut ServiceConfig) {
     connection::configure(config);
     crate::attachments::configure(config);
     crate::email::configure(config);
+    crate::channels::configure(config);
     crate::api::configure(config);
     config.default_service(web::to(|| async { refuse(ErrorCode::NotFound, "no such path") }));
 }

@@ -15,6 +15,7 @@ pub fn open_routes() -> Vec<Route<Open>> {
     table.extend(visitor_routes());
     table.extend(crate::attachments::open_routes());
     table.extend(crate::email::open_routes());
+    table.extend(crate::channels::open_routes());
     table
 }
 

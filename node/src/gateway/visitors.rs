@@ -13,6 +13,7 @@ use crate::util::secrets::{self, Bearer, IdentityKey, Secret};
 use actix_web::web::{Bytes, Data, Path};
 use actix_web::{HttpRequest, HttpResponse};
 use chat::limits::MERGED_MAX;
+use chat::session_of;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
 use cluster::router::Router;
@@ -285,12 +286,4 @@ async fn open(router: &Arc<Router>, site: SiteId) -> Result<serde_json::Value, E
         ShardReply::Done => Ok(created(visitor, session, &token)),
         refused => Err(error_of(&refused)),
     }
-}
-
-/// A visitor has one session for ever; its id is the hash of site and visitor.
-pub fn session_of(site: SiteId, visitor: VisitorId) -> SessionId {
-    let mut key = [0; 20];
-    key[..4].copy_from_slice(&site.0.to_be_bytes());
-    key[4..].copy_from_slice(&visitor.0.to_be_bytes());
-    SessionId(xxhash_rust::xxh3::xxh3_128(&key))
 }

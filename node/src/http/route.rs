@@ -61,6 +61,8 @@ pub enum Open {
     Visitors,
     /// Whoever has a signed address, or a token that may read the session.
     Readers,
+    /// Messaging platforms, which sign their requests.
+    Platforms,
 }
 
 impl Open {
@@ -70,6 +72,7 @@ impl Open {
             Open::Everybody => "anyone",
             Open::Visitors => "a visitor with their token",
             Open::Readers => "anyone with a signed URL, or with a token that can read the session",
+            Open::Platforms => "a messaging platform with its signature",
         }
     }
 }

@@ -461,6 +461,7 @@ impl Open {
             }
             EventBody::Act { .. }
             | EventBody::Assigned { .. }
+            | EventBody::Delivery(_)
             | EventBody::BotRecord { .. }
             | EventBody::Closed { .. }
             | EventBody::Queued { .. } => {

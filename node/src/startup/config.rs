@@ -89,6 +89,9 @@ pub struct Config {
         value_delimiter = ','
     )]
     pub webhook_allow: Vec<AllowedNet>,
+    /// An HTTP proxy that channels can use, so that a platform's allowlist needs only the proxy's address. Example: http://10.0.0.9:3128.
+    #[arg(long, env = "EVERDESK_CHANNEL_PROXY", hide_env_values = true, help_heading = "Network", value_name = "URL")]
+    pub channel_proxy: Option<Secret>,
     /// Networks of your reverse proxies. X-Forwarded-For is trusted only from these networks; other clients are identified by their source address.
     #[arg(long, env = "EVERDESK_TRUSTED_PROXY", help_heading = "Network", value_name = "NETWORK", value_parser = network, value_delimiter = ',')]
     pub trusted_proxy: Vec<ipnet::IpNet>,

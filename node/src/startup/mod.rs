@@ -12,6 +12,7 @@ use crate::app::App;
 use crate::archive::retention::Aging;
 use crate::bots::{self, Bots};
 use crate::email::Mailer;
+use crate::extensions::Outbound;
 use crate::gateway::LoginLimit;
 use crate::http::body_budget::{BodyBudget, limit_body};
 use crate::http::clients_server;
@@ -93,11 +94,13 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     // The token is saved before the cluster is founded, or it could be lost while only the cluster knows it.
     save_credential(&config.data_dir, &address.admin, &token)?;
     let allowed = Allowed::new(config.webhook_allow.clone());
+    let outbound = Outbound::new(allowed.clone()).with_proxy(config.channel_proxy.as_ref().map(Secret::expose));
+    let outbound = outbound.map_err(|error| anyhow::anyhow!("--channel-proxy {error}"))?;
     let mailer = Mailer::new(&config.smtp, &handle).map_err(anyhow::Error::msg)?;
     let aging = Aging::new(Duration::from_secs(config.retention_day_s), config.archive.as_deref())?;
     let archive = aging.archive.clone();
     let bots = Bots::new(Some(config.data_dir.clone()), allowed.clone());
-    let outside = ExternalServices { allowed: allowed.clone(), mailer: mailer.clone(), aging, bots: bots.clone() };
+    let outside = ExternalServices { allowed, mailer: mailer.clone(), aging, bots: bots.clone() };
     let cluster = start_cluster(&config, address.clone(), peers, &handle, hub.clone(), &token, outside)?;
     let app = Data::new(App {
         cluster,
@@ -113,7 +116,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         local_token: Mutex::new(token.hash()),
         backups: Default::default(),
         admin: crate::admin::Shared::new(config.allow_drills),
-        outbound: crate::extensions::Outbound::new(allowed),
+        outbound,
         audit: Default::default(),
         bodies: BodyBudget::default(),
         streams: Default::default(),

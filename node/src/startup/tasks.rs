@@ -74,7 +74,8 @@ pub fn start_with_hooks(
 }
 
 /// Starts the tasks that need a running cluster, on its runtime.
-pub(super) fn start_watchers(app: &App) {
+pub(super) fn start_watchers(app: &Data<App>) {
+    crate::channels::start(app);
     app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));

@@ -3,6 +3,7 @@
 
 pub use crate::admin::fuzzing::{json as admin_json, text as admin_text};
 pub use channels::email::fuzz as email;
+pub use channels::fuzzing as channel;
 
 use crate::backup::chunk::Chunk;
 use crate::backup::{Manifest, Place};

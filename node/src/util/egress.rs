@@ -84,6 +84,14 @@ impl std::str::FromStr for AllowedNet {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Allowed(Vec<IpNet>, Vec<AllowedNet>);
 
+/// The addresses of a host that may be called.
+#[derive(Debug)]
+pub struct Checked {
+    pub addresses: Vec<SocketAddr>,
+    /// Whether all of them are in private networks, which only the operator can allow.
+    pub allows_plain_text: bool,
+}
+
 impl Allowed {
     /// Allows the internet and these networks.
     pub fn new(also: Vec<AllowedNet>) -> Arc<Allowed> {
@@ -101,6 +109,17 @@ impl Allowed {
     fn has(&self, address: IpAddr) -> bool {
         let address = plain(address);
         self.0.iter().any(|net| net.contains(&address)) || is_public(address)
+    }
+
+    /// Resolves a host, for protocols other than HTTP. Connect to the result, because the name may resolve differently later.
+    /// # Errors
+    /// The host has no address that may be called.
+    pub async fn resolve(&self, host: &str, port: u16) -> Result<Checked, &'static str> {
+        let found = tokio::time::timeout(ANSWER_WITHIN, tokio::net::lookup_host((host, port))).await;
+        let found = found.ok().and_then(Result::ok).ok_or("the server's name could not be resolved")?;
+        let addresses: Vec<SocketAddr> = found.filter(|address| self.has(address.ip())).collect();
+        let allows_plain_text = addresses.iter().all(|address| !is_public(plain(address.ip())));
+        if addresses.is_empty() { Err(NOT_ALLOWED) } else { Ok(Checked { addresses, allows_plain_text }) }
     }
 
     /// Checks a URL, without resolving its name.
@@ -231,21 +250,23 @@ impl Egress {
     /// # Errors
     /// The machine's root certificates cannot be read.
     pub fn new(allowed: Arc<Allowed>) -> Result<Egress, String> {
-        // Another part of the program may have installed it already.
-        let _ = rustls::crypto::ring::default_provider().install_default();
         let for_redirects = allowed.clone();
-        let client = Client::builder()
-            .user_agent(concat!("Everdesk/", env!("CARGO_PKG_VERSION")))
-            .no_proxy()
-            // A webhook's address may hold a secret, which must not reach the target of a redirect.
-            .referer(false)
-            .connect_timeout(CONNECT_WITHIN)
-            .timeout(ANSWER_WITHIN)
-            .pool_max_idle_per_host(IDLE_MAX)
+        let client = client_builder()
             .dns_resolver(Arc::new(GuardedResolver(allowed.clone())))
             .redirect(Policy::custom(move |attempt| redirected(&for_redirects, attempt)))
             .build();
         Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
+    }
+
+    /// Creates a client that sends everything to an HTTP proxy. The proxy resolves names, so use it only for URLs that no user chose.
+    /// # Errors
+    /// The proxy's URL is invalid.
+    pub fn through_proxy(url: &str) -> Result<Egress, String> {
+        let url = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let proxy =
+            url.and_then(|url| reqwest::Proxy::all(url).ok()).ok_or("must be a URL such as http://10.0.0.9:3128")?;
+        let client = client_builder().proxy(proxy).redirect(Policy::none()).build();
+        Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed: Arc::default() })
     }
 
     /// Whether this receiver may be asked, by https.
@@ -293,6 +314,19 @@ impl Egress {
             body: String::from_utf8_lossy(&start).into_owned(),
         })
     }
+}
+
+fn client_builder() -> reqwest::ClientBuilder {
+    // Another part of the program may have installed it already.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    Client::builder()
+        .user_agent(concat!("Everdesk/", env!("CARGO_PKG_VERSION")))
+        .no_proxy()
+        // A webhook's address may hold a secret, which must not reach the target of a redirect.
+        .referer(false)
+        .connect_timeout(CONNECT_WITHIN)
+        .timeout(ANSWER_WITHIN)
+        .pool_max_idle_per_host(IDLE_MAX)
 }
 
 /// The next part of a response's body.

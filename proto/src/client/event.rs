@@ -11,6 +11,7 @@ use super::party::{Party, Text, text_id};
 use crate::ids::{AgentId, BotId, SessionId};
 use crate::model::action::{Act, Whose};
 use crate::model::bot::BotRecord;
+use crate::model::channel::Delivery;
 
 /// One numbered event. On the wire `{"session","seq","kind",...,"ts"}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,6 +28,8 @@ pub struct Event<'a> {
     pub bot: Option<Box<Bot>>,
     /// The files of a note. On the wire they are `attachments`, as in a message.
     pub note_files: Vec<Attachment<'a>>,
+    /// For agents: the state of a message on its way to a messaging platform. The kind is then `hidden`, which older clients skip.
+    pub delivery: Option<Box<Delivery>>,
 }
 
 /// The bot that wrote an event or is typing.
@@ -155,7 +158,15 @@ impl Event<'_> {
             EventKind::Hidden => EventKind::Hidden,
         };
         let note_files = self.note_files.into_iter().map(Attachment::into_owned).collect();
-        Event { session: self.session, seq: self.seq, ts: self.ts, kind, bot: self.bot, note_files }
+        Event {
+            session: self.session,
+            seq: self.seq,
+            ts: self.ts,
+            kind,
+            bot: self.bot,
+            note_files,
+            delivery: self.delivery,
+        }
     }
 }
 
@@ -212,6 +223,9 @@ impl Serialize for Event<'_> {
         if let Some(bot) = &self.bot {
             map.serialize_entry("bot", bot)?;
         }
+        if let Some(delivery) = &self.delivery {
+            map.serialize_entry("delivery", delivery)?;
+        }
         map.serialize_entry("ts", &self.ts)?;
         map.end()
     }
@@ -262,6 +276,7 @@ struct AnyEvent<'a> {
     trigger: Option<Cow<'a, str>>,
     choices: Option<Vec<String>>,
     bot: Option<Box<Bot>>,
+    delivery: Option<Box<Delivery>>,
 }
 
 impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
@@ -304,7 +319,15 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
                 EventKind::Act { from: any.from.ok_or_else(|| Error::missing_field("from"))?, act, cid: any.cid }
             }
         };
-        Ok(Event { session: any.session, seq: any.seq, ts: any.ts, kind, bot: any.bot, note_files })
+        Ok(Event {
+            session: any.session,
+            seq: any.seq,
+            ts: any.ts,
+            kind,
+            bot: any.bot,
+            note_files,
+            delivery: any.delivery,
+        })
     }
 }
 

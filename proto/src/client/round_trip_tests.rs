@@ -146,6 +146,7 @@ fn event() -> impl Strategy<Value = Event<'static>> {
         kind,
         bot,
         note_files: Vec::new(),
+        delivery: None,
     })
 }
 

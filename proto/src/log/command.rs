@@ -8,6 +8,7 @@ use crate::model::archive::ArchiveChange;
 use crate::model::attachment::{Attachment, Variant};
 use crate::model::audit::AuditAct;
 use crate::model::bot::{BotAnswer, Candidate, HandoffReason};
+use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
@@ -205,6 +206,8 @@ pub enum Command {
     },
     /// Changes a customer of the site. Idempotent.
     Customer { session: SessionId, site: SiteId, change: Box<CustomerChange> },
+    /// Changes the link between a session and the channel account with this name. Idempotent.
+    Channel { session: SessionId, site: SiteId, account: String, change: Box<ChannelChange> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -290,6 +293,7 @@ impl Command {
             | Command::VisitorLeft { .. }
             | Command::NoteWithFiles { .. }
             | Command::Customer { .. }
+            | Command::Channel { .. }
             | Command::CountTokens { .. } => 4,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
             Command::Email { change } => change.version(),
@@ -327,6 +331,7 @@ impl Command {
             | Command::VisitorLeft { session, .. }
             | Command::NoteWithFiles { session, .. }
             | Command::Customer { session, .. }
+            | Command::Channel { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }

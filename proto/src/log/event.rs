@@ -6,6 +6,7 @@ use crate::log::command::Party;
 use crate::model::action::{Act, PrivateAct};
 use crate::model::attachment::Attachment;
 use crate::model::bot::BotRecord;
+use crate::model::channel::Delivery;
 use crate::text::Text;
 use bincode::{Decode, Encode};
 
@@ -69,6 +70,8 @@ pub enum EventBody {
     },
     /// A note with files, or the edit or deletion of a note. Version 4.
     Private(Box<PrivateAct>),
+    /// The state of a message on its way to a messaging platform. Version 4.
+    Delivery(Box<Delivery>),
 }
 
 impl EventBody {
@@ -76,7 +79,7 @@ impl EventBody {
     pub fn is_internal(&self) -> bool {
         match self {
             EventBody::Act { act, .. } => act.is_internal(),
-            body => matches!(body, EventBody::BotRecord { .. } | EventBody::Private(_)),
+            body => matches!(body, EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_)),
         }
     }
 
@@ -110,6 +113,7 @@ impl EventBody {
             | EventBody::Queued { .. }
             | EventBody::Gone
             | EventBody::Erased { .. }
+            | EventBody::Delivery(_)
             | EventBody::BotRecord { .. } => None,
         }
     }

@@ -9,10 +9,12 @@ pub enum ConnectorKind {
     Bot,
     /// The endpoint of a large language model.
     Llm,
+    /// An account on a messaging platform.
+    Channel,
 }
 
 impl ConnectorKind {
-    pub const ALL: [ConnectorKind; 2] = [ConnectorKind::Bot, ConnectorKind::Llm];
+    pub const ALL: [ConnectorKind; 3] = [ConnectorKind::Bot, ConnectorKind::Llm, ConnectorKind::Channel];
 }
 
 /// Identifies a connector.

@@ -16,11 +16,16 @@ impl Channel {
     /// An app on a phone.
     pub const APP: Channel = Channel(1);
     /// New names are only added at the end, because the indexes are stored.
-    pub const NAMES: [&str; 7] = ["web", "app", "api", "email", "wechat", "wecom", "feishu"];
+    pub const NAMES: [&str; 9] = ["web", "app", "api", "email", "wechat", "wecom", "feishu", "telegram", "whatsapp"];
 
     /// The channel's name; an unknown number counts as the web.
     pub fn name(self) -> &'static str {
         Channel::NAMES.get(usize::from(self.0)).unwrap_or(&Channel::NAMES[0])
+    }
+
+    /// The format version that introduced the channel.
+    pub fn version(self) -> u16 {
+        if self.0 > 6 { 4 } else { 1 }
     }
 
     /// True for the channels that visitors may claim themselves. Only integrations may set the others.

@@ -6,6 +6,7 @@ pub mod archive;
 pub mod attachment;
 pub mod audit;
 pub mod bot;
+pub mod channel;
 pub mod connector;
 pub mod customer;
 pub mod desk;

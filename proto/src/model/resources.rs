@@ -43,10 +43,12 @@ pub enum ItemKind {
     AgentEmail,
     /// The site's response time targets. Version 4.
     Sla,
+    /// A channel account's cursor, last error or failed delivery, named `ACCOUNT/WHAT`. Version 4.
+    ChannelState,
 }
 
 impl ItemKind {
-    pub const ALL: [ItemKind; 18] = [
+    pub const ALL: [ItemKind; 19] = [
         ItemKind::Canned,
         ItemKind::Macro,
         ItemKind::Attribute,
@@ -65,6 +67,7 @@ impl ItemKind {
         ItemKind::TokenCount,
         ItemKind::AgentEmail,
         ItemKind::Sla,
+        ItemKind::ChannelState,
     ];
 
     /// The version that introduced the kind.
@@ -73,6 +76,7 @@ impl ItemKind {
             ItemKind::Appearance | ItemKind::Picture | ItemKind::Label => 2,
             ItemKind::PushSubscription => 3,
             ItemKind::Sla
+            | ItemKind::ChannelState
             | ItemKind::Knowledge
             | ItemKind::Revision
             | ItemKind::BotModel

@@ -113,6 +113,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         bots::command(),
         report::command(),
         super::customers::command(),
+        super::channels::command(),
     ]
 }
 
@@ -187,6 +188,7 @@ pub fn event() -> impl Strategy<Value = Event> {
         Just(EventBody::Gone),
         bots::body(),
         super::customers::body(),
+        Just(super::channels::body_sample().1),
         any::<u64>().prop_map(|upto| EventBody::Erased { upto }),
     ];
     (any::<(u64, u64)>(), body).prop_map(|((seq, ts_ms), body)| Event { seq, ts_ms, body })

@@ -47,7 +47,8 @@ fn every_variant_has_its_golden_bytes() {
         + emails::command_samples().len()
         + accounts::agent_commands().len()
         + super::customers::changes().len()
-        - 6;
+        + super::channels::changes().len()
+        - 7;
     assert_eq!(samples::commands().len() - more, variants_of::<Command>());
     assert_eq!(audit::command_samples().len(), variants_of::<AuditPhase>());
     assert_eq!(webhooks::commands().len(), variants_of::<WebhookChange>());
@@ -55,6 +56,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(emails::command_samples().len(), variants_of::<EmailChange>());
     assert_eq!(accounts::agent_commands().len(), variants_of::<AgentChange>());
     assert_eq!(super::customers::changes().len(), variants_of::<proto::model::customer::CustomerChange>());
+    assert_eq!(super::channels::changes().len(), variants_of::<proto::model::channel::ChannelChange>());
     assert_eq!(samples::mails().len(), variants_of::<Mail>());
     assert_eq!(samples::acts().len(), variants_of::<Act>());
     // One body for each act.

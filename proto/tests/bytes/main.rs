@@ -17,6 +17,7 @@ mod archive;
 mod attachments;
 mod audit;
 mod bots;
+mod channels;
 mod customers;
 mod desk;
 mod emails;

@@ -90,6 +90,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(bots::command_samples());
     commands.extend(report::command_samples());
     commands.extend(super::customers::command_samples());
+    commands.extend(super::channels::command_samples());
     commands
 }
 
@@ -241,7 +242,7 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         ("erased", EventBody::Erased { upto: 7 }),
     ];
     bodies.extend(acts().into_iter().map(act));
-    bodies.extend([bots::body_sample(), super::customers::body_sample()]);
+    bodies.extend([bots::body_sample(), super::customers::body_sample(), super::channels::body_sample()]);
     bodies
 }
 

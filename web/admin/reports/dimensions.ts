@@ -1,7 +1,7 @@
 // What a report can be filtered or broken down by.
 import type { SiteResponse } from '../../api/schemas.ts'
+import { CHANNELS } from '../../ui/channels.ts'
 import { type Desk, useNames } from '../people/people-data.ts'
-import { CHANNELS } from '../routing/rules.ts'
 import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 
@@ -17,7 +17,7 @@ export function useDimensions(): Record<Dimension, ReadonlyMap<string, string>> 
     agent: new Map(useNames().map(({ agent, name }) => [agent, name])),
     team: new Map(teams.map(({ team, name }) => [team, name])),
     label: new Map(labels.map(({ label }) => [label, label])),
-    channel: new Map(CHANNELS.map(channel => [channel, say(`rep.channel_${channel}`)])),
+    channel: new Map(CHANNELS.map(channel => [channel, say(`channel.${channel}`)])),
   }
 }
 

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { SiteResponse } from '../../api/schemas.ts'
+import { CHANNELS } from '../../ui/channels.ts'
 import { ErrorMessage } from '../components/feedback.tsx'
 import { SelectField, TextField } from '../components/form.tsx'
 import { SectionTitle } from '../components/section.tsx'
@@ -8,7 +9,7 @@ import { type TeamSettings, useNames } from '../people/people-data.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { useFactName } from './fact-names.ts'
-import { CHANNELS, type Route } from './rules.ts'
+import type { Route } from './rules.ts'
 
 type DryRun = SiteResponse<'DryRunView'>
 
@@ -57,7 +58,7 @@ export function DryRunSection({ routes, teams }: Props) {
               key={fact}
               label={factName(fact)}
               value={values[fact] ?? 'web'}
-              options={CHANNELS.map(name => [name, say(`rep.channel_${name}`)] as const)}
+              options={CHANNELS.map(name => [name, say(`channel.${name}`)] as const)}
               onPick={value => set(fact, value)}
             />
           ) : (

@@ -16,8 +16,6 @@ export type Hours = Override<
 
 export type Rules = Override<SiteResponse<'Rules'>, { routes: readonly Route[]; hours?: Hours | null }>
 
-export const CHANNELS = ['web', 'app', 'api', 'email', 'wechat', 'wecom', 'feishu'] as const
-
 export const DAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const
 export type Day = (typeof DAYS)[number]
 

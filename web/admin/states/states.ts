@@ -15,6 +15,9 @@ export const states: Record<string, State> = {
     section: 'people',
     act: () => void document.dispatchEvent(new KeyboardEvent('keydown', { key: 'k', ctrlKey: true, bubbles: true })),
   },
+  channels: { section: 'channels' },
+  'channel-new': { section: 'channels', act: () => press('channels.one') },
+  channel: { section: 'channels', act: () => press('do.edit_one', { name: 'shop' }) },
   people: { section: 'people' },
   invite: { section: 'people', act: () => press('who.invite') },
   'invite-link': {

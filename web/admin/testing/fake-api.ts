@@ -3,6 +3,7 @@
 import type { Bot, Entry, EntryPage, ReviewGroup } from '../bots/types.ts'
 import { removeAt, replaceAt } from '../list.ts'
 import { evaluation, newBot, testResult } from './fake-bots.ts'
+import { savedAccount } from './fake-channels.ts'
 import { entryPage, importResult, similarTo } from './fake-knowledge.ts'
 import { report } from './fake-report.ts'
 import { initialData } from './initial-data.ts'
@@ -68,6 +69,9 @@ export class FakeApi {
     if (first === 'knowledge') return this.#writeEntry(method, name, body)
     if (first === 'reviews') return this.#dismiss(body.ids as string[])
     if (first === 'connectors' && what === 'test') return this.#read(path, new URLSearchParams())
+    if (first === 'channel-accounts' && what === 'test') return { status: 200, body: { ok: true, error: null } }
+    if (first === 'channel-accounts')
+      return this.#change(first, 'accounts', 'name', method, name, savedAccount(name, body))
     if (first === 'teams') return this.#change('desk', 'teams', 'team', method, name, body)
     if (first === 'seats') return this.#change('desk', 'seats', 'agent', method, name, body)
     if (first === 'attributes')

@@ -1,6 +1,7 @@
 // A made-up site, as the API answers.
 import { sample } from '../../ui/api-reference/sample.ts'
 import { botReport, bots, connectors } from './fake-bots.ts'
+import { channelAccounts } from './fake-channels.ts'
 import { entries, reviewGroups } from './fake-knowledge.ts'
 
 const person = (agent: string, name: string, role: string, more = {}) => ({
@@ -38,6 +39,7 @@ const entry = (seq: number, phase: string, method: string, target: string, more 
 })
 
 export const initialData = () => ({
+  'channel-accounts': channelAccounts,
   me: { site: 'pinemoss', agent: person('a1', 'Fern', 'owner'), key: null },
   agents: {
     agents: [

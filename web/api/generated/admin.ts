@@ -64,7 +64,7 @@ export interface components {
             capacity: number;
             channel: components["schemas"]["ChannelName"];
         };
-        ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu";
+        ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp";
         CloseBody: {
             closed: boolean;
         };

@@ -250,11 +250,53 @@ export interface components {
             readonly team?: string | null;
             readonly text: string;
         };
+        readonly ChannelAccount: {
+            readonly away_text: string;
+            readonly base_url: string;
+            readonly callback_path: string;
+            readonly error?: components["schemas"]["ChannelError"] | null;
+            readonly failures: readonly components["schemas"]["ChannelFailure"][];
+            readonly fields: { readonly [key: string]: string };
+            readonly handoff_text: string;
+            readonly name: string;
+            readonly on: boolean;
+            readonly platform: components["schemas"]["ChannelName"];
+            readonly received_ms?: number | null;
+            readonly secrets: readonly string[];
+            readonly use_proxy: boolean;
+        };
+        readonly ChannelAccounts: {
+            readonly accounts: readonly components["schemas"]["ChannelAccount"][];
+            readonly has_proxy: boolean;
+        };
+        readonly ChannelError: {
+            readonly at_ms: number;
+            readonly detail: string;
+        };
+        readonly ChannelFailure: {
+            readonly at_ms: number;
+            readonly detail: string;
+            readonly seq: number;
+            readonly session: string;
+        };
+        readonly ChannelLinkView: {
+            readonly account: string;
+            readonly address: string;
+            readonly messages_left?: number | null;
+            readonly queued: readonly number[];
+            readonly reply_until_ms?: number | null;
+            readonly text_max?: number | null;
+            readonly text_unit: string;
+        };
+        readonly ChannelTest: {
+            readonly error?: string | null;
+            readonly ok: boolean;
+        };
         readonly ChannelLimit: {
             readonly capacity: number;
             readonly channel: components["schemas"]["ChannelName"];
         };
-        readonly ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu";
+        readonly ChannelName: "web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp";
         readonly CloseBody: {
             readonly reason?: string;
             readonly seen?: number | null;
@@ -297,6 +339,7 @@ export interface components {
             readonly tokens_today: number;
         };
         readonly Conversation: {
+            readonly link?: components["schemas"]["ChannelLinkView"] | null;
             readonly agent?: string | null;
             readonly agent_cursor: components["schemas"]["CursorView"];
             readonly attributes: components["schemas"]["AttributesView"];
@@ -1037,7 +1080,7 @@ export interface components {
             readonly abandonment: components["schemas"]["TimesView"];
             readonly agent?: string | null;
             readonly assigned: number;
-            readonly channel?: ("web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu") | null;
+            readonly channel?: ("web" | "app" | "api" | "email" | "wechat" | "wecom" | "feishu" | "telegram" | "whatsapp") | null;
             readonly closed: number;
             readonly csat: components["schemas"]["CsatView"];
             readonly first_response: components["schemas"]["TimesView"];

@@ -18,7 +18,7 @@ import './composer.css'
 import { AssistError, AssistMenu, AssistPreview } from './assist-menu.tsx'
 import { BlockedReply, ComposerProblems, TargetBar } from './composer-notices.tsx'
 import { FormatBar } from './format-bar.tsx'
-import { EmojiPicker } from './lazy-parts.ts'
+import { EmojiPicker, ReplyWindow } from './lazy-parts.ts'
 import { MentionHint } from './note-text.tsx'
 import { ReplacementBar } from './replacement-bar.tsx'
 import type { Suggestion } from './suggest.ts'
@@ -58,6 +58,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
   const [hasEmoji, setEmoji] = useState(false)
   const [hasPreview, setPreview] = useState(false)
   const isNote = writing.field === 'note'
+  const link = state.view?.link
   const isEditing = writing.field === 'edit'
   const isOwnReply = writing.field === 'reply' && talk.isMine
   const suggestions = useSuggestions(state.view, text, caret, mode, isOwnReply)
@@ -145,7 +146,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
     } else if (replies && handleReplyKey(event, replies, insertReply)) event.preventDefault()
     else if (replacement.canUndo && isUndoKey(event)) replacement.undo()
     else if (isSendKey(event)) go()
-    else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target) {
+    else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target && !link) {
       if (!editLast()) return
     } else if (event.key === 'Escape' && target) aim(null)
     else if (!handleFormatKey(event)) return
@@ -303,6 +304,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
   )
   return (
     <>
+      {link && <ReplyWindow link={link} text={isNote ? '' : text} />}
       {form}
       {files.isOver && <p class="drop">{say(isNote ? 'note.drop' : 'file.drop')}</p>}
     </>

@@ -7,6 +7,7 @@ import { back, desk as deskIcon } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { visitorName } from '../../ui/names.ts'
 import { useStore } from '../../ui/store.ts'
+import { ChannelBadge } from '../channel/badge.tsx'
 import { ConnectionBanner } from '../connection-banner.tsx'
 import type { ConversationState } from '../desk/conversation.ts'
 import type { ConversationAction } from '../screen.ts'
@@ -72,6 +73,7 @@ export function ConversationPane({ session, target = null }: { session: string; 
         <h2 class="cut" dir="auto" aria-level={isPhone() ? 1 : 2}>
           {name}
         </h2>
+        {line && <ChannelBadge channel={line.channel} account={state.view?.link?.account} />}
         <TeamTag session={session} />
         <SlaTag state={state} />
         <span class="gap" />

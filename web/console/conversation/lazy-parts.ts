@@ -8,10 +8,15 @@ export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.N
 export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
 export const Translation = lazy(() => import('./translation.tsx').then(file => file.Translation))
 
+const channelParts = () => import('../channel/parts.ts')
+export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
+export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))
+
 /** Loads these parts in the background, because the node that served the page may be gone when they are needed. */
 export function usePreload(): void {
   useEffect(() => {
-    for (const part of [EmojiPicker, CannedDialog, NoteForm, SlaTag, Translation]) void part.preload()
+    for (const part of [EmojiPicker, CannedDialog, NoteForm, SlaTag, Translation, DeliveryState, ReplyWindow])
+      void part.preload()
     loadPinyin().catch(() => {})
   }, [])
 }

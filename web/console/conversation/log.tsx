@@ -80,6 +80,7 @@ export function Log({ talk, state, name, target, onCanned }: LogProps) {
             quoted={quotedBy(part.item)}
             talk={talk}
             canWrite={talk.isMine}
+            link={state.view?.link}
             isFound={part.item.seq === found}
             onCanned={onCanned}
           />

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import type { Person } from '../../api/types.ts'
+import type { ChannelLink, Person } from '../../api/types.ts'
 import { canEdit, canRecall } from '../../protocol/actions.ts'
 import { check, checks, clock, more, pen, reply, undo } from '../../ui/action-icons.ts'
 import { botName } from '../../ui/bot.tsx'
@@ -20,7 +20,7 @@ import type { Conversation } from '../desk/conversation.ts'
 import type { MessageItem } from '../desk/timeline.ts'
 import { useScreen } from '../use-screen.ts'
 import { BotFooter } from './bot-footer.tsx'
-import { Translation } from './lazy-parts.ts'
+import { DeliveryState, Translation } from './lazy-parts.ts'
 import { Note } from './note.tsx'
 
 interface MessageProps {
@@ -34,6 +34,8 @@ interface MessageProps {
   quoted: string | undefined
   talk: Conversation
   canWrite: boolean
+  /** Messages on a messaging platform cannot be edited, unsent or reacted to. */
+  link: ChannelLink | null | undefined
   /** It is the search result or mention that the agent opened. */
   isFound: boolean
   onCanned: (text: string) => void
@@ -76,6 +78,7 @@ export const Message = memo((props: MessageProps) => {
             item={item}
             talk={props.talk}
             isMine={item.agent === props.me}
+            isLinked={Boolean(props.link)}
             onTranslate={() => setTranslated(true)}
             onCanned={props.onCanned}
           />
@@ -84,8 +87,16 @@ export const Message = memo((props: MessageProps) => {
       {isTranslated && item.text && (
         <Translation session={props.talk.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
-      <Reactions item={item} talk={props.talk} canWrite={props.canWrite} />
+      <Reactions item={item} talk={props.talk} canWrite={props.canWrite && !props.link} />
       <MessageFooter {...props} name={name} at={at} />
+      {item.outbound && (
+        <DeliveryState
+          item={item}
+          talk={props.talk}
+          link={props.link}
+          author={item.bot ? '' : item.agent === props.me ? at : `${shortName(name)} · ${at}`}
+        />
+      )}
     </li>
   )
 })
@@ -141,11 +152,12 @@ interface MessageMenuProps {
   item: MessageItem
   talk: Conversation
   isMine: boolean
+  isLinked: boolean
   onTranslate: () => void
   onCanned: (text: string) => void
 }
 
-function MessageMenu({ item, talk, isMine, onTranslate, onCanned }: MessageMenuProps) {
+function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: MessageMenuProps) {
   const say = useWords()
   const screen = useScreen()
   const { seq } = item
@@ -155,7 +167,7 @@ function MessageMenu({ item, talk, isMine, onTranslate, onCanned }: MessageMenuP
     <MenuButton label={say('act.more')} icon={more} class="message-menu">
       {() => (
         <>
-          {!isMine && (
+          {!isMine && !isLinked && (
             <div class="menu-emoji" role="presentation">
               {REACTIONS.map(emoji => (
                 <button
@@ -185,12 +197,12 @@ function MessageMenu({ item, talk, isMine, onTranslate, onCanned }: MessageMenuP
               {say('saved.save_as')}
             </MenuItem>
           )}
-          {isMine && item.text && canEdit(item) && (
+          {isMine && !isLinked && item.text && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => screen.writing?.edit(item)}>
               {say('act.edit')}
             </MenuItem>
           )}
-          {isMine && canRecall(item) && (
+          {isMine && !isLinked && canRecall(item) && (
             <MenuItem icon={undo} onPick={() => talk.sendAction({ recall: { of: seq } })}>
               {say('act.recall')}
             </MenuItem>
@@ -237,7 +249,7 @@ function MessageFooter(props: MessageProps & { name: string; at: string }) {
     )
   }
   if (item.bot) return <BotFooter bot={item.bot} record={item.record} at={at} />
-  if (!isLast && !hasState) return null
+  if (item.outbound || (!isLast && !hasState)) return null
   const about = item.kind === 'prompt' ? ` · ${say(item.agent ? 'talk.invited' : 'talk.prompted')}` : ''
   if (hasState) {
     return (

@@ -158,7 +158,16 @@ export class Conversation extends Observable<ConversationState> {
     return {
       session: this.session,
       view: this.#view,
-      items: buildTimeline({ events, unsent, failed, me, base: base(), theirRead, theirReceived }),
+      items: buildTimeline({
+        events,
+        unsent,
+        failed,
+        me,
+        base: base(),
+        theirRead,
+        theirReceived,
+        link: this.#view?.link,
+      }),
       hasEarlier: this.#log.first > 1,
       isLoading: this.#loadingEarlier !== null,
       isGone: this.#isGone,
@@ -285,7 +294,8 @@ export class Conversation extends Observable<ConversationState> {
     // What lies between was not this agent's, so nobody told it.
     const isWhole = this.#log.push(event)
     if (isWhole && this.#view) this.#view = applyEvent(this.#view, event)
-    if (!isWhole || needsRefresh(event) || !this.#view) this.#refreshLater()
+    const changesLimits = this.#view?.link && (event.delivery || event.from?.kind === 'visitor')
+    if (!isWhole || needsRefresh(event) || changesLimits || !this.#view) this.#refreshLater()
     this.#changed()
   }
 
@@ -348,6 +358,12 @@ export class Conversation extends Observable<ConversationState> {
   /** Edits or deletes one of the agent's notes. It bypasses the outbox, which drops rejected changes silently. */
   async changeNote(change: Pick<SendBody, 'edit' | 'recall'>): Promise<void> {
     await this.#options.api.write('POST', `conversations/${this.session}/events`, change)
+    await this.refresh()
+  }
+
+  /** Queues a message again that the platform did not deliver. */
+  async resend(seq: number): Promise<void> {
+    await this.#options.api.write('POST', `conversations/${this.session}/resend`, { seq })
     await this.refresh()
   }
 

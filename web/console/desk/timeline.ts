@@ -1,5 +1,6 @@
 // Turns the events of a session, and what an agent has not sent yet, into what the log shows. Pure.
-import type { Bot, BotRecord, Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
+import type { ChannelLink } from '../../api/types.ts'
+import type { Bot, BotRecord, Delivery, Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
 import type { OutboxEntry } from '../../protocol/outbox.ts'
 import type { FileInfo } from '../../protocol/state.ts'
 import { fileInfo } from '../../protocol/timeline.ts'
@@ -37,8 +38,12 @@ export interface MessageItem extends Item {
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
   /** The visitor's device has it. Until then, `delivered` only means that the server has stored it. */
   isReceived: boolean
+  /** Set if it is sent through a messaging platform. */
+  outbound?: Outbound
   failure: OutboxEntry['failure'] | null
 }
+
+export type Outbound = Omit<Delivery, 'of' | 'state'> & { state: Delivery['state'] | 'delivered' | 'read' }
 
 export interface Reaction {
   emoji: string
@@ -93,6 +98,7 @@ export interface TimelineInput {
   theirRead: number
   /** The last event that the visitor's device has received. */
   theirReceived?: number
+  link?: ChannelLink | null | undefined
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] }
@@ -118,7 +124,8 @@ export function buildTimeline(facts: TimelineInput): TimelineItem[] {
     const target = said.get(event.of ?? -1)
     // After a handoff, the only note that a bot adds is the summary.
     const handoff = event.bot && event.kind === 'note' ? lastHandoff(items) : undefined
-    if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
+    if (event.delivery) applyDelivery(said.get(event.delivery.of), event.delivery, facts)
+    else if (event.bot?.record) addBotRecord(items, event, event.bot, event.bot.record)
     else if (handoff) handoff.summary = event.text ?? ''
     else if (event.kind === 'message' || event.kind === 'note' || event.kind === 'prompt' || event.kind === 'invited') {
       const item = toMessageItem(event, facts)
@@ -140,6 +147,13 @@ export function buildTimeline(facts: TimelineInput): TimelineItem[] {
   const waiting = [...facts.failed, ...facts.unsent].sort((a, b) => a.at - b.at)
   for (const entry of waiting) addUnsent(items, said, entry, facts)
   return items
+}
+
+/** The visitor's cursor can pass a message that failed or waits to be resent, so it counts only for sent ones. */
+function applyDelivery(item: Mutable<MessageItem> | undefined, { of, ...delivery }: Delivery, facts: TimelineInput) {
+  if (!item) return
+  const state = of <= facts.theirRead ? 'read' : item.isReceived ? 'delivered' : 'sent'
+  item.outbound = delivery.state === 'sent' ? { state } : delivery
 }
 
 const IDENTITY_ATTRIBUTES = ['user', 'name', 'email']
@@ -185,12 +199,14 @@ const idOf = (party: Party | undefined) => (party?.kind === 'agent' ? party.id :
 
 function toMessageItem(
   event: SessionEvent,
-  { me, base, theirRead, theirReceived = 0 }: TimelineInput,
+  { me, base, theirRead, theirReceived = 0, link }: TimelineInput,
 ): Mutable<MessageItem> {
   const { seq, ts, text = '', attachments = [] } = event
   const from = event.from?.kind ?? 'system'
   const agent = idOf(event.from)
   const kind = event.kind === 'message' || event.kind === 'note' ? event.kind : 'prompt'
+  // Other system messages may have come from the platform, and are not sent back to it.
+  const isOutbound = link && kind !== 'note' && (agent || event.bot || link.queued.includes(seq))
   return {
     kind,
     key: `s${seq}`,
@@ -210,6 +226,7 @@ function toMessageItem(
     choices: event.choices ?? [],
     delivery: agent !== me || kind === 'note' ? null : seq <= theirRead ? 'read' : 'delivered',
     isReceived: seq <= Math.max(theirReceived, theirRead),
+    ...(isOutbound && { outbound: { state: 'queued' } }),
     failure: null,
   }
 }

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { check } from '../../ui/action-icons.ts'
+import { CHANNELS } from '../../ui/channels.ts'
 import { filter as filterIcon } from '../../ui/console-icons.ts'
 import { type ConsoleKey, useWords } from '../../ui/console-words.ts'
 import { matchesQuery } from '../../ui/find-text.ts'
@@ -104,7 +105,7 @@ export function Filter() {
     ),
     group(
       'who.channel',
-      (['web', 'app'] as const).map(channel => option(channelName(channel, say), { channel }, ['channel'])),
+      CHANNELS.map(channel => option(channelName(channel, say), { channel }, ['channel'])),
     ),
   ]
   return (

@@ -1,6 +1,7 @@
 // What narrows a list, in words: one chip each, which can be taken away.
 
 import type { Person, TeamView } from '../../api/types.ts'
+import { isChannel } from '../../ui/channels.ts'
 import type { ConsoleKey, ConsoleTranslator } from '../../ui/console-words.ts'
 import { personName } from '../../ui/names.ts'
 import { sanitizeName, truncate } from '../../ui/text.ts'
@@ -28,7 +29,7 @@ export const stateName = (state: string, say: ConsoleTranslator) => {
 }
 
 export const channelName = (channel: string, say: ConsoleTranslator) =>
-  channel === 'web' || channel === 'app' ? say(`channel.${channel}`) : channel
+  isChannel(channel) ? say(`channel.${channel}`) : channel
 
 /** `1 or 2`, `3`, `4 or 5`. */
 export function ratingRange(low: number, high: number, say: ConsoleTranslator): string {

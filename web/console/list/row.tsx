@@ -1,11 +1,13 @@
 import type { Person } from '../../api/types.ts'
 import { check, undo as undoIcon } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
+import { isPlatform } from '../../ui/channels.ts'
 import { type ConsoleTranslator, useWords } from '../../ui/console-words.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { closeOpenMarks, toPlainText } from '../../ui/markdown-parser.ts'
 import { memo } from '../../ui/memo.ts'
 import { personName, visitorName } from '../../ui/names.ts'
+import { ChannelBadge } from '../channel/badge.tsx'
 import type { ListEntry } from '../desk/lists.ts'
 import { slaStatus } from '../desk/sla.ts'
 import { formatFutureTime, formatSla, formatTimestamp, formatWait } from '../format-time.ts'
@@ -93,7 +95,8 @@ export const Row = memo((props: RowProps) => {
       </span>
       <span class="end">
         {props.isOnline && <span class="sr">{say('who.here')}</span>}
-        {line?.hasLeft && !props.isOnline && <span class="tag">{say('con.left')}</span>}
+        {line && <ChannelBadge channel={line.channel} />}
+        {line?.hasLeft && !props.isOnline && !isPlatform(line.channel) && <span class="tag">{say('con.left')}</span>}
         {hasDraft && <span class="draft-mark">{say('con.draft')}</span>}
         {isNew && line && (
           <span class="count">

@@ -2,6 +2,7 @@
 import type { OnlineView, Role } from '../../api/types.ts'
 import type { Screen } from '../screen.ts'
 import { BOT, type FakeSite, minutes } from '../testing/fake-site.ts'
+import { channelStates } from './channel-states.ts'
 
 export interface State {
   site(site: FakeSite): void
@@ -294,6 +295,7 @@ const checked = (more: (screen: Screen, site: FakeSite) => unknown): State => ({
 })
 
 export const states: Record<string, State> = {
+  ...channelStates,
   mine: { site: offered },
   talk: {
     site: offered,

@@ -63,7 +63,7 @@ export function VisitorPane({ session }: { session: string }) {
           </a>
         }
       />
-      {online !== undefined && <Pages online={online} />}
+      {online !== undefined && !view.link && <Pages online={online} />}
       <Details view={view} online={online ?? null} talk={talk} />
       {(past.length > 0 || state.hasEarlier) && (
         <section>

@@ -182,13 +182,6 @@ export const adminSystemsEn = {
   'rep.per_hour': '{name} per hour',
   'rep.no_team': 'No team',
   'rep.other_labels': 'Other labels',
-  'rep.channel_web': 'Website',
-  'rep.channel_app': 'App',
-  'rep.channel_api': 'API',
-  'rep.channel_email': 'Email',
-  'rep.channel_wechat': 'WeChat',
-  'rep.channel_wecom': 'WeCom',
-  'rep.channel_feishu': 'Feishu',
   'rep.resolution': 'Resolution time',
   'rep.sla_first_response': 'First response SLA met',
   'rep.sla_next_response': 'Next response SLA met',
@@ -201,4 +194,9 @@ export const adminSystemsEn = {
   'rep.export_failed': "Couldn't export the file. Try a shorter date range.",
   'rep.as_table': 'View as table',
   'rep.closed': 'Resolved',
+
+  'nav.channels': 'Channels',
+  'channels.one': 'Add channel',
+  'channels.about': 'Customers write from a messaging app or by email, and agents reply in the console.',
+  'channels.remove_why': 'Its conversations are kept, but replies can no longer be delivered.',
 } satisfies Record<string, Word>

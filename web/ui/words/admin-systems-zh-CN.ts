@@ -175,13 +175,6 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'rep.per_hour': '每小时{name}',
   'rep.no_team': '无团队',
   'rep.other_labels': '其他标签',
-  'rep.channel_web': '网站',
-  'rep.channel_app': 'App',
-  'rep.channel_api': 'API',
-  'rep.channel_email': '邮件',
-  'rep.channel_wechat': '微信',
-  'rep.channel_wecom': '企业微信',
-  'rep.channel_feishu': '飞书',
   'rep.resolution': '解决时长',
   'rep.sla_first_response': '首次响应达标率',
   'rep.sla_next_response': '后续响应达标率',
@@ -194,4 +187,9 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'rep.export_failed': '导出失败，请缩短时间范围后重试',
   'rep.as_table': '查看表格',
   'rep.closed': '已结束',
+
+  'nav.channels': '渠道',
+  'channels.one': '添加渠道',
+  'channels.about': '客户通过聊天应用或邮件联系你，客服在工作台中统一回复。',
+  'channels.remove_why': '对话会保留，但回复将无法再送达。',
 }

@@ -2,7 +2,7 @@
 //! Invariant: every LLM and webhook is a server on loopback that the test or `make llm-test` has started.
 
 mod mock_llm;
-mod shop;
+pub mod shop;
 
 /// Agent assist, with and without an LLM.
 mod assist;

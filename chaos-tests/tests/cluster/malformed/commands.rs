@@ -94,6 +94,27 @@ const SETTINGS: &[Case] = &[
         "cannot listen on CLIENT: Address already in use",
     ),
     (
+        "a proxy that is no URL",
+        &[
+            "start",
+            "--log",
+            "off",
+            "--data-dir",
+            "EMPTY/proxy",
+            "--channel-proxy",
+            "squid",
+            "--listen",
+            "FREE",
+            "--peer-listen",
+            "FREE",
+            "--admin-listen",
+            "FREE",
+        ],
+        "",
+        1,
+        "--channel-proxy must be a URL",
+    ),
+    (
         "a join token that is none",
         &[
             "start",

@@ -79,6 +79,8 @@ const FOR_CLIENTS: &[Case] = &[
         "401 unauthorized: incorrect username or password",
     ),
     ("a socket with POST", "POST /v1/ws", "", "", "405 method_not_allowed: use GET"),
+    ("a callback of an unknown channel", "POST /v1/channels/demo/none", JSON, "{}", "404 no such channel"),
+    ("a callback of an unknown site", "GET /v1/channels/nowhere", "", "", "404 no such channel"),
     (
         "a socket without the subprotocol",
         "GET /v1/ws",

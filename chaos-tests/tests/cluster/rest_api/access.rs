@@ -118,6 +118,9 @@ impl There {
             "connectors set" => json!({ "url": self.receiver.url(), "model": "by somebody else", "key": "other" }),
             "conversations answer" => json!({ "question_seq": 1, "text": "by somebody else" }),
             "conversations assist" => json!({ "task": "summary" }),
+            "conversations resend" => json!({ "seq": 1 }),
+            "channels set" => channels::api_account(&self.receiver.url()),
+            "channels test" => json!({ "public_url": self.receiver.url() }),
             _ => return None,
         };
         Some(body)
@@ -147,6 +150,7 @@ async fn all(addr: &str, owner: &str, there: &There) -> anyhow::Result<String> {
         "/v1/customers".to_owned(),
         "/v1/knowledge?limit=200".to_owned(),
         "/v1/connectors".to_owned(),
+        "/v1/channel-accounts".to_owned(),
         format!("/v1/agents/{}/profile", there.agent),
         format!("/v1/conversations/{}", there.session),
         format!("/v1/conversations/{}/events", there.session),
@@ -203,6 +207,7 @@ impl Everybody {
             ("PUT", "/v1/triggers/crm", json!({ "text": "demo-trigger" })),
             ("PUT", "/v1/appearance", json!({ "name": "demo-name" })),
             ("PUT", "/v1/connectors/crm", json!({ "url": url, "model": "demo-model", "key": "demo-key" })),
+            ("PUT", "/v1/channel-accounts/crm", channels::api_account(&url)),
             ("PUT", "/v1/knowledge/crm", json!({ "questions": ["demo-question"], "answer": "demo-answer" })),
             ("PUT", "/v1/bots/crm", json!({ "display_name": "demo-bot" })),
         ] {

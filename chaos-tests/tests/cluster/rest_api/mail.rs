@@ -1,5 +1,7 @@
 //! Tests of e-mails on real nodes while leaders die. The mail server refuses temporarily and permanently, stalls, and breaks off.
 
+/// Emails that start a conversation.
+mod mailbox;
 /// Invitations and password resets.
 mod password_resets;
 /// Names, languages and pictures.

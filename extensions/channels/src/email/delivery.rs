@@ -6,6 +6,7 @@ use super::reply::Reply;
 use super::reply_address::{day_of, is_same_mailbox};
 use super::reply_body::Content;
 use super::reply_text::SentText;
+use crate::inbound::cid_of;
 use host::{Error, File, Host};
 use lettre::Address;
 use proto::client::limits::{ATTACHMENTS_PER_MESSAGE_MAX, TEXT_BYTES_MAX};
@@ -13,7 +14,6 @@ use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::{Command, Party, Target};
 use proto::model::action::Act;
 use proto::peer::{ShardCall, ShardReply};
-use sha2::{Digest, Sha256};
 
 /// The device name of replies by email.
 pub const DEVICE: &str = "email";
@@ -54,7 +54,7 @@ pub async fn deliver(
         check_still_valid(to, &reply, &recipient, host.now_ms())?;
         let (id, sent) = (reply.id.clone(), sent.await?);
         let content = host.parse(move || reply.content(&sent)).await??;
-        Box::pin(store(host, to, &id, content)).await
+        Box::pin(store(host, (to.site, to.session, DEVICE), &id, content)).await
     };
     let stored = stored.await;
     if let Err(error) = &stored
@@ -98,9 +98,14 @@ fn check_still_valid(to: &Conversation, reply: &Reply, recipient: &str, now_ms: 
 }
 
 /// Stores what fits as the visitor's message, and lists what was left out in a note.
-async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Content) -> Result<Stored, Error> {
+pub(super) async fn store(
+    host: &impl Host,
+    (site, session, device): (SiteId, SessionId, &str),
+    id: &str,
+    mut content: Content,
+) -> Result<Stored, Error> {
     let names: String = content.files.iter().map(|file| format!("\n{}", file.name)).collect();
-    host.moderate(to.session, &format!("{}{}{names}", content.text, content.overflow)).await?;
+    host.moderate(session, &format!("{}{}{names}", content.text, content.overflow)).await?;
     // The original is stored first, so that it still fits when the files exhaust a quota.
     let original =
         content.original.take().map(|bytes| ("original".to_owned(), File { name: ORIGINAL_NAME.into(), bytes }));
@@ -108,7 +113,7 @@ async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Conte
     let (mut attachments, mut has_original) = (Vec::new(), false);
     for (key, file) in original.into_iter().chain(files) {
         let name = file.name.clone();
-        match host.store_file(to.site, to.session, &format!("{id}\n{key}"), file).await {
+        match host.store_file(site, session, &format!("{id}\n{key}"), file).await {
             Ok(attachment) => {
                 attachments.push(attachment);
                 has_original |= key == "original";
@@ -121,12 +126,12 @@ async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Conte
         return Err(Error::new(422, "the email has no text, and its files exceed a storage limit"));
     }
     attachments.rotate_left(usize::from(has_original));
-    let stored = send(host, to.session, id, content.text, &attachments).await?;
+    let stored = send(host, (session, device), id, content.text, &attachments).await?;
     if !has_original && !content.overflow.is_empty() {
         let mut rest = content.overflow.as_str();
         while !rest.is_empty() {
             let (text, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));
-            send(host, to.session, &format!("{id}\nrest {}", rest.len()), text.to_owned(), &[]).await?;
+            send(host, (session, device), &format!("{id}\nrest {}", rest.len()), text.to_owned(), &[]).await?;
             rest = after;
         }
         content.omissions.push("The rest of the text was stored as further messages.".to_owned());
@@ -134,7 +139,7 @@ async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Conte
     if !content.omissions.is_empty() {
         let hint = if has_original { format!(" See the attachment {ORIGINAL_NAME}.") } else { String::new() };
         let text = format!("The message above may not show the whole email.{hint}\n{}", content.omissions.join("\n"));
-        add_note(host, to.site, to.session, &format!("{id}\nnote"), text).await?;
+        add_note(host, site, session, &format!("{id}\nnote"), text).await?;
     }
     Ok(stored)
 }
@@ -142,7 +147,7 @@ async fn store(host: &impl Host, to: &Conversation, id: &str, mut content: Conte
 /// Sends the visitor's message. Files that do not fit into one message are sent in further ones.
 async fn send(
     host: &impl Host,
-    session: SessionId,
+    (session, device): (SessionId, &str),
     id: &str,
     text: String,
     attachments: &[AttachmentId],
@@ -150,7 +155,7 @@ async fn send(
     let message = |number: usize, text: String, files: &[AttachmentId]| Command::Send {
         session,
         from: Party::Visitor,
-        device: DEVICE.into(),
+        device: device.into(),
         n: 0,
         cid: cid_of(&format!("{id}\n{number}")).into(),
         text: text.into(),
@@ -166,7 +171,7 @@ async fn send(
 }
 
 /// Adds a note for agents, once for each `key`. Only a temporary failure is an error.
-async fn add_note(
+pub(super) async fn add_note(
     host: &impl Host,
     site: SiteId,
     session: SessionId,
@@ -184,11 +189,6 @@ async fn append(host: &impl Host, session: SessionId, command: Command) -> Resul
         ShardReply::Sent { seq, dup, .. } => Ok(Stored { seq, dup }),
         _ => Err(Error::new(500, "the shard returned an unexpected reply")),
     }
-}
-
-/// The id by which a session recognizes a repeated event. It is stored, so it must never change.
-fn cid_of(key: &str) -> String {
-    hex::encode(Sha256::digest(key))
 }
 
 #[cfg(test)]

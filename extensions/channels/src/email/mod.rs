@@ -1,16 +1,26 @@
 //! Receives visitors' replies by email: [`read`] checks the header, and [`deliver`] verifies the reply address and stores the message.
+//! It is also the `email` channel: [`accept`] stores an email to a [`Mailbox`], and a [`Batch`] of replies becomes an email.
 
 mod charset;
 mod delivery;
 mod headers;
 mod html_text;
+mod incoming;
+mod intake;
+mod mailbox;
 mod mime;
+mod outgoing;
 mod reply;
 pub mod reply_address;
 mod reply_body;
 mod reply_text;
+mod thread;
 
 pub use delivery::{Conversation, DEVICE, Stored, deliver};
 pub use headers::{address, one_line};
-pub use reply::{Received, Reply, Wrapping, fuzz, read};
+pub use incoming::Incoming;
+pub use intake::{Arrival, accept};
+pub use mailbox::{MailServer, Mailbox};
+pub use outgoing::Batch;
+pub use reply::{Received, Reply, Wrapping, fuzz, read, unwrapped};
 pub use reply_text::SentText;

@@ -91,7 +91,10 @@ pub fn read(body: Bytes, wrapping: &Wrapping) -> Result<Received, Error> {
     Ok(Received::Reply(Reply { from, to, id, raw: raw.clone() }))
 }
 
-fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Error> {
+/// The raw email in a request body.
+/// # Errors
+/// 400: the form has no email. 422: it exceeds a limit.
+pub fn unwrapped(body: Bytes, wrapping: &Wrapping) -> Result<Bytes, Error> {
     match wrapping {
         Wrapping::None => Ok(body),
         Wrapping::UrlEncoded => Ok(encoded_field(&body).map_or(body, Bytes::from)),
@@ -121,7 +124,7 @@ fn encoded_field(body: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
-fn automatic(email: &Part<'_>) -> Option<&'static str> {
+pub(super) fn automatic(email: &Part<'_>) -> Option<&'static str> {
     let marked = email.fields().find_map(|(name, value)| {
         let value = value.trim().to_ascii_lowercase();
         let is_off = matches!(value.split([' ', ';', '(']).next(), Some("no" | "false"));
@@ -134,11 +137,16 @@ fn automatic(email: &Part<'_>) -> Option<&'static str> {
     marked.or_else(|| (email.media_type() == ("multipart", "report")).then_some("Content-Type"))
 }
 
-fn reply_address(email: &Part<'_>) -> Option<Signed> {
+pub(super) fn reply_address(email: &Part<'_>) -> Option<Signed> {
+    recipients(email, Signed::parse)
+}
+
+/// The first result of `find` for a word of the headers that name recipients.
+pub(super) fn recipients<T>(email: &Part<'_>, find: impl Fn(&str) -> Option<T>) -> Option<T> {
     let is_recipient = |name: &str| RECIPIENTS.iter().any(|known| name.eq_ignore_ascii_case(known));
     let is_separator = |c: char| c.is_whitespace() || matches!(c, '<' | '>' | ',' | ';' | ':' | '"');
     let mut recipients = email.fields().filter(|(name, _)| is_recipient(name));
-    recipients.find_map(|(_, value)| value.split(is_separator).find_map(Signed::parse))
+    recipients.find_map(|(_, value)| value.split(is_separator).find_map(&find))
 }
 
 /// Reads any bytes as an inbound email, in each wrapping, for the fuzz target.
@@ -153,6 +161,10 @@ pub fn fuzz(bytes: &[u8]) {
         paragraphs: vec!["Shop, 3 November 2025, 09:04\nRed or blue?".into()],
         subjects: vec!["New messages from Shop".into()],
     };
+    if let Ok(email) = super::Incoming::read(Bytes::copy_from_slice(bytes)) {
+        email.passes_dmarc("mx.shop.example");
+        assert!(email.thread.stored().len() < 4_096);
+    }
     for wrapping in [Wrapping::None, Wrapping::UrlEncoded, Wrapping::Multipart { boundary: "form".into() }] {
         let Ok(Received::Reply(reply)) = read(Bytes::copy_from_slice(bytes), &wrapping) else { continue };
         let Ok(content) = reply.content(&sent) else { continue };

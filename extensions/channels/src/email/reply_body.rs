@@ -10,6 +10,7 @@ use super::{charset, reply_address};
 use host::File;
 use mail_parser::MimeHeaders;
 use proto::client::limits::{ATTACHMENT_BYTES_MAX, TEXT_BYTES_MAX};
+use proto::ids::SessionId;
 use sha2::{Digest, Sha256};
 
 /// Bytes of plain text or HTML that are examined.
@@ -28,6 +29,9 @@ const KEPT_HEADERS: [&str; 4] = ["From", "Date", "Subject", "Message-ID"];
 const UNSUBSCRIBE_KEY_BYTES: usize = 37;
 /// Entities that QQ Mail leaves in plain text.
 const ENTITIES: [(&str, &str); 5] = [("&nbsp;", " "), ("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")];
+
+/// The start of the omission that reports a changed subject.
+pub(super) const SUBJECT_OMISSION: &str = "The subject is:";
 
 /// What is stored of a reply.
 #[derive(Debug, Default)]
@@ -51,55 +55,59 @@ struct Text<'a> {
 impl Reply {
     /// Parses the body. This can take a second, so do not call it on an async thread.
     pub fn content(&self, sent: &SentText) -> Result<Content, LimitExceeded> {
-        let email = Part::of_email(&self.raw)?;
-        let is_from_qq =
-            email.fields().any(|(name, value)| name.eq_ignore_ascii_case("X-Mailer") && value.contains("QQ"));
-        let kept = email.fields().filter(|(name, _)| KEPT_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
-        let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
-        let (mut content, mut texts) = (Content::default(), Vec::new());
-        if let Some(subject) = email.headers.subject().filter(|subject| is_subject_changed(subject, sent)) {
-            let excerpt = &subject[..subject.floor_char_boundary(EXCERPT_BYTES_MAX)];
-            content.omissions.push(format!("The subject is: {}", one_line(excerpt)));
-        }
-        for part in email.leaves()? {
-            if part.is_text() {
-                let mut bytes = part.decoded().into_owned();
-                redact(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
-                redact(&mut bytes, &reply_address::in_base_32(self.to.session.0), reply_address::DIGITS + 1);
-                texts.push(Text { part, bytes });
-            } else {
-                content.add_file(&part);
-            }
-        }
-        let (mut own, mut omissions) = read_text(&texts, false, is_from_qq, sent);
-        // Some clients make a poor plain text from their HTML, in which our email cannot be recognised.
-        let is_poor = is_from_qq || own.text.is_empty() || own.text.contains(&sent.session);
-        if texts.iter().any(|text| text.part.is_alternative) {
-            let from_html = read_text(&texts, true, false, sent);
-            if is_poor && !from_html.0.text.is_empty() {
-                (own, omissions) = from_html;
-            } else if is_mostly_missing(&from_html.0.text, &own) {
-                (own, omissions) = from_html;
-                omissions.push("The email also has a plain-text version with different text.".to_owned());
-            }
-        }
-        if own.text.len() > TEXT_BYTES_MAX {
-            content.overflow = own.text.split_off(own.text.floor_char_boundary(TEXT_BYTES_MAX));
-            omissions.push(format!("The text was cut after {} KiB.", TEXT_BYTES_MAX >> 10));
-        }
-        if own.text.is_empty() && content.files.is_empty() {
-            omissions.push("No new text was found in the body.".to_owned());
-        }
-        if !own.left_out.is_empty() {
-            let excerpt = &own.left_out[..own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX)];
-            omissions.push(format!("This text was left out as a signature or quotation:\n{excerpt}"));
-        }
-        if !omissions.is_empty() {
-            content.original = Some(original(&header, &self.id, &texts, &mut omissions));
-        }
-        omissions.append(&mut content.omissions);
-        Ok(Content { text: own.text, omissions, ..content })
+        content_of(&self.raw, &self.id, self.to.session, sent)
     }
+}
+
+/// Parses the body of the email with this id, which was sent to `session`.
+pub(super) fn content_of(raw: &[u8], id: &str, session: SessionId, sent: &SentText) -> Result<Content, LimitExceeded> {
+    let email = Part::of_email(raw)?;
+    let is_from_qq = email.fields().any(|(name, value)| name.eq_ignore_ascii_case("X-Mailer") && value.contains("QQ"));
+    let kept = email.fields().filter(|(name, _)| KEPT_HEADERS.iter().any(|kept| name.eq_ignore_ascii_case(kept)));
+    let header: String = kept.map(|(name, value)| format!("{name}: {}\r\n", value.trim())).collect();
+    let (mut content, mut texts) = (Content::default(), Vec::new());
+    if let Some(subject) = email.headers.subject().filter(|subject| is_subject_changed(subject, sent)) {
+        let excerpt = &subject[..subject.floor_char_boundary(EXCERPT_BYTES_MAX)];
+        content.omissions.push(format!("{SUBJECT_OMISSION} {}", one_line(excerpt)));
+    }
+    for part in email.leaves()? {
+        if part.is_text() {
+            let mut bytes = part.decoded().into_owned();
+            redact(&mut bytes, &sent.session, UNSUBSCRIBE_KEY_BYTES);
+            redact(&mut bytes, &reply_address::in_base_32(session.0), reply_address::DIGITS + 1);
+            texts.push(Text { part, bytes });
+        } else {
+            content.add_file(&part);
+        }
+    }
+    let (mut own, mut omissions) = read_text(&texts, false, is_from_qq, sent);
+    // Some clients make a poor plain text from their HTML, in which our email cannot be recognised.
+    let is_poor = is_from_qq || own.text.is_empty() || own.text.contains(&sent.session);
+    if texts.iter().any(|text| text.part.is_alternative) {
+        let from_html = read_text(&texts, true, false, sent);
+        if is_poor && !from_html.0.text.is_empty() {
+            (own, omissions) = from_html;
+        } else if is_mostly_missing(&from_html.0.text, &own) {
+            (own, omissions) = from_html;
+            omissions.push("The email also has a plain-text version with different text.".to_owned());
+        }
+    }
+    if own.text.len() > TEXT_BYTES_MAX {
+        content.overflow = own.text.split_off(own.text.floor_char_boundary(TEXT_BYTES_MAX));
+        omissions.push(format!("The text was cut after {} KiB.", TEXT_BYTES_MAX >> 10));
+    }
+    if own.text.is_empty() && content.files.is_empty() {
+        omissions.push("No new text was found in the body.".to_owned());
+    }
+    if !own.left_out.is_empty() {
+        let excerpt = &own.left_out[..own.left_out.floor_char_boundary(EXCERPT_BYTES_MAX)];
+        omissions.push(format!("This text was left out as a signature or quotation:\n{excerpt}"));
+    }
+    if !omissions.is_empty() {
+        content.original = Some(original(&header, id, &texts, &mut omissions));
+    }
+    omissions.append(&mut content.omissions);
+    Ok(Content { text: own.text, omissions, ..content })
 }
 
 impl Content {

@@ -31,7 +31,7 @@ use std::sync::Arc;
 /// The part of a path that names a bot, an entry or a connector.
 #[derive(Debug, Deserialize)]
 pub struct NamePath {
-    name: String,
+    pub name: String,
 }
 
 /// Runs work of the bots on the cluster's runtime. `None` from it means that the site's desk did not answer.
@@ -55,7 +55,7 @@ async fn current_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<
 }
 
 /// Changes a connector, and waits until this node has the change.
-async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Problem> {
+pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Problem> {
     if app.cluster.version() < BOTS_SINCE {
         return Err(Problem::refused(UPGRADE_PENDING_TEXT));
     }

@@ -5,7 +5,8 @@
 pub(crate) mod accounts;
 pub(crate) mod appearance;
 pub(crate) mod bots;
-pub(crate) mod customers;
+pub(crate) mod channels;
+mod customers;
 pub(crate) mod labels;
 pub(crate) mod reports;
 pub(crate) mod seats;
@@ -47,6 +48,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(bots::knowledge_routes());
     table.extend(bots::connector_routes());
     table.extend(bots::assist_routes());
+    table.extend(channels::channel_routes());
     table
 }
 
@@ -394,7 +396,7 @@ mod tests {
         let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
         assert_eq!(
             passwords,
-            ["/v1/agents", "/v1/me/password", "/v1/me/email", "/v1/connectors/{name}"],
+            ["/v1/agents", "/v1/me/password", "/v1/me/email", "/v1/connectors/{name}", "/v1/channel-accounts/{name}"],
             "their bodies are not hashed"
         );
     }

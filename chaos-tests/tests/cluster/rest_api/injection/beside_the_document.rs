@@ -49,6 +49,8 @@ fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request
         ("a logo", get(format!("/v1/sites/{SITE}/logo/{part}"), "")),
         ("a picture", get(format!("/v1/pictures/a1/{part}"), "")),
         ("a connection", get(format!("/v1/poll/{part}?after=0"), "")),
+        ("a site of a callback", post(format!("/v1/channels/{part}"), json!({}))),
+        ("a channel of a callback", get(format!("/v1/channels/{SITE}/{part}?echostr={part}"), "")),
         ("a site for visitors", post(format!("/v1/sites/{part}/visitors"), json!({}))),
         ("a form of a transcript", get(format!("/v1/visitors/transcript?format={part}"), good)),
         ("a session of an image", get(format!("/v1/images/{part}/0a1b2c3d4e5f60718293a4b5c6d7e8f9"), good)),

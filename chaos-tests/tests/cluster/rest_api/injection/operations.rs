@@ -5,7 +5,7 @@ use super::fields::{Field, Place};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors and everybody. `beside_the_document` tests them.
-pub const OPEN: [&str; 18] = [
+pub const OPEN: [&str; 22] = [
     "agents_login",
     "agents_reset_password",
     "agents_use_link",
@@ -13,6 +13,10 @@ pub const OPEN: [&str; 18] = [
     "attachments_image",
     "attachments_thumbnail",
     "attachments_upload",
+    "channels_receive",
+    "channels_receive_any",
+    "channels_verify",
+    "channels_verify_any",
     "pictures_show",
     "setup_use_link",
     "sites_logo",
@@ -49,7 +53,7 @@ const QUERIES: [&str; 15] = [
 ];
 
 /// Fields with a restricted form that the document does not state: ids, words of a list, times, e-mail addresses. Every other text is refused.
-const CLOSED: [&str; 42] = [
+const CLOSED: [&str; 44] = [
     "agents_add body role",
     "agents_set_email body email",
     "appearance_set body origins[]",
@@ -57,6 +61,8 @@ const CLOSED: [&str; 42] = [
     "appearance_set body topics{value}",
     "blocklist_set body network",
     "bots_set body llm",
+    "channels_set body base_url",
+    "channels_set body fields{name}",
     "connectors_set body url",
     "conversations_mail_transcript body to",
     "conversations_send body attachments[]",
@@ -96,11 +102,13 @@ const CLOSED: [&str; 42] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 12] = [
+const SECRET: [&str; 14] = [
     "agents_add body password",
     "agents_mail_link body language",
     "appearance_set body logo",
     "bots_test body text",
+    "channels_set body fields{value}",
+    "channels_test body public_url",
     "connectors_set body key",
     "conversations_assist body language",
     "conversations_assist body text",
@@ -164,10 +172,10 @@ fn is_named(part: &str) -> bool {
     matches!(last, "agent" | "team" | "teams[]" | "mentions[]")
 }
 
-/// Whether the operation needs a site with bots and an LLM.
+/// Whether the operation needs a site with bots, an LLM and a channel.
 pub fn is_of_bots(operation: &str) -> bool {
     let (what, action) = operation.split_once('_').unwrap_or((operation, ""));
-    matches!(what, "bots" | "connectors" | "knowledge" | "reviews")
+    matches!(what, "bots" | "channels" | "connectors" | "knowledge" | "reviews")
         || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
 }
 
@@ -240,6 +248,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
             vec![json!({ "note": "hello" }), json!({ "agent": at.agent }), json!({ "team": "t9" })]
         }
         "conversations_read" => vec![json!({ "read": 1 })],
+        "conversations_resend" => vec![json!({ "seq": 1 })],
         "conversations_take" => vec![json!({ "conversation": 1 })],
         "conversations_typing" => vec![json!({ "on": true })],
         "desk_dry_run" => vec![json!({ "facts": { "page": "/cart" }, "channel": "app", "team": "t9" })],
@@ -300,6 +309,11 @@ fn bodies_of_bots(operation: &str, at: &Target) -> Vec<Value> {
                 "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief." }),
         ],
         "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
+        "channels_set" => vec![
+            json!({ "platform": "wechat", "on": false, "base_url": at.llm_url, "handoff_text": "One moment", "away_text": "Closed",
+                "fields": { "app_secret": "s3cret" } }),
+        ],
+        "channels_test" => vec![json!({ "public_url": at.llm_url })],
         "connectors_set" => vec![json!({ "format": "openai", "url": at.llm_url, "model": "small", "key": "sk-1" })],
         "conversations_answer" => vec![json!({ "question_seq": 1, "text": "hello", "choices": ["yes"], "team": "t9" })],
         "conversations_assist" => vec![
@@ -363,6 +377,7 @@ pub fn reads(operation: &str, at: &Target) -> Option<String> {
         "blocklist_set" => "/v1/blocklist",
         "bots_evaluate" | "bots_set" | "bots_test" => "/v1/bots",
         "canned_set" => "/v1/canned",
+        "channels_set" => "/v1/channel-accounts",
         "connectors_set" | "connectors_test" => "/v1/connectors",
         "conversations_answer"
         | "conversations_close"
@@ -398,7 +413,7 @@ pub fn kept(field: &Field, text: &str) -> String {
             text.trim().to_owned()
         }
         "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
-        name if name.starts_with("customers_") => text.trim().to_owned(),
+        name if name.starts_with("customers_") || name.starts_with("channels_set body") => text.trim().to_owned(),
         _ => text.to_owned(),
     }
 }

@@ -88,7 +88,11 @@ impl Site {
         let number = self.made.fetch_add(1, Ordering::Relaxed);
         let agent = if field.operation == "conversations_transfer" { self.ann } else { self.bob };
         let (name, team) = (format!("n{number}"), format!("t{}", 100 + number));
-        let name = if field.operation == "bots_test" { "demo-shop".to_owned() } else { name };
+        let name = match field.operation.as_str() {
+            "bots_test" => "demo-shop".to_owned(),
+            "channels_test" => "app".to_owned(),
+            _ => name,
+        };
         let mut target = Target { agent: agent.to_string(), name, team, llm_url: self.llm.url(), ..Target::default() };
         if !field.path.contains("{session}") && !field.path.contains("{visitor}") {
             return Ok(Stage { target, visitor: None });
@@ -324,6 +328,7 @@ async fn every_text_for_bots_is_kept_as_it_was_written_or_refused() -> anyhow::R
         ("/v1/connectors/main", json!({ "url": site.llm.url(), "model": "small", "assist": true })),
         ("/v1/webhooks/custom", json!({ "url": site.listener.url(), "kinds": ["question"] })),
         ("/v1/bots/custom", json!({ "webhook": true, "answer_s": 300 })),
+        ("/v1/channel-accounts/app", channels::api_account(&site.llm.url())),
     ] {
         done_by_any(&site.cluster, &site.owner, "PUT", path, Some(body)).await?;
     }

@@ -1,0 +1,122 @@
+//! Tests that the desk's features work through channels.
+
+use super::*;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pitfall_07_sixth_wechat_message_is_marked_failed() -> anyhow::Result<()> {
+    let inbox = Inbox::start(1).await?;
+    let (shop, user) = (&inbox.shop, inbox.user(Kind::Wechat, 1));
+    user.write(1, "hello").await?;
+    for (left, text) in (1..=5).rev().zip(["1", "2", "3", "4", "5"]) {
+        let link = &shop.get(&user.path("")).await?["link"];
+        ensure!(link["account"] == "wechat" && link["address"] == "1" && link["messages_left"] == left, "{link}");
+        let window_s = (link["reply_until_ms"].as_u64().context("no window")? / 1_000).saturating_sub(now_s()?);
+        ensure!((47 * 3_600..=48 * 3_600).contains(&window_s), "{link}");
+        user.has_states(&user.reply(text).await?, &["sent"]).await?;
+    }
+    let sixth = user.reply("6").await?;
+    user.has_states(&sixth, &["quota_used"]).await?;
+    inbox.wait_for_account(Kind::Wechat, |account| account["failures"][0]["seq"] == sixth).await?;
+    shop.post(&user.path("/resend"), json!({ "seq": sixth })).await?;
+    user.has_states(&sixth, &["quota_used", "queued", "quota_used"]).await?;
+
+    // A failed message waits for an agent, even when the visitor writes again.
+    user.write(2, "anything else?").await?;
+    user.has_states(&user.reply("7").await?, &["sent"]).await?;
+    for _ in 0..2 {
+        shop.post(&user.path("/resend"), json!({ "seq": sixth })).await?;
+    }
+    user.has_states(&user.reply("8").await?, &["sent"]).await?;
+    user.mock.shows(&["1", "2", "3", "4", "5", "7", "6", "8"]).await?;
+    inbox.wait_for_account(Kind::Wechat, |account| account["failures"] == json!([])).await?;
+
+    shop.put("/v1/channel-accounts/wechat", json!({ "on": false })).await?;
+    user.has_states(&user.reply("9").await?, &["account_off"]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_platform_carries_files_both_ways_and_no_notes() -> anyhow::Result<()> {
+    let inbox = Inbox::start(1).await?;
+    for user in inbox.users(1) {
+        user.send(1, Content::Image).await?;
+        user.has_written(&["image/png"]).await?;
+        let upload = async |name: &str| {
+            let path = user.path(&format!("/attachments?name={name}"));
+            anyhow::Ok(uploaded(&inbox.nodes[0], &inbox.key, &path, "", &png(32, 32)).await?["id"].take())
+        };
+        user.post(json!({ "note": { "text": "private", "attachments": [upload("private.png").await?] } })).await?;
+        let seq = user.post(json!({ "text": "a map", "attachments": [upload("map.png").await?] })).await?;
+        user.has_states(&seq, &["sent"]).await?;
+        user.mock.shows(&["a map", "[file]"]).await?;
+        let requests = user.mock.state().requests.clone();
+        // The start of a PNG file, as bytes and in Base64.
+        let files = requests.iter().filter(|request| request.contains("PNG\r\n") || request.contains("iVBOR"));
+        ensure!(files.count() == 1 && !requests.concat().contains("private"), "{requests:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn routing_reports_search_and_erasure_work_through_channels() -> anyhow::Result<()> {
+    let inbox = Inbox::start(1).await?;
+    let (shop, user) = (&inbox.shop, inbox.user(Kind::Telegram, 1));
+    let (ann, _socket) = shop.online_agent("ann").await?;
+    shop.put("/v1/teams/t2", json!({ "name": "Telegram" })).await?;
+    shop.put(&format!("/v1/seats/{}", ann.id), json!({ "capacity": 10, "teams": ["t2"] })).await?;
+    let route = json!({ "when": [{ "fact": "channel", "is": ["telegram"] }], "team": "t2" });
+    shop.put("/v1/rules", json!({ "routes": [route] })).await?;
+    try_join_all(inbox.users(1).map(|user| user.write(1, "my parcel is late"))).await?;
+    shop.wait_for(&user.path(""), |view| view["team"] == "t2" && view["agent"] == ann.id.to_string()).await?;
+    done_by_any(&shop.cluster, &ann.token, "POST", &user.path("/events"), Some(json!({ "text": "**Sorry**" }))).await?;
+    user.mock.shows(&["Sorry"]).await?;
+
+    let hits = async |name: &str, count: usize| {
+        let path = format!("/v1/search?q=parcel&channel={name}");
+        shop.wait_for(&path, |found| found["hits"].as_array().is_some_and(|hits| hits.len() == count)).await
+    };
+    for one in inbox.users(1) {
+        let (name, view) = (one.mock.kind.name(), shop.get(&one.path("")).await?);
+        ensure!(view["channel"] == name && (view["team"] == "t2") == (name == "telegram"), "{view}");
+        hits(&name, 1).await?;
+        shop.post(&one.path("/close"), json!({})).await?;
+        shop.wait_for(&format!("/v1/reports/summary?channel={name}"), |report| report["rows"][0]["closed"] == 1)
+            .await?;
+    }
+
+    shop.delete(&format!("/v1/visitors/{}", user.visitor())).await?;
+    hits("telegram", 0).await?;
+    let (view, events) = (shop.get(&user.path("")).await?, shop.get(&user.path("/events")).await?);
+    ensure!(view["link"].is_null() && !events.to_string().contains("parcel"), "{view} {events}");
+    user.write(2, "hello again").await?;
+    user.has_written(&["hello again"]).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn bots_choices_handoff_text_and_away_text_reach_the_platform() -> anyhow::Result<()> {
+    let inbox = Inbox::start(1).await?;
+    let (shop, user) = (&inbox.shop, inbox.user(Kind::Wechat, 1));
+    shop.put("/v1/channel-accounts/wechat", json!({ "handoff_text": "One moment" })).await?;
+    shop.set_bot("helper", json!({ "when": [{ "fact": "channel", "is": ["wechat"] }] })).await?;
+    user.write(1, "When are you open?").await?;
+    user.mock.shows(&["We are open from 9 to 5."]).await?;
+    let miss = user.mock.callback(1, 2, Content::Text("Does linen shrink?"))?;
+    miss.deliver(&inbox.nodes, 0).await?;
+    let events = user.wait_for_events(|events| events.iter().filter(|one| one["delivery"].is_object()).count() == 2);
+    events.await?;
+    let suggestions = user.mock.state().shown[1].clone();
+    let number = suggestions.lines().last().and_then(|line| line.strip_suffix(". Talk to a person"));
+    user.write(3, number.with_context(|| suggestions.clone())?).await?;
+    user.mock.shows(&["We are open from 9 to 5.", &suggestions, "One moment"]).await?;
+    user.has_written(&["When are you open?", "Does linen shrink?", "Talk to a person"]).await?;
+
+    // 1 January 1970 was a Thursday, so the site opens three days from now.
+    let day = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"][(now_s()? / 86_400 % 7) as usize];
+    let hours = json!({ "zone": "UTC", "week": [{ "day": day, "from": "09:00", "to": "17:00" }] });
+    shop.put("/v1/rules", json!({ "hours": hours })).await?;
+    shop.put("/v1/channel-accounts/whatsapp", json!({ "away_text": "We are closed" })).await?;
+    let late = inbox.user(Kind::Whatsapp, 1);
+    late.write(1, "hello").await?;
+    late.write(2, "anybody there?").await?;
+    late.reply("Good morning").await?;
+    late.mock.shows(&["We are closed", "Good morning"]).await
+}

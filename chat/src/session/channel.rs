@@ -1,0 +1,354 @@
+//! Links a session to a messaging platform, and queues the messages that the shard's leader sends to it.
+//! Invariant: a message for the visitor is queued in the command that appends it, and leaves the queue with an event that says sent or failed.
+
+use crate::apply::{Shard, Work};
+use crate::limits::{CHANNEL_QUEUE_MAX, CHANNEL_TEXT_BYTES_MAX};
+use crate::outcome::{ApplyError, Rejection, Reply};
+use crate::session::message::{SendContent, Sender};
+use crate::session::visitor_facts::is_well_formed;
+use crate::session::{self, Session};
+use crate::state::cache::Mark;
+use crate::state::keys;
+use crate::state::rows::{self, Changes, DueRow, Rows};
+use crate::state::state_hash::Note;
+use crate::state::timers::{Due, TimerQueue};
+use bincode::{Decode, Encode};
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::channel::{
+    ChannelChange, ChannelLink, DEVICE, DEVICE_WITHOUT_BOTS, Delivery, DeliveryState, FailedSend, FailureReason,
+    QueuedSend, ReplyAddress,
+};
+use proto::model::desk::{About, Channel};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+/// Sessions with waiting work have a timer at this time, which never comes. The timers are a durable list that is always in memory.
+pub(crate) const PARKED_MS: u64 = u64::MAX;
+/// The queued messages that are read at a time.
+const PENDING_MAX: usize = 32;
+
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct ChannelRow {
+    pub link: ChannelLink,
+}
+
+proto::frozen!(ChannelRow = 212,);
+
+/// The session's link, in a row of its own.
+#[derive(Default)]
+pub(crate) struct LinkState {
+    /// Boxed and optional, because most sessions have none.
+    row: Option<Box<ChannelRow>>,
+    mark: Mark,
+}
+
+/// A linked session with the first messages of its queue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChannelWork {
+    pub site: SiteId,
+    pub link: ChannelLink,
+    /// `None`: the message is in the archive.
+    pub messages: Vec<(QueuedSend, Option<Arc<Event>>)>,
+}
+
+/// The kinds of work that the leader does for a linked session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ChannelTask {
+    Send,
+    Download,
+}
+
+impl LinkState {
+    pub(crate) fn load(rows: &dyn Rows, session: SessionId, channel: Channel) -> Result<LinkState, ApplyError> {
+        if channel.is_visitor_selectable() {
+            return Ok(LinkState::default());
+        }
+        let row: Option<ChannelRow> = rows::read(rows, "channel", &keys::channel(session))?;
+        Ok(LinkState { row: row.map(Box::new), mark: Mark::Clean })
+    }
+
+    pub(crate) fn get(&self) -> Option<&ChannelLink> {
+        self.row.as_deref().map(|row| &row.link)
+    }
+
+    fn change(&mut self) -> Option<&mut ChannelLink> {
+        let row = self.row.as_deref_mut()?;
+        self.mark.touch();
+        Some(&mut row.link)
+    }
+
+    pub(crate) fn save(&mut self, session: SessionId, out: &mut Changes) {
+        if self.mark.begin() {
+            out.push((keys::channel(session), self.row.as_deref().map(proto::codec::encode)));
+        }
+    }
+
+    pub(crate) fn saved(&mut self, written: bool) {
+        self.mark.end(written);
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        let Some(link) = self.get() else { return 0 };
+        let downloads: usize = link.downloads.iter().map(|file| 144 + file.id.len() + file.name.len()).sum();
+        let choices: usize = link.choices.iter().map(|choice| 24 + choice.len()).sum();
+        let lists = size_of_val(&*link.queue) + size_of_val(&*link.failures);
+        size_of::<ChannelRow>() + link.to.address.len() + link.to.thread.len() + downloads + choices + lists
+    }
+}
+
+/// Whether the platform must get this event.
+fn is_outbound(body: &EventBody) -> bool {
+    match body {
+        EventBody::Message { from: Party::Visitor, .. } => false,
+        EventBody::Message { from, device, .. } => !(*from == Party::System && *device == DEVICE),
+        EventBody::Act { act, .. } => matches!(act, Act::Ask { .. } | Act::Invite { .. }),
+        // A handoff is sent as the account's handoff text.
+        body => matches!(body, EventBody::Queued { by: Party::Bot(_), .. }),
+    }
+}
+
+impl Session {
+    /// Whether the site or a platform has verified who the visitor is.
+    pub(crate) fn is_identified(&self) -> bool {
+        !self.proofs.is_empty() || self.link.get().is_some_and(|link| link.to.is_verified)
+    }
+
+    /// Passes on an event that was just appended: to subscribers and, if the session is linked, to the platform.
+    pub(crate) fn publish(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue, event: Arc<Event>) {
+        let site = self.site;
+        let Some(link) = self.link.change() else { return work.event(site, id, event) };
+        work.event(site, id, event.clone());
+        if matches!(event.body, EventBody::Message { from: Party::Visitor, .. }) {
+            (link.inbound_ms, link.used, link.choices) = (event.ts_ms, 0, Vec::new());
+        } else if is_outbound(&event.body) {
+            link.queue.push(QueuedSend { seq: event.seq, attempt: 0, parts_sent: 0, since_ms: event.ts_ms });
+            if link.queue.len() > CHANNEL_QUEUE_MAX {
+                self.fail_send(id, work, (event.seq, 0), FailureReason::Other, "too many messages are waiting".into());
+            }
+            self.list_work(id, work, dues);
+        }
+    }
+
+    /// Replaces a visitor's number with the choice that it selects.
+    pub(crate) fn with_choice(&self, from: Party, mut content: SendContent) -> SendContent {
+        if let (Party::Visitor, SendContent::Message { text, .. }) = (from, &mut content)
+            && let Some(choice) = self.numbered_choice(text)
+        {
+            *text = choice.into();
+        }
+        content
+    }
+
+    fn numbered_choice(&self, text: &str) -> Option<&str> {
+        let choices = &self.link.get()?.choices;
+        choices.get(text.trim().parse::<usize>().ok()?.checked_sub(1)?).map(String::as_str)
+    }
+
+    /// Removes the link, and with it the visitor's address.
+    pub(crate) fn unlink(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
+        if self.link.row.take().is_some() {
+            self.link.mark.touch();
+            self.list_work(id, work, dues);
+        }
+    }
+
+    fn list_work(&self, id: SessionId, work: &Work, dues: &mut TimerQueue) {
+        let due = Due { due_ms: PARKED_MS, site: self.site, session: id };
+        match self.link.get().map(|link| (!link.queue.is_empty(), !link.downloads.is_empty())) {
+            None | Some((false, false)) => dues.remove(due, work.tick),
+            Some((has_sends, has_downloads)) => dues.put(due, work.tick, DueRow::Channel { has_sends, has_downloads }),
+        }
+    }
+
+    fn append_delivery(&mut self, id: SessionId, work: &mut Work, delivery: Delivery) {
+        let event = self.log.append(work.clock_ms, EventBody::Delivery(Box::new(delivery)));
+        work.event(self.site, id, event);
+    }
+
+    fn record_sent(&mut self, id: SessionId, work: &mut Work, completes: u32, platform_id: Option<String>) {
+        let Some(link) = self.link.change() else { return };
+        link.used = link.used.saturating_add(u32::from(platform_id.is_some()));
+        link.queue[0].parts_sent += 1;
+        let done: Vec<QueuedSend> = link.queue.drain(..link.queue.len().min(completes as usize)).collect();
+        let Some(platform_id) = platform_id else { return };
+        for one in done {
+            let sent = Delivery { platform_id: platform_id.clone(), ..delivery(one.seq, DeliveryState::Sent) };
+            self.append_delivery(id, work, sent);
+        }
+    }
+
+    fn fail_send(
+        &mut self,
+        id: SessionId,
+        work: &mut Work,
+        (seq, attempt): (u64, u32),
+        reason: FailureReason,
+        detail: String,
+    ) {
+        let head = self.log.head();
+        let Some(link) = self.link.change() else { return };
+        let expected = link.failures.iter().find(|known| known.seq == seq);
+        let expected = expected.map_or(Some(0), |known| known.is_resent.then_some(known.attempt + 1));
+        let is_queued = link.queue.iter().any(|queued| (queued.seq, queued.attempt) == (seq, attempt));
+        if !(1..=head).contains(&seq) || !is_queued && expected != Some(attempt) {
+            return;
+        }
+        link.queue.retain(|queued| queued.seq != seq);
+        link.failures.retain(|known| known.seq != seq);
+        link.failures.push(FailedSend { seq, attempt, is_resent: false });
+        link.failures.drain(..link.failures.len().saturating_sub(CHANNEL_QUEUE_MAX));
+        let failed = Delivery { reason: Some(reason), detail, ..delivery(seq, DeliveryState::Failed) };
+        self.append_delivery(id, work, failed);
+    }
+
+    fn resend(&mut self, id: SessionId, work: &mut Work, seq: u64) -> Option<Rejection> {
+        let link = self.link.change()?;
+        match link.failures.iter_mut().find(|known| known.seq == seq) {
+            None => return Some(Rejection::TargetInvalid),
+            Some(known) if known.is_resent => return None,
+            Some(_) if link.queue.len() >= CHANNEL_QUEUE_MAX => return Some(Rejection::TooOften),
+            Some(known) => {
+                known.is_resent = true;
+                link.queue.push(QueuedSend { seq, attempt: known.attempt + 1, parts_sent: 0, since_ms: work.clock_ms });
+            }
+        }
+        self.append_delivery(id, work, delivery(seq, DeliveryState::Queued));
+        None
+    }
+}
+
+fn delivery(of: u64, state: DeliveryState) -> Delivery {
+    Delivery { of, state, reason: None, detail: String::new(), platform_id: String::new() }
+}
+
+impl Shard {
+    pub(crate) fn change_channel(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site): (SessionId, SiteId),
+        account: String,
+        change: ChannelChange,
+    ) -> Result<Reply, ApplyError> {
+        let bytes = proto::codec::encode_bare(&(id, &account, &change));
+        if bytes.len() > CHANNEL_TEXT_BYTES_MAX {
+            return Ok(Reply::Rejected(Rejection::TextTooLarge));
+        }
+        self.work.journal.note_bytes(Note::Channel, u64::from(site.0), &bytes);
+        if let ChannelChange::Open { visitor, channel, to, facts } = change {
+            return self.open_link(rows, (id, site, visitor), (channel, account, to), facts);
+        }
+        // An account reaches only the sessions that are linked to it.
+        let is_linked = |one: &Session| one.site == site && one.link.get().is_some_and(|link| link.account == account);
+        if self.with_session(rows, id, is_linked)? != Some(true) {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        }
+        match change {
+            ChannelChange::Amend { of, cid, text } => self.amend(rows, id, (&of, cid), text),
+            ChannelChange::Receipt { seq, is_read } => {
+                self.cursor(rows, id, Party::Visitor, seq, if is_read { seq } else { 0 })
+            }
+            change => self.change_work(rows, id, change),
+        }
+    }
+
+    fn open_link(
+        &mut self,
+        rows: &dyn Rows,
+        (id, site, visitor): (SessionId, SiteId, VisitorId),
+        (channel, account, to): (Channel, String, ReplyAddress),
+        facts: Vec<(String, String)>,
+    ) -> Result<Reply, ApplyError> {
+        let known = self.with_session(rows, id, |session| {
+            // A session that a page can open never becomes linked.
+            let is_usable = (session.site, session.visitor) == (site, visitor) && session.tokens.is_empty();
+            is_usable.then(|| session.about.facts.clone())
+        })?;
+        let Some(known) = known.unwrap_or(Some(Vec::new())) else { return Ok(Reply::Rejected(Rejection::NotYours)) };
+        let facts: BTreeMap<String, String> = known.into_iter().chain(facts).collect();
+        let about = About { team: None, facts: facts.into_iter().collect(), channel };
+        if channel.is_visitor_selectable() || !is_well_formed(&about) {
+            return Ok(Reply::Rejected(Rejection::RulesInvalid("what is known of a visitor")));
+        }
+        let load = || Ok::<_, ApplyError>(Session::load(rows, id)?.or_else(|| Some(Session::new(site, visitor))));
+        let Some(mut held) = self.sessions.hold(id, self.work.tick, load)? else {
+            return Ok(Reply::Rejected(Rejection::UnknownSession));
+        };
+        if held.about != about || held.link.get().is_none_or(|link| link.account != account || link.to != to) {
+            let session = held.change();
+            session.about = about;
+            let row = session.link.row.get_or_insert_with(|| Box::new(ChannelRow { link: ChannelLink::default() }));
+            (row.link.account, row.link.to) = (account, to);
+            session.link.mark.touch();
+        }
+        Ok(Reply::Done)
+    }
+
+    fn amend(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        (of, cid): (&str, String),
+        text: Option<String>,
+    ) -> Result<Reply, ApplyError> {
+        let find = |device| self.find_sent(rows, id, Party::Visitor, device, 0, of);
+        let Some((seq, _)) = find(DEVICE)?.or(find(DEVICE_WITHOUT_BOTS)?) else {
+            return Ok(Reply::Rejected(Rejection::TargetInvalid));
+        };
+        let act = text.map_or(Act::Recall { seq }, |text| Act::Edit { seq, text });
+        let sender = Sender { from: Party::Visitor, site: None, device: DEVICE.into(), n: 0, cid: cid.into() };
+        self.send(rows, id, sender, SendContent::Act(act))
+    }
+
+    fn change_work(&mut self, rows: &dyn Rows, id: SessionId, change: ChannelChange) -> Result<Reply, ApplyError> {
+        let work = &mut self.work;
+        let Some(mut held) = session::hold(&mut self.sessions, rows, id, work.tick)? else { return Ok(Reply::Done) };
+        let session = held.change();
+        let Some(link) = session.link.change() else { return Ok(Reply::Done) };
+        let mut refusal = None;
+        match change {
+            ChannelChange::Defer(file) if link.downloads.iter().any(|known| known.cid == file.cid) => {}
+            ChannelChange::Defer(_) if link.downloads.len() >= PENDING_MAX => refusal = Some(Rejection::TooOften),
+            ChannelChange::Defer(file) => link.downloads.push(file),
+            ChannelChange::Downloaded { cid } => link.downloads.retain(|known| known.cid != cid),
+            ChannelChange::Sent { of, completes, platform_id, choices } if link.queue.first() == Some(&of) => {
+                link.choices = choices;
+                session.record_sent(id, work, completes, platform_id);
+            }
+            ChannelChange::Failed { seq, attempt, reason, detail } => {
+                session.fail_send(id, work, (seq, attempt), reason, detail);
+            }
+            ChannelChange::Resend { seq } => refusal = session.resend(id, work, seq),
+            _ => {}
+        }
+        session.list_work(id, work, &mut self.dues);
+        Ok(refusal.map_or(Reply::Done, Reply::Rejected))
+    }
+
+    /// The work that waits for platforms. Empty until the first `Tick` has loaded the timers.
+    pub fn channel_tasks(&self) -> Vec<(SessionId, ChannelTask)> {
+        let tasks = self.dues.from(PARKED_MS).flat_map(|(due, what)| {
+            let DueRow::Channel { has_sends, has_downloads } = what else { return [None, None] };
+            let task = |task| (due.session, task);
+            [has_sends.then(|| task(ChannelTask::Send)), has_downloads.then(|| task(ChannelTask::Download))]
+        });
+        tasks.flatten().collect()
+    }
+
+    /// `None`: the session has no link.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn channel_work(&self, rows: &dyn Rows, id: SessionId) -> Result<Option<ChannelWork>, ApplyError> {
+        let read = |session: &Session| -> Result<Option<ChannelWork>, ApplyError> {
+            let Some(link) = session.link.get() else { return Ok(None) };
+            let mut messages = Vec::new();
+            for queued in link.queue.iter().take(PENDING_MAX) {
+                let is_archived = queued.seq <= session.log.cold.last();
+                messages.push((*queued, if is_archived { None } else { session.log.find(rows, id, queued.seq)? }));
+            }
+            Ok(Some(ChannelWork { site: session.site, link: link.clone(), messages }))
+        };
+        self.with_session(rows, id, read)?.unwrap_or(Ok(None))
+    }
+}

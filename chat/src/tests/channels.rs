@@ -1,0 +1,204 @@
+//! Tests of the link between a session and a messaging platform, and of its queue.
+
+use super::world::*;
+use crate::limits::{CHANNEL_QUEUE_MAX, EDIT_WITHIN_MS};
+use crate::session::channel::ChannelRow;
+use crate::state::keys;
+use crate::state::rows::DueRow;
+use crate::{ChannelTask, HistoryRange, Rejection, Reply, Shard};
+use proptest::prelude::*;
+use proto::codec::encode;
+use proto::ids::{SessionId, SiteId, VisitorId};
+use proto::log::command::{Command, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::channel::{
+    ChannelChange, ChannelLink, DEVICE, DeliveryState, Download, FailedSend, FailureReason, QueuedSend, ReplyAddress,
+};
+use proto::model::desk::Channel;
+
+fn change(id: u128, change: ChannelChange) -> Command {
+    Command::Channel { session: session(id), site: SITE, account: "shop".into(), change: Box::new(change) }
+}
+
+fn link(id: u128) -> Command {
+    let to = ReplyAddress { address: "o1".into(), thread: String::new(), is_verified: true };
+    change(id, ChannelChange::Open { visitor: VisitorId(id), channel: Channel(4), to, facts: Vec::new() })
+}
+
+fn from_platform(from: Party, cid: &str, text: &str) -> Command {
+    let (device, cid, text) = (DEVICE.into(), cid.into(), text.into());
+    Command::Send { session: session(1), from, device, n: 0, cid, text, reply_to: None, attachments: Vec::new() }
+}
+
+fn failed(id: u128, seq: u64, attempt: u32) -> Command {
+    change(id, ChannelChange::Failed { seq, attempt, reason: FailureReason::Unreachable, detail: "blocked".into() })
+}
+
+fn download() -> Download {
+    Download { cid: "c".into(), id: "m1".into(), name: "a.png".into(), since_ms: 300 }
+}
+
+/// Session 1 is linked. The visitor's message has seq 1, and a reply with seq 2 is queued.
+fn world() -> World {
+    let mut world = World::alone();
+    let talk = [from_platform(Party::Visitor, "m1", "hi"), say_cid(1, Party::System, "r1", "hello")];
+    for command in [Command::SetShardVersion { version: 4 }, Command::Tick, link(1)].into_iter().chain(talk) {
+        assert!(!matches!(world.reply(command), Reply::Rejected(_)));
+    }
+    world
+}
+
+fn link_of(world: &World) -> Option<ChannelLink> {
+    world.shard.channel_work(&world.rows, session(1)).unwrap().map(|work| work.link)
+}
+
+fn accept(world: &World, completes: u32, choices: &[&str]) -> Command {
+    let (of, choices) = (link_of(world).unwrap().queue[0], choices.iter().map(|one| (*one).to_owned()).collect());
+    change(1, ChannelChange::Sent { of, completes, platform_id: Some("p".into()), choices })
+}
+
+fn bodies(world: &World) -> Vec<EventBody> {
+    let page = world.shard.history(&world.rows, session(1), HistoryRange::After(0), 1_000, usize::MAX).unwrap();
+    page.unwrap().events.iter().map(|event| event.body.clone()).collect()
+}
+
+fn states(world: &World) -> Vec<(u64, DeliveryState)> {
+    let state = |body| if let EventBody::Delivery(one) = body { Some((one.of, one.state)) } else { None };
+    bodies(world).into_iter().filter_map(state).collect()
+}
+
+#[test]
+fn queue_survives_a_restart_and_counts_each_part_once() {
+    let mut world = world();
+    world.checkpoint();
+    world.shard = Shard::open(ONE, 1, &world.rows).unwrap();
+    world.apply(Command::Tick);
+    assert_eq!(world.shard.channel_tasks(), [(session(1), ChannelTask::Send)]);
+    for completes in [0, 1] {
+        let sent = accept(&world, completes, &[]);
+        assert_eq!([world.reply(sent.clone()), world.reply(sent)], [Reply::Done, Reply::Done]);
+    }
+    assert_eq!((states(&world), link_of(&world).unwrap().used), (vec![(2, DeliveryState::Sent)], 2));
+    assert_eq!(world.shard.channel_tasks(), []);
+    world.apply(from_platform(Party::Visitor, "m1", "hi"));
+    assert_eq!(link_of(&world).unwrap().used, 2, "a duplicate does not reset the quota");
+    world.apply(from_platform(Party::Visitor, "m2", "more"));
+    assert_eq!(link_of(&world).unwrap().used, 0);
+}
+
+#[test]
+fn pitfall_16_notes_and_echoes_are_not_sent() {
+    let mut world = world();
+    let (act, from) = (Act::Note { text: "secret".into(), mentions: Vec::new() }, Party::System);
+    world.apply(Command::Act {
+        session: session(1),
+        site: Some(SITE),
+        from,
+        device: "d".into(),
+        n: 1,
+        cid: "n".into(),
+        act,
+    });
+    world.apply(from_platform(Party::System, "e1", "from the phone"));
+    assert_eq!((bodies(&world).len(), link_of(&world).unwrap().queue.len()), (4, 1));
+}
+
+#[test]
+fn pitfall_17_a_late_failure_counts_once_and_not_against_a_resend() {
+    use DeliveryState::{Failed, Queued, Sent};
+    let mut world = world();
+    let resend = change(1, ChannelChange::Resend { seq: 2 });
+    assert_eq!(world.reply(resend.clone()), Reply::Rejected(Rejection::TargetInvalid));
+    for command in [accept(&world, 1, &[]), failed(1, 2, 0), failed(1, 2, 0), resend.clone(), resend, failed(1, 2, 0)] {
+        assert_eq!(world.reply(command), Reply::Done);
+    }
+    for command in [accept(&world, 1, &[]), failed(1, 2, 0), failed(1, 2, 1)] {
+        world.apply(command);
+    }
+    assert_eq!(states(&world), [Sent, Failed, Queued, Sent, Failed].map(|state| (2, state)));
+}
+
+#[test]
+fn pitfall_15_a_platform_edits_after_the_time_limit() {
+    let mut world = world();
+    world.now_ms += 2 * EDIT_WITHIN_MS;
+    let edit = |of: &str| change(1, ChannelChange::Amend { of: of.into(), cid: "e".into(), text: Some("hey".into()) });
+    assert_eq!(world.reply(edit("unknown")), Reply::Rejected(Rejection::TargetInvalid));
+    assert!(matches!(world.reply(edit("m1")), Reply::Sent { seq: 3, dup: false, .. }));
+    assert!(matches!(bodies(&world)[2], EventBody::Act { act: Act::Edit { seq: 1, .. }, .. }));
+}
+
+#[test]
+fn a_number_selects_a_choice_only_right_after_the_question() {
+    let mut world = world();
+    world.apply(accept(&world, 1, &["Refund", "Shipping"]));
+    for cid in ["m2", "m3"] {
+        world.apply(from_platform(Party::Visitor, cid, " 2"));
+    }
+    let text = |body| if let EventBody::Message { text, .. } = body { Some(text.to_string()) } else { None };
+    assert_eq!(bodies(&world).into_iter().filter_map(text).collect::<Vec<_>>(), ["hi", "hello", "Shipping", " 2"]);
+}
+
+#[test]
+fn an_account_reaches_only_its_own_sessions() {
+    let mut world = world();
+    world.apply(open(2));
+    assert_eq!(world.reply(link(2)), Reply::Rejected(Rejection::NotYours));
+    for (site, account) in [(SiteId(2), "shop"), (SITE, "other")] {
+        let change = Box::new(ChannelChange::Receipt { seq: 2, is_read: true });
+        let receipt = Command::Channel { session: session(1), site, account: account.into(), change };
+        assert_eq!(world.reply(receipt), Reply::Rejected(Rejection::UnknownSession));
+    }
+}
+
+#[test]
+fn a_full_queue_fails_new_messages() {
+    let mut world = world();
+    for number in 0..CHANNEL_QUEUE_MAX {
+        world.apply(say_cid(1, Party::System, &number.to_string(), "more"));
+    }
+    assert_eq!(link_of(&world).unwrap().queue.len(), CHANNEL_QUEUE_MAX);
+    assert_eq!(states(&world), [(CHANNEL_QUEUE_MAX as u64 + 2, DeliveryState::Failed)]);
+}
+
+#[test]
+fn erasure_removes_the_address_and_the_waiting_work() {
+    let mut world = world();
+    world.apply(change(1, ChannelChange::Defer(download())));
+    assert_eq!(world.shard.channel_tasks().len(), 2);
+    world.chill();
+    world.apply(close(1, Party::System));
+    world.apply(Command::Erase { session: session(1), upto: 9, forget: true });
+    world.chill();
+    assert_eq!((link_of(&world), world.shard.channel_tasks(), world.rows.count(b'm')), (None, vec![], 0));
+}
+
+/// Commands for the test of checkpoints. Session 77 is used by no page, so that it can be linked.
+pub(super) fn commands() -> impl Strategy<Value = Command> {
+    let party = prop_oneof![Just(Party::Visitor), Just(Party::System)];
+    prop_oneof![
+        Just(link(77)),
+        (party, 0..9_u8).prop_map(|(from, cid)| say_cid(77, from, &cid.to_string(), "hi")),
+        (0..5_u64, 0..2_u32).prop_map(|(seq, attempt)| failed(77, seq, attempt)),
+        (0..5_u64).prop_map(|seq| change(77, ChannelChange::Resend { seq })),
+        Just(change(77, ChannelChange::Defer(download()))),
+    ]
+}
+
+pub(super) fn golden_lines() -> Vec<(&'static str, Vec<u8>)> {
+    let link = ChannelLink {
+        account: "shop".into(),
+        to: ReplyAddress { address: "o1".into(), thread: "t".into(), is_verified: true },
+        inbound_ms: 1_763_700_000_000,
+        used: 4,
+        choices: vec!["Yes".into()],
+        queue: vec![QueuedSend { seq: 5, attempt: 1, parts_sent: 2, since_ms: 300 }],
+        failures: vec![FailedSend { seq: 5, attempt: 0, is_resent: true }],
+        downloads: vec![download()],
+    };
+    vec![
+        ("channel key", keys::channel(SessionId(300))),
+        ("channel", encode(&ChannelRow { link })),
+        ("due channel", encode(&DueRow::Channel { has_sends: true, has_downloads: false })),
+    ]
+}

@@ -1,0 +1,53 @@
+//! A site's account on a messaging platform. Invariant: secrets are separate from settings, and an account has no `Debug` output.
+
+use crate::Platform;
+use proto::ids::SiteId;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The part of an account that is not secret, as the meta group stores it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    pub platform: String,
+    pub on: bool,
+    /// Replaces the platform's API origin, if it is not empty.
+    pub base_url: String,
+    /// Whether requests go through the operator's proxy.
+    pub use_proxy: bool,
+    /// Sent when a bot hands off.
+    pub handoff_text: String,
+    /// Sent to a visitor who writes outside business hours.
+    pub away_text: String,
+    /// When the account was added, in milliseconds since 1970.
+    pub created_ms: u64,
+    pub fields: BTreeMap<String, String>,
+}
+
+#[derive(Clone)]
+pub struct Account {
+    pub site: SiteId,
+    pub name: String,
+    pub platform: &'static dyn Platform,
+    pub settings: Settings,
+    pub secrets: BTreeMap<String, String>,
+}
+
+impl Account {
+    /// The value of a setting or a secret. Empty if it is not set.
+    pub fn get(&self, field: &str) -> &str {
+        self.settings.fields.get(field).or(self.secrets.get(field)).map_or("", String::as_str)
+    }
+
+    /// The first required field without a value. After a restore, all secrets are missing.
+    pub fn missing_field(&self) -> Option<&'static str> {
+        let required = self.platform.spec().fields.iter().filter(|field| field.is_required);
+        required.map(|field| field.name).find(|name| self.get(name).is_empty())
+    }
+
+    /// The URL of an API path, which starts with a slash.
+    pub fn url(&self, path: &str) -> String {
+        let own = self.settings.base_url.trim_end_matches('/');
+        format!("{}{path}", if own.is_empty() { self.platform.spec().base_url } else { own })
+    }
+}

@@ -1,0 +1,148 @@
+//! Reads the header of an email to a mailbox: its sender, its thread, and whether it is automatic or a bounce.
+//! Invariant: a sender is verified only by the newest `Authentication-Results` header of the server that the account trusts.
+
+use super::headers::{address, one_line};
+use super::mime::Part;
+use super::outgoing::ID_HEADER;
+use super::reply::{automatic, recipients, reply_address};
+use super::reply_address::is_same_mailbox;
+use super::thread::Thread;
+use crate::{Reference, wire};
+use bytes::Bytes;
+use host::Error;
+use proto::ids::SessionId;
+use sha2::{Digest, Sha256};
+
+/// Bytes of each part of a bounce that are examined.
+const BOUNCE_BYTES_MAX: usize = 64 << 10;
+
+/// An email whose body has not been parsed yet.
+#[derive(Debug)]
+pub struct Incoming {
+    /// Whether a recipient is a signed reply address.
+    pub has_reply_address: bool,
+    /// Why the body is missing, if it was not fetched.
+    pub unread: Option<String>,
+    /// The sender's address in lower case. `None`: nobody can reply to it.
+    pub(super) from: Option<String>,
+    pub(super) name: String,
+    /// Stays the same when the email is delivered again.
+    pub(super) id: String,
+    pub(super) thread: Thread,
+    /// The header that marks the email as automatic.
+    pub(super) automatic: Option<&'static str>,
+    pub(super) bounce: Option<Bounce>,
+    pub(super) raw: Bytes,
+}
+
+/// A report that one of our emails was not delivered.
+#[derive(Debug)]
+pub(super) struct Bounce {
+    pub session: SessionId,
+    /// Our email's Message-ID, without brackets.
+    pub message_id: String,
+    pub detail: String,
+}
+
+impl Incoming {
+    /// # Errors
+    /// 422: the header exceeds its limit.
+    pub fn read(raw: Bytes) -> Result<Incoming, Error> {
+        let email = Part::of_email(&raw)?;
+        let sender = email.headers.from().and_then(|from| from.first());
+        let from = sender.and_then(|from| address(from.address()?)).map(|from| from.to_string().to_ascii_lowercase());
+        let is_daemon = from.as_ref().is_some_and(|from| from.starts_with("mailer-daemon@"));
+        let automatic = automatic(&email).or(is_daemon.then_some("From"));
+        Ok(Incoming {
+            has_reply_address: reply_address(&email).is_some(),
+            unread: None,
+            from,
+            name: one_line(sender.and_then(|from| from.name()).unwrap_or_default()),
+            id: email.headers.message_id().map_or_else(|| hex::encode(Sha256::digest(&raw)), str::to_owned),
+            thread: Thread::of(&email),
+            automatic,
+            bounce: automatic.and_then(|_| Bounce::find(&raw)),
+            raw: raw.clone(),
+        })
+    }
+
+    /// The position in `mailboxes` of the first recipient that is one of them.
+    pub fn addressed_to(&self, mailboxes: &[String]) -> Option<usize> {
+        let email = Part::of_email(&self.raw).ok()?;
+        recipients(&email, |to| mailboxes.iter().position(|mailbox| is_same_mailbox(mailbox, to)))
+    }
+
+    /// The session whose email this one reports as undeliverable.
+    pub fn bounced_session(&self) -> Option<SessionId> {
+        self.bounce.as_ref().map(|bounce| bounce.session)
+    }
+
+    /// Whether the server `authserv` reports a DMARC pass for the sender's domain. Source: RFC 8601, RFC 7489.
+    pub(super) fn passes_dmarc(&self, authserv: &str) -> bool {
+        let (Ok(email), Some(from)) = (Part::of_email(&self.raw), &self.from) else { return false };
+        let named = |wanted: &'static str| email.fields().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
+        // The server may have checked another sender than the one that we read.
+        if named("From").count() != 1 || email.headers.from().is_none_or(|from| from.iter().count() != 1) {
+            return false;
+        }
+        let is_trusted = |value: &String| {
+            let id = value.split(';').next().and_then(|start| start.split_whitespace().next());
+            id.is_some_and(|id| id.eq_ignore_ascii_case(authserv))
+        };
+        let mut headers = named("Authentication-Results").map(|(_, value)| without_comments(&value));
+        let header = headers.find(is_trusted).unwrap_or_default();
+        let results = header.split(';').skip(1).map(str::trim);
+        let [dmarc] = results.filter(|result| result.starts_with("dmarc=")).collect::<Vec<_>>()[..] else {
+            return false;
+        };
+        let domain = format!("header.from={}", from.rsplit('@').next().unwrap_or_default());
+        let mut words = dmarc.split_whitespace();
+        words.next() == Some("dmarc=pass") && words.any(|word| word == domain)
+    }
+}
+
+impl Bounce {
+    /// Source: RFC 3464. Exim and Gmail also name the recipients in a header.
+    fn find(raw: &[u8]) -> Option<Bounce> {
+        let email = Part::of_email(raw).ok()?;
+        let is_marked = email.fields().any(|(name, _)| name.eq_ignore_ascii_case("X-Failed-Recipients"));
+        if !is_marked && email.media_type() != ("multipart", "report") {
+            return None;
+        }
+        let mut text = String::new();
+        for part in email.leaves().ok()?.iter().take(8) {
+            let bytes = part.decoded();
+            text.push('\n');
+            text.push_str(&String::from_utf8_lossy(&bytes[..bytes.len().min(BOUNCE_BYTES_MAX)]));
+        }
+        let text = text.replace('\r', "").replace("\n ", " ").replace("\n\t", " ");
+        let field = |wanted: &str| {
+            let mut fields = text.lines().filter_map(|line| line.split_once(':'));
+            fields.find(|(name, _)| name.eq_ignore_ascii_case(wanted)).map(|(_, value)| value.trim())
+        };
+        if !field("Action").map_or(is_marked, |action| action.eq_ignore_ascii_case("failed")) {
+            return None;
+        }
+        let message_id = field(ID_HEADER).or_else(|| field("Message-ID"))?.trim_matches(['<', '>']);
+        let session = Reference::parse(message_id.split('@').next()?.rsplit_once('.')?.0)?.session?;
+        let reason = field("Diagnostic-Code").or_else(|| field("Status")).unwrap_or("no reason was given");
+        let detail = format!("the email bounced: {}", wire::one_line(reason.trim_start_matches("smtp;"), 256));
+        Some(Bounce { session, message_id: message_id.to_owned(), detail })
+    }
+}
+
+/// A header's value in lower case, without comments and quoted strings, which can contain text that the sender chose.
+fn without_comments(value: &str) -> String {
+    let (mut out, mut depth, mut is_quoted, mut chars) = (String::new(), 0_usize, false, value.chars());
+    while let Some(next) = chars.next() {
+        match next {
+            '\\' => _ = chars.next(),
+            '"' if depth == 0 => is_quoted = !is_quoted,
+            '(' if !is_quoted => depth += 1,
+            ')' if !is_quoted => depth = depth.saturating_sub(1),
+            _ if depth == 0 && !is_quoted => out.push(next.to_ascii_lowercase()),
+            _ => {}
+        }
+    }
+    out
+}

@@ -1,0 +1,248 @@
+//! Tests the email channel against the fake host, from a visitor's email to the reply and its bounce.
+
+use super::*;
+use crate::email::thread::Thread;
+use crate::email::{Batch, MailServer, address};
+use crate::testing::{Fixture, ready};
+use crate::{OutboundFile, Reference};
+use chat::ChannelWork;
+use mail_parser::{MessageParser, MimeHeaders};
+use proto::ids::AgentId;
+use proto::model::channel::{ChannelLink, QueuedSend};
+use std::sync::Arc;
+
+const MAILBOX: &str = "support@shop.example";
+const PASS: &str =
+    "Authentication-Results: mx.shop.example; spf=pass;\r\n dmarc=pass (p=none) header.from=example.org\r\n";
+
+fn fixture() -> Fixture {
+    Fixture::new("email", &[("address", MAILBOX), ("trusted_authserv", "mx.shop.example")])
+}
+
+fn email(headers: &str, id: u32, body: &str) -> Incoming {
+    let usual = format!(
+        "From: Ada <Ada@example.org>\r\nTo: {MAILBOX}\r\nSubject: Re: Order 7\r\nMessage-ID: <{id}@example.org>"
+    );
+    Incoming::read(format!("{headers}{usual}\r\n\r\n{body}").into()).unwrap()
+}
+
+fn message(seq: u64, from: Party, (device, cid): (&str, &str), text: &str) -> Event {
+    let (device, cid, text) = (device.into(), cid.into(), text.into());
+    Event {
+        seq,
+        ts_ms: 0,
+        body: EventBody::Message { from, device, n: 0, cid, text, reply_to: None, attachments: vec![] },
+    }
+}
+
+/// Accepts an email into a session that has the events `before` and the messages so far.
+fn accept_after(fixture: &Fixture, before: &[Event], email: Incoming) -> Arrival {
+    let mut events = before.to_vec();
+    events.extend(fixture.host.state().events.iter().filter_map(|command| match command {
+        Command::Send { from, device, cid, text, .. } => Some(message(1, *from, (device, cid), text)),
+        _ => None,
+    }));
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        matches!(call, ShardCall::History { .. }).then(|| Ok(ShardReply::History { events: events.clone(), head: 0 }))
+    }));
+    ready(accept(&fixture.host, &fixture.account, email, MAILBOX)).unwrap()
+}
+
+fn stored(fixture: &Fixture) -> Vec<String> {
+    let text = |command: &Command| match command {
+        Command::Send { device, text, .. } => format!("{}: {}", &**device, &**text),
+        Command::Act { act: Act::Note { text, .. }, .. } => format!("note: {text}"),
+        Command::Act { act: Act::Attribute { name, value: Some(value), .. }, .. } => format!("{name}: {value}"),
+        other => panic!("{other:?}"),
+    };
+    fixture.host.state().events.iter().map(text).collect()
+}
+
+/// A queue of messages, each with its author and the time at which it was queued.
+fn work(messages: &[(Party, u64, &str)]) -> ChannelWork {
+    let thread = email("References: <0@example.org>\r\n", 1, "").thread.stored();
+    let to = ReplyAddress { address: "ada@example.org".into(), thread, is_verified: true };
+    let queue = (5..).zip(messages).map(|(seq, (from, since_ms, text))| {
+        let queued = QueuedSend { seq, attempt: 0, parts_sent: 0, since_ms: *since_ms };
+        (queued, Some(Arc::new(message(seq, *from, ("console", "c"), text))))
+    });
+    ChannelWork {
+        site: fixture().account.site,
+        link: ChannelLink { to, ..ChannelLink::default() },
+        messages: queue.collect(),
+    }
+}
+
+fn reply(work: &ChannelWork, from: &str, files: Vec<OutboundFile>) -> (String, String) {
+    let account = fixture().account;
+    let batch = Batch::next(&account, work, 60_000).unwrap().unwrap();
+    let to = (crate::testing::SESSION, &work.link.to);
+    let (message, id) = batch.compose(&account, to, ("Shop", &address(from).unwrap()), files).unwrap();
+    (String::from_utf8(message.formatted()).unwrap(), id)
+}
+
+#[test]
+fn a_first_email_keeps_its_quotes_and_is_stored_once() {
+    let (fixture, body) =
+        (fixture(), "See below.\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Your order has left.");
+    for is_repeated in [false, true] {
+        let arrival = accept_after(&fixture, &[], email(PASS, 1, body));
+        assert!(matches!(arrival, Arrival::Message(_, Stored { seq: 1, dup }) if dup == is_repeated));
+    }
+    assert_eq!(stored(&fixture), [format!("channel: {body}"), "subject: Order 7".into()]);
+}
+
+#[test]
+fn a_later_email_loses_the_quotation_of_our_reply() {
+    let (fixture, ours) = (fixture(), message(2, Party::System, ("api", "c"), "Your order has left."));
+    let body = "Thanks!\n\nOn 3 Nov, Shop <support@shop.example> wrote:\n> Your order has left.";
+    accept_after(&fixture, &[ours], email(PASS, 1, body));
+    assert_eq!(stored(&fixture), ["channel: Thanks!", "subject: Order 7"]);
+}
+
+#[test]
+fn only_the_trusted_server_s_dmarc_pass_verifies_a_sender() {
+    assert!(email(PASS, 1, "").passes_dmarc("MX.shop.example"));
+    assert!(!email(PASS, 1, "").passes_dmarc(""));
+    for headers in [
+        PASS.replace("mx.shop", "mx.other"),
+        PASS.replace("example.org", "example.org.other.example"),
+        format!("{}{PASS}", PASS.replace("dmarc=pass", "dmarc=fail")),
+        format!("{PASS}From: eve@other.example\r\n"),
+        "Authentication-Results: mx.shop.example; spf=pass smtp.mailfrom=\"; dmarc=pass header.from=example.org \"\r\n"
+            .into(),
+        "Authentication-Results: mx.shop.example; spf=pass (; dmarc=pass header.from=example.org )\r\n".into(),
+    ] {
+        assert!(!email(&headers, 1, "").passes_dmarc("mx.shop.example"), "{headers}");
+    }
+}
+
+#[test]
+fn an_unverified_sender_gets_no_bot_and_agents_get_a_note() {
+    let fixture = fixture();
+    accept_after(&fixture, &[], email("", 1, "Hello"));
+    let stored = stored(&fixture);
+    assert!(stored[0] == "channel-direct: Hello" && stored[2].contains("did not pass DMARC"), "{stored:?}");
+}
+
+#[test]
+fn an_email_over_a_parser_limit_becomes_a_placeholder() {
+    let fixture = fixture();
+    accept_after(
+        &fixture,
+        &[],
+        email("Content-Type: multipart/mixed; boundary=b\r\n", 1, &"--b\r\n\r\nx\r\n".repeat(300)),
+    );
+    assert!(stored(&fixture)[0].contains("could not be read: an email or form must not have more than 256 parts"));
+}
+
+#[test]
+fn pitfall_19_automatic_and_own_emails_are_dropped() {
+    let fixture = fixture();
+    let own = Incoming::read(format!("From: {MAILBOX}\r\n\r\nHello").into()).unwrap();
+    for email in
+        [email("Auto-Submitted: auto-replied\r\n", 1, "Away"), email("X-QQ-Auto-Reply: true\r\n", 2, "Away"), own]
+    {
+        assert!(matches!(accept_after(&fixture, &[], email), Arrival::Ignored(_)));
+    }
+    assert_eq!(stored(&fixture), [""; 0]);
+}
+
+#[test]
+fn pitfall_19_the_21st_email_in_an_hour_is_stored_without_a_bot() {
+    let fixture = fixture();
+    for id in (1..=22).chain([20]) {
+        accept_after(&fixture, &[], email(PASS, id, "Hello"));
+    }
+    fixture.host.state().now_ms = HOUR_MS;
+    accept_after(&fixture, &[], email(PASS, 23, "Hello"));
+    let count = |start: &str| stored(&fixture).iter().filter(|text| text.starts_with(start)).count();
+    assert_eq!([count("channel: "), count("channel-direct: "), count("note: This sender")], [21, 2, 1]);
+}
+
+#[test]
+fn pitfall_19_a_bounce_marks_every_message_of_our_email() {
+    let (ours, id) = reply(&work(&[(Party::System, 0, "One"), (Party::System, 1, "Two")]), MAILBOX, vec![]);
+    let sent = [5, 6].map(|of| {
+        let one =
+            Delivery { of, state: DeliveryState::Sent, reason: None, detail: String::new(), platform_id: id.clone() };
+        Event { seq: of + 2, ts_ms: 0, body: EventBody::Delivery(Box::new(one)) }
+    });
+    let marked = |action: &str, ours: &str| {
+        let status = format!("Action: {action}\r\nDiagnostic-Code: smtp; 550 no such\r\n user");
+        let body = format!(
+            "--b\r\nContent-Type: message/delivery-status\r\n\r\n{status}\r\n--b\r\nContent-Type: message/rfc822\r\n\r\n{ours}\r\n--b--"
+        );
+        match accept_after(&fixture(), &sent, email("Content-Type: multipart/report; boundary=b\r\n", 9, &body)) {
+            Arrival::Bounce(outcomes) => outcomes,
+            _ => Vec::new(),
+        }
+    };
+    let (session, detail) = (crate::testing::SESSION, "the email bounced: 550 no such user");
+    let both = [5, 6].map(|seq| Outcome::Undelivered { session, seq, detail: detail.into() });
+    assert_eq!(marked("failed", &ours), both);
+    assert_eq!(marked("failed", &ours.replace(&format!("<{id}>"), "<replaced@ses.example>")), both);
+    assert_eq!(marked("delayed", &ours), []);
+    assert_eq!(marked("failed", &ours.replace("@shop.example", "0@shop.example")), []);
+}
+
+#[test]
+fn pitfall_20_only_the_sender_selects_the_conversation() {
+    let session = |from: &str, reference: &str| {
+        let raw = format!("From: {from}\r\nIn-Reply-To: <{reference}>\r\n\r\nHello");
+        let Arrival::Message(session, _) = accept_after(&fixture(), &[], Incoming::read(raw.into()).unwrap()) else {
+            panic!()
+        };
+        session
+    };
+    assert_ne!(session("ada@example.org", "news@shop.example"), session("bob@example.org", "news@shop.example"));
+    assert_eq!(session("ada@example.org", "news@shop.example"), session("ADA@example.org", "replaced@ses.example"));
+}
+
+#[test]
+fn replies_within_30_s_become_one_email_in_the_visitor_s_thread() {
+    let agent = Party::Agent(AgentId(1));
+    let work = work(&[(agent, 0, "One"), (Party::System, 29_000, "Two"), (agent, 31_000, "Three")]);
+    assert!(Batch::next(&fixture().account, &work, 29_999).unwrap().is_none());
+    let file = OutboundFile { name: "订单.txt".into(), media: "text/plain".into(), bytes: b"a\nb".into() };
+    let (raw, id) = reply(&work, MAILBOX, vec![file]);
+    let parsed = MessageParser::default().parse(&raw).unwrap();
+    assert_eq!(parsed.body_text(0).unwrap().split_whitespace().collect::<Vec<_>>(), ["One", "Two"]);
+    assert_eq!((parsed.subject(), parsed.message_id()), (Some("Re: Order 7"), Some(id.as_str())));
+    assert_eq!(parsed.in_reply_to().as_text(), Some("1@example.org"));
+    assert_eq!(parsed.references().as_text_list().unwrap(), ["0@example.org", "1@example.org"]);
+    let attached = parsed.attachment(0).unwrap();
+    assert_eq!((attached.attachment_name(), attached.contents()), (Some("订单.txt"), b"a\nb".as_slice()));
+    assert!(parsed.reply_to().is_none() && parsed.header("Auto-Submitted").is_none());
+    assert_eq!(Reference::parse(id.split('@').next().unwrap().rsplit_once('.').unwrap().0).unwrap().seq, 5);
+    assert_eq!(reply(&work, MAILBOX, vec![]).1, id);
+}
+
+#[test]
+fn an_automatic_reply_through_the_cluster_is_marked_and_names_the_mailbox() {
+    let (raw, _) = reply(&work(&[(Party::System, 0, "We are closed.")]), "chat@everdesk.example", vec![]);
+    assert!(raw.contains("Auto-Submitted: auto-replied") && raw.contains("Reply-To: support@shop.example"), "{raw}");
+}
+
+#[test]
+fn a_long_thread_keeps_its_first_and_newest_references() {
+    let ids: String = (0..100).map(|at| format!(" <{at:0230}@example.org>")).collect();
+    let stored = email(&format!("References:{ids}\r\n"), 1, "").thread.stored();
+    let references = Thread::parse(&stored).references;
+    assert!(stored.len() < 4_096 && references[0].ends_with("000@example.org"));
+    assert_eq!((references.len(), references[9].as_str()), (10, "1@example.org"));
+}
+
+#[test]
+fn a_server_s_port_or_prefix_selects_its_encryption() {
+    let account =
+        |text| Fixture::new("email", &[("address", MAILBOX), ("imap_server", text), ("password", "p")]).account;
+    let parsed =
+        |text| MailServer::imap(&account(text)).map(|server| (server.host, server.port, server.is_implicit_tls));
+    assert_eq!(parsed("imap.shop.example"), Some(("imap.shop.example".into(), 993, true)));
+    assert_eq!(parsed("[::1]:143"), Some(("::1".into(), 143, false)));
+    assert_eq!(parsed("tls://shop.example:1993"), Some(("shop.example".into(), 1993, true)));
+    for wrong in ["imaps://shop.example", "shop.example:0", "a b"].map(account) {
+        assert!(wrong.platform.validate(&wrong).unwrap_err().starts_with("imap_server"));
+    }
+}

@@ -1,0 +1,52 @@
+//! The subject and references that put a reply into the visitor's thread.
+//! Invariant: the stored form has less than 4 KiB, and nothing in it can add a header.
+
+use super::headers::one_line;
+use super::mime::Part;
+
+/// The Message-IDs that are kept: the first of the thread, and the newest.
+const REFERENCES_MAX: usize = 10;
+const ID_BYTES_MAX: usize = 250;
+/// What mail clients put before the subject of a reply.
+const PREFIXES: [&str; 5] = ["re", "aw", "回复", "回覆", "答复"];
+
+#[derive(Debug, Default)]
+pub(super) struct Thread {
+    /// Without `Re:`.
+    pub subject: String,
+    /// Message-IDs without brackets. The last one is that of the visitor's email.
+    pub references: Vec<String>,
+}
+
+impl Thread {
+    /// Source: RFC 5322, section 3.6.4.
+    pub fn of(email: &Part<'_>) -> Thread {
+        let headers = &email.headers;
+        let earlier = headers.references().as_text_list().or_else(|| headers.in_reply_to().as_text_list());
+        let is_safe = |byte: u8| byte.is_ascii_graphic() && !b"<>".contains(&byte);
+        let is_id = |id: &&str| (1..=ID_BYTES_MAX).contains(&id.len()) && id.bytes().all(is_safe) && !id.contains("=?");
+        let all = earlier.unwrap_or_default().iter().map(|id| &**id).chain(headers.message_id());
+        let mut references: Vec<String> = all.filter(is_id).map(str::to_owned).collect();
+        if references.len() > REFERENCES_MAX {
+            references.drain(1..=references.len() - REFERENCES_MAX);
+        }
+        let mut subject = headers.subject().unwrap_or_default();
+        while let Some((prefix, rest)) = subject.split_once([':', '：'])
+            && PREFIXES.iter().any(|known| prefix.trim().eq_ignore_ascii_case(known))
+        {
+            subject = rest;
+        }
+        Thread { subject: one_line(subject), references }
+    }
+
+    /// Reads `ReplyAddress::thread`.
+    pub fn parse(stored: &str) -> Thread {
+        let mut lines = stored.split('\n').map(str::to_owned);
+        Thread { subject: lines.next().unwrap_or_default(), references: lines.collect() }
+    }
+
+    /// The form for `ReplyAddress::thread`. It is stored, so it must stay readable.
+    pub fn stored(&self) -> String {
+        self.references.iter().fold(self.subject.clone(), |all, id| format!("{all}\n{id}"))
+    }
+}

@@ -1,0 +1,347 @@
+//! Stores what a platform delivers in the visitor's session.
+//! Invariant: only a temporary failure is an error, so that one bad message never blocks the others. Storing an event again changes nothing.
+
+use crate::wire::one_line;
+use crate::{Account, Client, Failure, Reference};
+use futures_util::future::{Either, select};
+use host::{Error, Host, Response};
+use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
+use proto::ids::{AttachmentId, SessionId, VisitorId};
+use proto::log::command::{Command, Party, Target};
+use proto::model::bot::HandoffReason;
+use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download, FailureReason, ReplyAddress};
+use proto::peer::{ShardCall, ShardReply};
+use sha2::{Digest, Sha256};
+use std::pin::pin;
+use std::time::Duration;
+
+/// A file that takes longer is copied in the background. Feishu waits 3 s for a callback's response.
+const DOWNLOAD_WITHIN: Duration = Duration::from_millis(1_500);
+/// The files of one message that are stored.
+const FILES_MAX: usize = 10;
+
+/// An authentic callback.
+#[derive(Debug, Default)]
+pub struct Inbound {
+    /// What the platform expects once the events are stored.
+    pub response: Response,
+    pub events: Vec<InboundEvent>,
+    /// Set if new messages must be fetched: the `hint` for `Platform::poll`.
+    pub poll: Option<String>,
+}
+
+/// Why a callback is not authentic, for admins.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Rejected(pub &'static str);
+
+/// The result of a poll.
+#[derive(Debug, Default)]
+pub struct Page {
+    pub events: Vec<InboundEvent>,
+    pub cursor: String,
+    pub has_more: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InboundEvent {
+    /// The platform's id of the message, edit or recall. It must be the same in every delivery.
+    pub id: String,
+    pub from: Sender,
+    /// The platform's time, in milliseconds since 1970. 0: unknown.
+    pub at_ms: u64,
+    pub content: Content,
+}
+
+/// The visitor that an event is about.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Sender {
+    /// The platform's permanent id of the user.
+    pub user: String,
+    pub to: ReplyAddress,
+    /// Such as `name`, `phone` and `language`. Empty values are skipped.
+    pub facts: Vec<(&'static str, String)>,
+}
+
+impl Sender {
+    /// A user whose id is also the address for replies.
+    pub fn new(user: impl Into<String>) -> Sender {
+        let user = user.into();
+        let to = ReplyAddress { address: user.clone(), thread: String::new(), is_verified: true };
+        Sender { user, to, facts: Vec::new() }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Content {
+    /// Each file becomes a message of its own, after the text.
+    Message {
+        text: String,
+        files: Vec<Media>,
+    },
+    /// Content that cannot be shown, such as a `sticker`. Agents see a placeholder, and no bot answers it.
+    Unsupported(String),
+    /// Changes the message with the id `of`.
+    Edit {
+        of: String,
+        text: String,
+    },
+    Recall {
+        of: String,
+    },
+    /// A reply that staff sent from the platform's own app.
+    Echo(String),
+    Receipt {
+        of: Reference,
+        is_read: bool,
+    },
+    /// The platform could not deliver a message that it had accepted.
+    Failed {
+        of: Reference,
+        reason: FailureReason,
+        detail: String,
+    },
+}
+
+impl Content {
+    pub fn text(text: impl Into<String>) -> Content {
+        Content::Message { text: text.into(), files: Vec::new() }
+    }
+}
+
+/// A file at the platform.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Media {
+    /// Whatever `Platform::download` needs. It is stored, so it must not contain a secret.
+    pub id: String,
+    pub name: String,
+}
+
+/// What became of an event.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Outcome {
+    /// A new message of the visitor.
+    Stored(SessionId),
+    Duplicate,
+    /// An edit, a recall, an echo or a receipt.
+    Applied,
+    /// One of the site's messages was not delivered.
+    Undelivered {
+        session: SessionId,
+        seq: u64,
+        detail: String,
+    },
+    /// Such as a message of a blocked visitor.
+    Refused(String),
+}
+
+/// The visitor with this id on the account's platform. No user id of a web visitor gives the same one. The hashed text must never change.
+pub fn visitor_of(account: &Account, user: &str) -> VisitorId {
+    let (platform, app) = (account.platform.spec().name, account.platform.app_id(account));
+    let hash = Sha256::digest(format!("channel\n{}\n{platform}\n{app}\n{user}", account.site));
+    VisitorId(u128::from_be_bytes(hash[..16].try_into().expect("a SHA-256 hash has 32 bytes")))
+}
+
+/// Creates the sender's session if necessary, and sets where replies go.
+/// # Errors
+/// The shard has no leader, or the sender's id is too long.
+pub async fn open(host: &impl Host, account: &Account, from: &Sender) -> Result<SessionId, Error> {
+    if from.user.is_empty() {
+        return Err(Error::new(422, "the message has no sender"));
+    }
+    let visitor = visitor_of(account, &from.user);
+    let facts = from.facts.iter().map(|(name, value)| ((*name).to_owned(), one_line(value, FACT_BYTES_MAX)));
+    let facts = facts.filter(|(_, value)| !value.is_empty()).collect();
+    let channel = account.platform.spec().name.parse().expect("a platform has the name of a channel");
+    let session = chat::session_of(account.site, visitor);
+    change(host, account, session, ChannelChange::Open { visitor, channel, to: from.to.clone(), facts }).await?;
+    Ok(session)
+}
+
+/// Proposes a change to the session's link.
+/// # Errors
+/// The session is not linked to the account, or its shard has no leader.
+pub async fn change(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    change: ChannelChange,
+) -> Result<ShardReply, Error> {
+    let (site, account, change) = (account.site, account.name.clone(), Box::new(change));
+    propose(host, session, Command::Channel { session, site, account, change }).await
+}
+
+/// Stores an event.
+/// # Errors
+/// A temporary failure: the platform must deliver the event again.
+pub async fn store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
+    match Box::pin(try_store(host, client, event)).await {
+        Err(error) if !error.is_temporary() => Ok(Outcome::Refused(error.detail)),
+        result => result,
+    }
+}
+
+async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -> Result<Outcome, Error> {
+    let (account, InboundEvent { id, from, at_ms, content }) = (client.account, event);
+    let known = chat::session_of(account.site, visitor_of(account, &from.user));
+    // The first poll returns days of history, which nobody expects a bot to answer. The margin allows for the platform's clock.
+    let device = if at_ms > 0 && at_ms.saturating_add(60_000) < account.settings.created_ms {
+        DEVICE_WITHOUT_BOTS
+    } else {
+        DEVICE
+    };
+    match content {
+        Content::Message { text, files } => {
+            let session = open(host, account, &from).await?;
+            let names: String = files.iter().map(|file| format!("\n{}", file.name)).collect();
+            host.moderate(session, &format!("{text}{names}")).await?;
+            let text = if text.trim().is_empty() { "" } else { text.as_str() };
+            let mut is_new = send_text(host, session, (Party::Visitor, device), &id, text).await?;
+            for (number, media) in (usize::from(!text.is_empty())..).zip(files.into_iter().take(FILES_MAX)) {
+                let cid = if number == 0 { cid_of(&id) } else { cid_of(&format!("{id}\nfile {number}")) };
+                let file = Download { cid, id: media.id, name: one_line(&media.name, 255), since_ms: host.now_ms() };
+                is_new |= copy_or_defer(host, client, session, file).await?;
+            }
+            Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
+        }
+        Content::Unsupported(what) => {
+            let session = open(host, account, &from).await?;
+            host.moderate(session, "").await?;
+            let text = format!("[Unsupported {}]", one_line(&what, 64));
+            let is_new = send_to_people(host, session, cid_of(&id), text, Vec::new()).await?;
+            Ok(if is_new { Outcome::Stored(session) } else { Outcome::Duplicate })
+        }
+        Content::Edit { of, text } => {
+            let session = open(host, account, &from).await?;
+            host.moderate(session, &text).await?;
+            let edit = ChannelChange::Amend { of: cid_of(&of), cid: cid_of(&id), text: Some(text.clone()) };
+            match change(host, account, session, edit).await {
+                // The edit has overtaken the original and takes its place, or the original can no longer be changed.
+                Err(error) if !error.is_temporary() => {
+                    if !send_text(host, session, (Party::Visitor, device), &of, &text).await? {
+                        let text = format!("[Edit of an earlier message] {text}");
+                        send_text(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS), &id, &text).await?;
+                    }
+                    Ok(Outcome::Stored(session))
+                }
+                result => result.map(|_| Outcome::Applied),
+            }
+        }
+        Content::Recall { of } => {
+            let recall = ChannelChange::Amend { of: cid_of(&of), cid: cid_of(&id), text: None };
+            change(host, account, known, recall).await.map(|_| Outcome::Applied)
+        }
+        Content::Echo(text) => {
+            let session = open(host, account, &from).await?;
+            send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
+        }
+        Content::Receipt { of, is_read } => {
+            let receipt = ChannelChange::Receipt { seq: of.seq, is_read };
+            change(host, account, of.session.unwrap_or(known), receipt).await.map(|_| Outcome::Applied)
+        }
+        Content::Failed { of: Reference { session, seq, attempt }, reason, detail } => {
+            let (session, detail) = (session.unwrap_or(known), one_line(&detail, 300));
+            change(host, account, session, ChannelChange::Failed { seq, attempt, reason, detail: detail.clone() })
+                .await?;
+            Ok(Outcome::Undelivered { session, seq, detail })
+        }
+    }
+}
+
+/// Returns whether a new message was stored now.
+async fn copy_or_defer(
+    host: &impl Host,
+    client: &Client<'_>,
+    session: SessionId,
+    file: Download,
+) -> Result<bool, Error> {
+    let media = Media { id: file.id.clone(), name: file.name.clone() };
+    let downloaded = match select(pin!(client.download(&media)), pin!(host.sleep(DOWNLOAD_WITHIN))).await {
+        Either::Left((downloaded, _)) => downloaded,
+        Either::Right(_) => Err(Failure::retry("the download is slow")),
+    };
+    let failure = match downloaded {
+        Ok(bytes) => return store_file(host, client.account, session, &file, Ok(bytes)).await,
+        Err(failure @ Failure::Refused(..)) => failure.to_string(),
+        Err(_) => match change(host, client.account, session, ChannelChange::Defer(file.clone())).await {
+            Err(error) if !error.is_temporary() => error.detail,
+            result => return result.map(|_| false),
+        },
+    };
+    store_file(host, client.account, session, &file, Err(failure)).await
+}
+
+/// Stores a file as a message, or a placeholder that says why it is missing. Returns whether the message is new.
+/// # Errors
+/// The session refuses the message, or its shard has no leader.
+pub async fn store_file(
+    host: &impl Host,
+    account: &Account,
+    session: SessionId,
+    file: &Download,
+    downloaded: Result<host::File, String>,
+) -> Result<bool, Error> {
+    let stored = match downloaded {
+        Ok(bytes) => host.store_file(account.site, session, &file.cid, bytes).await,
+        Err(why) => Err(Error::new(422, why)),
+    };
+    let (text, attachments) = match stored {
+        Ok(attachment) => (String::new(), vec![attachment]),
+        Err(error) if error.is_temporary() => return Err(error),
+        Err(error) => (format!("[The file {} could not be stored: {}]", file.name, error.detail), Vec::new()),
+    };
+    send_to_people(host, session, file.cid.clone(), text, attachments).await
+}
+
+/// Stores a text, as several messages if it is long. Returns whether any of them is new.
+async fn send_text(
+    host: &impl Host,
+    session: SessionId,
+    (from, device): (Party, &str),
+    id: &str,
+    mut rest: &str,
+) -> Result<bool, Error> {
+    let (mut cid, mut is_new) = (cid_of(id), false);
+    while !rest.is_empty() {
+        let (text, after) = rest.split_at(rest.floor_char_boundary(TEXT_BYTES_MAX));
+        is_new |= send(host, session, (from, device, cid), text.to_owned(), Vec::new()).await?;
+        (cid, rest) = (cid_of(&format!("{id}\nrest {}", after.len())), after);
+    }
+    Ok(is_new)
+}
+
+/// Stores a message that a bot cannot read, so a bot that has the conversation hands it off.
+async fn send_to_people(
+    host: &impl Host,
+    session: SessionId,
+    cid: String,
+    text: String,
+    attachments: Vec<AttachmentId>,
+) -> Result<bool, Error> {
+    propose(host, session, Command::Handoff { session, seen: u64::MAX, reason: HandoffReason::LowConfidence }).await?;
+    send(host, session, (Party::Visitor, DEVICE_WITHOUT_BOTS, cid), text, attachments).await
+}
+
+async fn send(
+    host: &impl Host,
+    session: SessionId,
+    (from, device, cid): (Party, &str, String),
+    text: String,
+    attachments: Vec<AttachmentId>,
+) -> Result<bool, Error> {
+    let (device, cid, text) = (device.into(), cid.into(), text.into());
+    let command = Command::Send { session, from, device, n: 0, cid, text, reply_to: None, attachments };
+    Ok(matches!(propose(host, session, command).await?, ShardReply::Sent { dup: false, .. }))
+}
+
+async fn propose(host: &impl Host, session: SessionId, command: Command) -> Result<ShardReply, Error> {
+    host.call(Target::Session(session), ShardCall::Propose(command)).await
+}
+
+/// The id by which a session recognizes a repeated event. It is stored, so it must never change.
+pub(crate) fn cid_of(key: &str) -> String {
+    hex::encode(Sha256::digest(key))
+}
+
+#[cfg(test)]
+#[path = "inbound_tests.rs"]
+mod tests;

@@ -1,0 +1,104 @@
+//! Tests of storing events, with the API channel as the platform.
+
+use super::*;
+use crate::testing::{Fixture, ready};
+use std::sync::Arc;
+
+fn fixture() -> Fixture {
+    Fixture::new("api", &[("url", "https://app.example/hook"), ("secret", "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw")])
+}
+
+fn deliver(fixture: &Fixture, id: &str, at_ms: u64, content: Content) -> Result<Outcome, Error> {
+    ready(store(
+        &fixture.host,
+        &fixture.client(),
+        InboundEvent { id: id.into(), from: Sender::new("u1"), at_ms, content },
+    ))
+}
+
+fn photo(text: &str) -> Content {
+    Content::Message {
+        text: text.into(),
+        files: vec![Media { id: "https://app.example/a".into(), name: "a.png".into() }],
+    }
+}
+
+/// The device, the text and the number of files of each stored message.
+fn messages(fixture: &Fixture) -> Vec<String> {
+    let line = |command: &Command| match command {
+        Command::Send { device, text, attachments, .. } => {
+            format!("{} {:.40} {}", device.as_str(), text.as_str(), attachments.len())
+        }
+        other => format!("{other:?}"),
+    };
+    fixture.host.state().events.iter().map(line).collect()
+}
+
+#[test]
+fn a_repeated_message_stores_its_text_and_file_once() {
+    let fixture = fixture();
+    let outcomes = [(); 2].map(|()| {
+        fixture.respond(200, &[], "bytes");
+        deliver(&fixture, "m1", 0, photo("look")).unwrap()
+    });
+    assert!(matches!(outcomes, [Outcome::Stored(_), Outcome::Duplicate]), "{outcomes:?}");
+    assert_eq!(messages(&fixture), ["channel look 0", "channel-direct  1"]);
+}
+
+#[test]
+fn pitfall_05_a_file_that_is_not_ready_is_queued_before_the_response() {
+    let (fixture, deferred) = (fixture(), Arc::new(parking_lot::Mutex::new(Vec::new())));
+    let seen = deferred.clone();
+    fixture.host.state().responder = Some(Box::new(move |call| {
+        if let ShardCall::Propose(Command::Channel { change, .. }) = call
+            && let ChannelChange::Defer(file) = &**change
+        {
+            seen.lock().push(file.cid.clone());
+        }
+        None
+    }));
+    fixture.respond(503, &[], "");
+    deliver(&fixture, "m1", 0, photo("")).unwrap();
+    assert_eq!((messages(&fixture).len(), deferred.lock().clone()), (0, vec![cid_of("m1")]));
+}
+
+#[test]
+fn pitfall_12_only_a_temporary_failure_is_an_error() {
+    let fixture = fixture();
+    fixture.respond(200, &[], "bytes");
+    fixture.host.state().storage_error = Some(Error::new(507, "no room"));
+    deliver(&fixture, "m1", 0, photo("")).unwrap();
+    assert!(messages(&fixture)[0].starts_with("channel-direct [The file a.png could not be stored"));
+    fixture.host.state().moderation_error = Some(Error::new(403, "blocked"));
+    assert_eq!(deliver(&fixture, "m2", 0, Content::text("hi")), Ok(Outcome::Refused("blocked".into())));
+    fixture.host.state().moderation_error = Some(Error::new(503, "no leader"));
+    assert!(deliver(&fixture, "m2", 0, Content::text("hi")).is_err());
+}
+
+#[test]
+fn bots_get_neither_stickers_nor_messages_older_than_the_account() {
+    let mut fixture = fixture();
+    fixture.account.settings.created_ms = 1_000_000;
+    deliver(&fixture, "m1", 5, Content::text("old")).unwrap();
+    deliver(&fixture, "m2", 1_000_000, Content::Unsupported("sticker".into())).unwrap();
+    assert_eq!(messages(&fixture), ["channel-direct old 0", "channel-direct [Unsupported sticker] 0"]);
+}
+
+#[test]
+fn an_edit_that_overtakes_its_original_takes_its_place() {
+    let fixture = fixture();
+    fixture.host.state().responder = Some(Box::new(|call| {
+        let ShardCall::Propose(Command::Channel { change, .. }) = call else { return None };
+        matches!(**change, ChannelChange::Amend { .. }).then(|| Err(Error::new(422, "no such message")))
+    }));
+    deliver(&fixture, "e1", 0, Content::Edit { of: "m1".into(), text: "fixed".into() }).unwrap();
+    assert_eq!(deliver(&fixture, "m1", 0, Content::text("fxied")), Ok(Outcome::Duplicate));
+    assert_eq!(messages(&fixture), ["channel fixed 0"]);
+}
+
+#[test]
+fn a_long_text_becomes_several_messages() {
+    let fixture = fixture();
+    deliver(&fixture, "m1", 0, Content::text("好".repeat(TEXT_BYTES_MAX))).unwrap();
+    assert_eq!(messages(&fixture).len(), 4);
+}

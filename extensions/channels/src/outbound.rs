@@ -1,0 +1,198 @@
+//! Decides what to send to a platform next: splits texts, turns choices into buttons or lines, and applies the reply window and the quota.
+//! Invariant: a message always gives the same parts with the same keys, so that a new leader continues where the old one stopped.
+
+use crate::{Account, Spec};
+use chat::ChannelWork;
+use knowledge::markdown::{Backslash, to_plain_with};
+use proto::ids::SessionId;
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::model::attachment::Attachment;
+use proto::model::channel::{ChannelLink, FailureReason, QueuedSend};
+
+/// One request's worth of a message.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Part {
+    pub session: SessionId,
+    /// An idempotency key of at most 32 characters of `[0-9a-f_]`.
+    pub key: String,
+    pub body: Body,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Body {
+    /// Plain text within the platform's limit. There are choices only if `Spec::has_buttons` accepted them.
+    Text {
+        text: String,
+        choices: Vec<String>,
+    },
+    File(OutboundFile),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OutboundFile {
+    pub name: String,
+    /// The media type, detected from the bytes.
+    pub media: String,
+    pub bytes: Vec<u8>,
+}
+
+impl Part {
+    pub fn new(session: SessionId, of: &QueuedSend, body: Body) -> Part {
+        let key = format!("{:012x}_{:x}_{:x}_{:x}", session.0 >> 80, of.seq, of.attempt, of.parts_sent);
+        Part { session, key, body }
+    }
+
+    /// The key with the whole session id, for platforms that return any text in their statuses.
+    pub fn reference(&self) -> String {
+        format!("{}.{}", self.session, self.key)
+    }
+}
+
+/// The message that a platform's status is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Reference {
+    /// `None`: the session of the event's sender.
+    pub session: Option<SessionId>,
+    pub seq: u64,
+    pub attempt: u32,
+}
+
+impl Reference {
+    /// Reads a part's key or reference. `None`: somebody else sent the message.
+    pub fn parse(text: &str) -> Option<Reference> {
+        let (session, key) = match text.split_once('.') {
+            Some((session, key)) => (Some(session.parse().ok()?), key),
+            None => (None, text),
+        };
+        let [prefix, seq, attempt, _] = key.splitn(4, '_').collect::<Vec<_>>()[..] else { return None };
+        let (seq, attempt) = (u64::from_str_radix(seq, 16).ok()?, u32::from_str_radix(attempt, 16).ok()?);
+        (prefix.len() == 12).then_some(Reference { session, seq, attempt })
+    }
+}
+
+/// What to do with the first message of the queue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Step {
+    Send {
+        piece: Piece,
+        /// How many messages are complete after this part.
+        completes: u32,
+        /// The choices, if they are sent as numbered lines.
+        numbered: Vec<String>,
+    },
+    /// The message is empty or was erased.
+    Skip,
+    Fail(FailureReason, &'static str),
+}
+
+/// A [`Body`] before its file is read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Piece {
+    Text { text: String, choices: Vec<String> },
+    File(Attachment),
+}
+
+/// When the reply window closes, in milliseconds since 1970, and how many parts may still be sent. `None`: no limit.
+pub fn allowance(spec: &Spec, link: &ChannelLink) -> (Option<u64>, Option<u32>) {
+    let until_ms = spec.window_ms.map(|window_ms| link.inbound_ms.saturating_add(window_ms));
+    (until_ms, spec.quota.map(|quota| quota.saturating_sub(link.used)))
+}
+
+/// `work` must have a message.
+pub fn next_step(account: &Account, work: &ChannelWork, now_ms: u64) -> Step {
+    let (spec, (queued, event)) = (account.platform.spec(), &work.messages[0]);
+    let Some(event) = event else { return Step::Fail(FailureReason::Expired, "the message is in the archive") };
+    let (pieces, numbered) = pieces_of(account, event);
+    let rest = pieces.get(queued.parts_sent as usize..).unwrap_or_default();
+    let (until_ms, left) = allowance(spec, &work.link);
+    match rest {
+        [] => Step::Skip,
+        _ if until_ms.is_some_and(|until_ms| now_ms >= until_ms) => {
+            Step::Fail(FailureReason::WindowClosed, "the reply window has closed: wait until the visitor writes again")
+        }
+        _ if left.is_some_and(|left| (left as usize) < rest.len()) => {
+            Step::Fail(FailureReason::QuotaUsed, "the platform allows no more messages until the visitor writes again")
+        }
+        [Piece::Text { text, choices }] if left == Some(1) && spec.merges_texts && choices.is_empty() => {
+            merged(account, work, text.clone(), numbered)
+        }
+        [piece, more @ ..] => Step::Send { piece: piece.clone(), completes: u32::from(more.is_empty()), numbered },
+    }
+}
+
+/// Adds the following texts to the last part that the quota allows.
+fn merged(account: &Account, work: &ChannelWork, mut text: String, mut numbered: Vec<String>) -> Step {
+    let (spec, mut completes) = (account.platform.spec(), 1);
+    for event in work.messages[1..].iter().map_while(|(_, event)| event.as_ref()) {
+        let (pieces, choices) = pieces_of(account, event);
+        let longer = match &pieces[..] {
+            [] => text.clone(),
+            [Piece::Text { text: next, choices }] if choices.is_empty() => format!("{text}\n\n{next}"),
+            _ => break,
+        };
+        if spec.text_unit.length(&longer) > spec.text_max {
+            break;
+        }
+        (text, numbered, completes) = (longer, choices, completes + 1);
+    }
+    Step::Send { piece: Piece::Text { text, choices: Vec::new() }, completes, numbered }
+}
+
+/// The plain text, the choices and the files of a queued event.
+pub fn content_of<'a>(account: &Account, event: &'a Event) -> (String, &'a [String], &'a [Attachment]) {
+    let (from, text, choices): (_, &str, &[String]) = match &event.body {
+        EventBody::Message { from, text, .. } => (*from, text, &[]),
+        EventBody::Act { from, act: Act::Ask { text, choices }, .. } => (*from, text, choices),
+        EventBody::Act { from, act: Act::Invite { text, .. }, .. } => (*from, text, &[]),
+        EventBody::Queued { .. } => (Party::System, &account.settings.handoff_text, &[]),
+        _ => return (String::new(), &[], &[]),
+    };
+    let text = match from {
+        Party::Bot(_) => to_plain_with(text, Backslash::Escape),
+        Party::Agent(_) => to_plain_with(text, Backslash::Literal),
+        Party::System | Party::Visitor => text.to_owned(),
+    };
+    (text, choices, event.body.attachments())
+}
+
+/// The pieces of a message, and the choices that became numbered lines.
+fn pieces_of(account: &Account, event: &Event) -> (Vec<Piece>, Vec<String>) {
+    let (spec, (mut text, choices, files)) = (account.platform.spec(), content_of(account, event));
+    let has_buttons = !choices.is_empty() && (spec.has_buttons)(&text, choices);
+    let numbered = if has_buttons { &[] } else { choices };
+    for (number, choice) in (1..).zip(numbered) {
+        text += &format!("\n{number}. {choice}");
+    }
+    let mut pieces: Vec<Piece> = split(spec, &text).map(|text| Piece::Text { text, choices: Vec::new() }).collect();
+    if let (true, Some(Piece::Text { choices: buttons, .. })) = (has_buttons, pieces.last_mut()) {
+        *buttons = choices.to_vec();
+    }
+    pieces.extend(files.iter().cloned().map(Piece::File));
+    (pieces, numbered.to_vec())
+}
+
+/// Splits a text at the platform's limit, preferably at the end of a line, a sentence or a word.
+fn split(spec: &Spec, text: &str) -> impl Iterator<Item = String> {
+    let mut rest = text.trim();
+    std::iter::from_fn(move || {
+        let mut length = 0;
+        let over = rest.char_indices().find(|(at, char)| {
+            length += spec.text_unit.length(&rest[*at..at + char.len_utf8()]);
+            length > spec.text_max
+        });
+        let end = over.map_or(rest.len(), |(limit, _)| {
+            let after = |marks: &[char]| rest[..limit].rmatch_indices(marks).next().map(|(at, mark)| at + mark.len());
+            // Each part uses quota, so a break must be near the limit.
+            let breaks = [&['\n'][..], &['。', '！', '？'], &[' ']].into_iter().filter_map(after);
+            breaks.into_iter().find(|end| *end > limit / 8 * 7).unwrap_or(limit)
+        });
+        let part = rest[..end].trim_end().to_owned();
+        rest = rest[end..].trim_start();
+        (!part.is_empty()).then_some(part)
+    })
+}
+
+#[cfg(test)]
+#[path = "outbound_tests.rs"]
+mod tests;

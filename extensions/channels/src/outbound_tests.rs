@@ -1,0 +1,80 @@
+//! Tests of splitting, choices, the reply window and the quota.
+
+use super::*;
+use crate::TextUnit;
+use crate::testing::{Fixture, SESSION, text_part};
+use proto::ids::{AgentId, SiteId};
+use std::sync::Arc;
+
+fn reply(text: &str) -> EventBody {
+    let (from, device, cid) = (Party::Agent(AgentId(1)), "d".into(), "c".into());
+    EventBody::Message { from, device, n: 0, cid, text: text.into(), reply_to: None, attachments: Vec::new() }
+}
+
+fn work(used: u32, parts_sent: u32, bodies: Vec<EventBody>) -> ChannelWork {
+    let message = |(seq, body)| {
+        (QueuedSend { seq, attempt: 0, parts_sent, since_ms: 0 }, Some(Arc::new(Event { seq, ts_ms: 0, body })))
+    };
+    let link = ChannelLink { used, ..ChannelLink::default() };
+    ChannelWork { site: SiteId(1), link, messages: (1..).zip(bodies).map(message).collect() }
+}
+
+fn step(platform: &str, work: &ChannelWork, now_ms: u64) -> Step {
+    next_step(&Fixture::new(platform, &[]).account, work, now_ms)
+}
+
+fn text_step(text: &str, completes: u32) -> Step {
+    Step::Send { piece: Piece::Text { text: text.into(), choices: Vec::new() }, completes, numbered: Vec::new() }
+}
+
+#[test]
+fn pitfall_06_texts_are_split_at_characters_in_the_platforms_unit() {
+    for (text_unit, lengths) in [(TextUnit::Bytes, vec![4, 4, 2]), (TextUnit::Utf16, vec![8, 2])] {
+        let spec = Spec { text_max: 17, text_unit, ..Spec::DEFAULT };
+        assert_eq!(split(&spec, &"😀".repeat(10)).map(|part| part.chars().count()).collect::<Vec<_>>(), lengths);
+    }
+    let spec = Spec { text_max: 17, ..Spec::DEFAULT };
+    assert_eq!(split(&spec, "Your parcel has arrived").collect::<Vec<_>>(), ["Your parcel has", "arrived"]);
+    let long = || vec![reply(&"好".repeat(700))];
+    assert_eq!(step("wechat", &work(0, 0, long()), 0), text_step(&"好".repeat(682), 0));
+    assert_eq!(step("wechat", &work(1, 1, long()), 0), text_step(&"好".repeat(18), 1));
+}
+
+#[test]
+fn pitfall_07_a_message_beyond_the_window_or_quota_fails_at_once() {
+    let reason =
+        |work, now_ms| if let Step::Fail(reason, _) = step("wechat", &work, now_ms) { Some(reason) } else { None };
+    let two_days_ms = 48 * 3_600_000;
+    assert_eq!(reason(work(4, 0, vec![reply("hi")]), two_days_ms - 1), None);
+    assert_eq!(reason(work(0, 0, vec![reply("hi")]), two_days_ms), Some(FailureReason::WindowClosed));
+    assert_eq!(reason(work(5, 0, vec![reply("hi")]), 0), Some(FailureReason::QuotaUsed));
+    assert_eq!(reason(work(4, 0, vec![reply(&"好".repeat(700))]), 0), Some(FailureReason::QuotaUsed));
+}
+
+#[test]
+fn waiting_texts_share_the_last_message_of_the_quota() {
+    let bodies = || vec![reply("**one**"), reply(""), reply("two"), reply(&"x".repeat(2_040))];
+    assert_eq!(step("wechat", &work(3, 0, bodies()), 0), text_step("one", 1));
+    assert_eq!(step("wechat", &work(4, 0, bodies()), 0), text_step("one\n\ntwo", 3));
+    assert_eq!(step("wechat", &work(5, 0, vec![EventBody::Gone]), 0), Step::Skip);
+}
+
+#[test]
+fn choices_that_do_not_fit_buttons_become_numbered_lines() {
+    let choices = vec!["Refund".to_owned(), "A choice that is too long for a button".to_owned()];
+    let act = Act::Ask { text: "Topic?".into(), choices: choices.clone() };
+    let ask = work(0, 0, vec![EventBody::Act { from: Party::System, device: "d".into(), n: 0, cid: "c".into(), act }]);
+    let piece = Piece::Text { text: format!("Topic?\n1. Refund\n2. {}", choices[1]), choices: Vec::new() };
+    assert_eq!(step("whatsapp", &ask, 0), Step::Send { piece, completes: 1, numbered: choices.clone() });
+    let piece = Piece::Text { text: "Topic?".into(), choices };
+    assert_eq!(step("telegram", &ask, 0), Step::Send { piece, completes: 1, numbered: Vec::new() });
+}
+
+#[test]
+fn keys_and_references_name_their_message() {
+    let part = text_part("hi", &[]);
+    assert_eq!(part.key, "abcdef012345_5_0_0");
+    assert_eq!(Reference::parse(&part.key), Some(Reference { session: None, seq: 5, attempt: 0 }));
+    assert_eq!(Reference::parse(&part.reference()).and_then(|one| one.session), Some(SESSION));
+    assert_eq!(["", "a_1_2_3", "x.abcdef012345_5_0_0"].map(Reference::parse), [None; 3]);
+}

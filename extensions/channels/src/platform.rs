@@ -1,0 +1,166 @@
+//! What a module must provide to add a messaging platform.
+//! Invariant: a platform has no state, clock or socket. It gets the time and makes requests through [`Client`].
+
+use crate::{Account, Client, Inbound, Media, Page, Part, Rejected};
+use futures_util::future::BoxFuture;
+use host::{File, Request};
+use proto::model::channel::FailureReason;
+use std::time::Duration;
+
+/// One or more requests to a platform's API.
+pub type Call<'a, T> = BoxFuture<'a, Result<T, Failure>>;
+
+/// A messaging platform, such as WeChat.
+pub trait Platform: Sync {
+    fn spec(&self) -> &'static Spec;
+
+    /// Checks the format of an account's fields. The required ones are present.
+    /// # Errors
+    /// What is wrong, beginning with the field's name.
+    fn validate(&self, _account: &Account) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// The platform's id of the account. It is part of every visitor's id, so it must survive a change of credentials.
+    fn app_id<'a>(&self, account: &'a Account) -> &'a str;
+
+    /// Verifies, decrypts and parses a callback. An authentic request always succeeds, even if its content is unknown.
+    /// # Errors
+    /// The request is not authentic.
+    fn receive(&self, account: &Account, request: &Request, now_ms: u64) -> Result<Inbound, Rejected>;
+
+    /// Sends one part of a message, and returns the platform's id of it. The id may be empty.
+    fn send<'a>(&'a self, client: &'a Client<'_>, to: &'a str, part: &'a Part) -> Call<'a, String>;
+
+    /// Copies a visitor's file.
+    fn download<'a>(&'a self, client: &'a Client<'_>, media: &'a Media) -> Call<'a, File>;
+
+    /// Checks the credentials, and registers the callback URL if the platform has an API for that.
+    fn connect<'a>(&'a self, client: &'a Client<'_>, callback_url: &'a str) -> Call<'a, ()>;
+
+    /// Requests an access token. [`Client::token`] caches it.
+    fn token<'a>(&'a self, _client: &'a Client<'_>) -> Call<'a, Token> {
+        Box::pin(async { Err(Failure::Setup("this platform has no access tokens".into())) })
+    }
+
+    /// Fetches the messages after `cursor`, on platforms whose callbacks contain none. `hint` is from [`Inbound::poll`], or empty.
+    fn poll<'a>(&'a self, _client: &'a Client<'_>, _cursor: &'a str, _hint: &'a str) -> Call<'a, Page> {
+        Box::pin(async { Ok(Page::default()) })
+    }
+}
+
+/// The fixed facts of a platform.
+#[derive(Debug)]
+pub struct Spec {
+    /// One of `Channel::NAMES`.
+    pub name: &'static str,
+    /// The origin of the API, without a slash at the end.
+    pub base_url: &'static str,
+    pub fields: &'static [Field],
+    /// The largest callback, in bytes.
+    pub body_bytes_max: usize,
+    /// For how long after the visitor's last message replies are allowed, in milliseconds.
+    pub window_ms: Option<u64>,
+    /// How many parts may be sent after the visitor's last message.
+    pub quota: Option<u32>,
+    /// Whether waiting texts are merged into the last part of the quota. Not for platforms with idempotency keys or late failures, which refer to one message.
+    pub merges_texts: bool,
+    pub text_max: usize,
+    pub text_unit: TextUnit,
+    /// Whether these choices can be sent as buttons with this text. Otherwise they become numbered lines.
+    pub has_buttons: fn(text: &str, choices: &[String]) -> bool,
+    /// How often the leader of the site's desk polls, in case a callback was missed.
+    pub poll_interval: Option<Duration>,
+}
+
+impl Spec {
+    /// A platform without limits on replies, and without buttons.
+    pub const DEFAULT: Spec = Spec {
+        name: "",
+        base_url: "",
+        fields: &[],
+        body_bytes_max: 3 << 20,
+        window_ms: None,
+        quota: None,
+        merges_texts: false,
+        text_max: usize::MAX,
+        text_unit: TextUnit::Bytes,
+        has_buttons: |_, _| false,
+        poll_interval: None,
+    };
+}
+
+/// A setting or a secret of an account.
+#[derive(Debug, Clone, Copy)]
+pub struct Field {
+    pub name: &'static str,
+    pub is_secret: bool,
+    pub is_required: bool,
+}
+
+impl Field {
+    pub const fn setting(name: &'static str) -> Field {
+        Field { name, is_secret: false, is_required: true }
+    }
+
+    pub const fn secret(name: &'static str) -> Field {
+        Field { name, is_secret: true, is_required: true }
+    }
+
+    pub const fn optional(self) -> Field {
+        Field { is_required: false, ..self }
+    }
+}
+
+/// The unit in which a platform measures texts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TextUnit {
+    /// Bytes of UTF-8.
+    Bytes,
+    /// UTF-16 code units, which is never fewer than characters.
+    Utf16,
+}
+
+impl TextUnit {
+    pub fn name(self) -> &'static str {
+        match self {
+            TextUnit::Bytes => "bytes",
+            TextUnit::Utf16 => "utf16",
+        }
+    }
+
+    pub fn length(self, text: &str) -> usize {
+        match self {
+            TextUnit::Bytes => text.len(),
+            TextUnit::Utf16 => text.encode_utf16().count(),
+        }
+    }
+}
+
+pub struct Token {
+    pub value: String,
+    pub valid_for: Duration,
+}
+
+/// Why a call failed. Admins and agents read the texts, so they say what to do and never contain a secret or a URL.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Failure {
+    /// The platform is busy or unreachable. Retry, at the earliest after this time.
+    #[error("{1}")]
+    Retry(Duration, String),
+    /// The access token was rejected. [`Client`] gets a new one and repeats the call once.
+    #[error("{0}")]
+    Token(String),
+    /// An admin must fix the account, such as a wrong secret or an address that is not allowlisted. Messages keep waiting.
+    #[error("{0}")]
+    Setup(String),
+    /// A retry would fail, too.
+    #[error("{1}")]
+    Refused(FailureReason, String),
+}
+
+impl Failure {
+    pub fn retry(detail: impl Into<String>) -> Failure {
+        Failure::Retry(Duration::ZERO, detail.into())
+    }
+}

@@ -1,0 +1,98 @@
+//! Reads Feishu's events: messages, recalls and clicks on cards.
+//! Invariant: a visitor is identified by their private chat with the bot, because a recall names only the chat.
+
+use crate::wire::{encode, text};
+use crate::{Content, InboundEvent, Media, Sender};
+use serde_json::Value;
+
+/// `None`: the event is of another type, or is not a person's message in a private chat.
+pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
+    let event = &body["event"];
+    let (id, from, at, content) = match body["header"]["event_type"].as_str()? {
+        "im.message.receive_v1" => {
+            let message = &event["message"];
+            if message["chat_type"] != "p2p" || event["sender"]["sender_type"] != "user" {
+                return None;
+            }
+            // Feishu can deliver a message again under a new event id.
+            let id = message["message_id"].as_str()?;
+            let from = sender(&message["chat_id"], &event["sender"]["sender_id"])?;
+            (id.to_owned(), from, text(&message["create_time"]), parse_content(id, message))
+        }
+        "im.message.recalled_v1" => {
+            let of = event["message_id"].as_str()?;
+            let from = Sender::new(event["chat_id"].as_str()?);
+            (format!("{of}/recall"), from, text(&event["recall_time"]), Content::Recall { of: of.into() })
+        }
+        "card.action.trigger" => {
+            let from = sender(&event["context"]["open_chat_id"], &event["operator"])?;
+            let choice = Content::text(event["action"]["value"]["choice"].as_str()?);
+            (body["header"]["event_id"].as_str()?.to_owned(), from, String::new(), choice)
+        }
+        _ => return None,
+    };
+    Some(InboundEvent { id, from, at_ms: at.parse().unwrap_or(0), content })
+}
+
+fn sender(chat_id: &Value, user: &Value) -> Option<Sender> {
+    Some(Sender { user: chat_id.as_str()?.into(), ..Sender::new(user["open_id"].as_str()?) })
+}
+
+fn parse_content(id: &str, message: &Value) -> Content {
+    let content: Value = serde_json::from_str(&text(&message["content"])).unwrap_or_default();
+    let (mut written, files) = match message["message_type"].as_str().unwrap_or("message") {
+        "text" => (text(&content["text"]), Vec::new()),
+        "post" => parse_post(id, &content),
+        "image" | "file" | "audio" | "media" => {
+            let name = if message["message_type"] == "audio" { "voice.ogg" } else { "video.mp4" };
+            (String::new(), media(id, &content, name).into_iter().collect())
+        }
+        "location" => {
+            let [latitude, longitude, name] = ["latitude", "longitude", "name"].map(|field| text(&content[field]));
+            (format!("[Location {latitude}, {longitude}] {name}"), Vec::new())
+        }
+        kind => return Content::Unsupported(kind.into()),
+    };
+    // In reverse, so that `@_user_1` does not match the start of `@_user_10`.
+    for mention in list(&message["mentions"]).rev() {
+        if let Some(key) = mention["key"].as_str().filter(|key| !key.is_empty()) {
+            written = written.replacen(key, &format!("@{}", text(&mention["name"])), 1);
+        }
+    }
+    if written.trim().is_empty() && files.is_empty() {
+        return Content::Unsupported("message".into());
+    }
+    Content::Message { text: written.trim().into(), files }
+}
+
+/// Rich text, which Feishu also uses for a text with pasted images.
+fn parse_post(id: &str, post: &Value) -> (String, Vec<Media>) {
+    let (mut written, mut files) = (text(&post["title"]), Vec::new());
+    for line in list(&post["content"]) {
+        written.push('\n');
+        for element in list(line) {
+            files.extend(media(id, element, "video.mp4"));
+            let label = text(&element["text"]);
+            written += &match element["tag"].as_str() {
+                Some("a") if element["href"] != label => format!("{label} ({})", text(&element["href"])),
+                Some("at") => format!("@{}", text(&element["user_name"])),
+                Some("emotion") => format!("[{}]", text(&element["emoji_type"])),
+                _ => label,
+            };
+        }
+    }
+    (written, files)
+}
+
+/// The id is the file's path below the messages API. A video has both keys, and its image is only the cover.
+fn media(id: &str, content: &Value, default_name: &str) -> Option<Media> {
+    let (key, kind, name) = match content["file_key"].as_str() {
+        Some(key) => (key, "file", content["file_name"].as_str().unwrap_or(default_name)),
+        None => (content["image_key"].as_str()?, "image", "image.jpg"),
+    };
+    Some(Media { id: format!("{}/resources/{}?type={kind}", encode(id), encode(key)), name: name.into() })
+}
+
+fn list(value: &Value) -> impl DoubleEndedIterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}

@@ -1,0 +1,127 @@
+//! Reads the messages, echoes and statuses of a WhatsApp webhook.
+//! Invariant: an item that cannot be read is skipped, and never hides the items after it.
+
+use crate::wire::text;
+use crate::{Content, Failure, InboundEvent, Media, Reference, Sender};
+use proto::model::channel::FailureReason;
+use serde_json::Value;
+
+type Parser = fn(&Value) -> Option<Content>;
+
+/// The lists of a change, with the fields that hold the user's id and phone number.
+const LISTS: [(&str, &str, &str, Parser); 3] = [
+    ("messages", "from_user_id", "from", parse_message),
+    ("message_echoes", "to_user_id", "to", parse_echo),
+    ("statuses", "recipient_user_id", "recipient_id", parse_status),
+];
+
+/// An app's webhook also gets the events of its other phone numbers, which are skipped.
+pub(super) fn parse(body: &Value, phone_number_id: &str) -> Vec<InboundEvent> {
+    let changes = list(&body["entry"]).iter().flat_map(|entry| list(&entry["changes"])).map(|change| &change["value"]);
+    let mut events = Vec::new();
+    for change in changes.filter(|change| change["metadata"]["phone_number_id"] == phone_number_id) {
+        for (name, user_field, phone_field, parser) in LISTS {
+            let (items, contacts) = (list(&change[name]), list(&change["contacts"]));
+            for item in items.iter().filter(|item| item["group_id"].is_null() && item["recipient_type"] != "group") {
+                let (Some(id), Some(content)) = (item["id"].as_str(), parser(item)) else { continue };
+                let (user_id, phone) = (text(&item[user_field]), text(&item[phone_field]));
+                let is_same = |contact: &&Value| match user_id.as_str() {
+                    // In Brazil and Mexico, a message's phone number can differ from the contact's `wa_id`.
+                    "" => contact["wa_id"] == phone || (items.len(), contacts.len()) == (1, 1),
+                    user_id => contact["user_id"] == user_id,
+                };
+                let from = sender(contacts.iter().find(is_same).unwrap_or(&Value::Null), user_id, &phone);
+                let at_ms = text(&item["timestamp"]).parse::<u64>().unwrap_or(0).saturating_mul(1_000);
+                events.push(InboundEvent { id: id.into(), from, at_ms, content });
+            }
+        }
+    }
+    events
+}
+
+/// The user is their business-scoped id, or else their unmodified WhatsApp id.
+fn sender(contact: &Value, user_id: String, phone: &str) -> Sender {
+    let wa_id = contact["wa_id"].as_str().filter(|id| !id.is_empty()).unwrap_or(phone);
+    let facts = vec![
+        ("name", text(&contact["profile"]["name"])),
+        ("username", text(&contact["profile"]["username"])),
+        ("phone", if wa_id.is_empty() { String::new() } else { format!("+{wa_id}") }),
+    ];
+    let user = [user_id, text(&contact["user_id"]), wa_id.to_owned()].into_iter().find(|id| !id.is_empty());
+    Sender { facts, ..Sender::new(user.unwrap_or_default()) }
+}
+
+fn parse_message(message: &Value) -> Option<Content> {
+    let kind = message["type"].as_str()?;
+    let body = &message[kind];
+    let file = |name: &str| {
+        let file = Media { id: text(&body["id"]), name: body["filename"].as_str().unwrap_or(name).into() };
+        Content::Message { text: text(&body["caption"]), files: vec![file] }
+    };
+    Some(match kind {
+        "image" | "audio" | "video" | "document" => file(&file_name(kind, &text(&body["mime_type"]))),
+        "edit" => Content::Edit { of: text(&body["original_message_id"]), text: written(&body["message"])? },
+        "revoke" => Content::Recall { of: text(&body["original_message_id"]) },
+        "location" => {
+            let [latitude, longitude, name, address] =
+                ["latitude", "longitude", "name", "address"].map(|field| text(&body[field]));
+            Content::text(format!("[Location {latitude}, {longitude}] {name} {address}").trim_end())
+        }
+        "contacts" => Content::text(list(body).iter().map(contact_line).collect::<Vec<_>>().join("\n")),
+        // These need no reply, so they must not open a conversation.
+        "reaction" | "system" | "request_welcome" => return None,
+        "unsupported" | "unknown" => Content::Unsupported(body["type"].as_str().unwrap_or("message").into()),
+        _ => written(message).map_or_else(|| Content::Unsupported(kind.into()), Content::text),
+    })
+}
+
+/// A message that staff sent from the WhatsApp Business app.
+fn parse_echo(echo: &Value) -> Option<Content> {
+    let written = written(echo).unwrap_or_default();
+    match echo["type"].as_str()? {
+        "text" => Some(Content::Echo(written)),
+        "edit" | "revoke" | "reaction" => None,
+        kind => {
+            Some(Content::Echo(format!("[Sent from the WhatsApp Business app: {kind}] {written}").trim_end().into()))
+        }
+    }
+}
+
+/// `None` also for the statuses of messages that another system sent.
+fn parse_status(status: &Value) -> Option<Content> {
+    let of = Reference::parse(status["biz_opaque_callback_data"].as_str()?).filter(|of| of.session.is_some())?;
+    match status["status"].as_str()? {
+        "delivered" => Some(Content::Receipt { of, is_read: false }),
+        "read" | "played" => Some(Content::Receipt { of, is_read: true }),
+        "failed" => Some(match super::failure_of(&status["errors"][0]) {
+            Failure::Refused(reason, detail) => Content::Failed { of, reason, detail },
+            failure => Content::Failed { of, reason: FailureReason::Other, detail: failure.to_string() },
+        }),
+        _ => None,
+    }
+}
+
+/// The text, the caption, or the label of the selected button.
+fn written(message: &Value) -> Option<String> {
+    let body = &message[message["type"].as_str()?];
+    let labels = [&body["button_reply"]["title"], &body["list_reply"]["title"]];
+    [&body["body"], &body["caption"], &body["text"]].into_iter().chain(labels).find_map(Value::as_str).map(Into::into)
+}
+
+/// Such as `audio.ogg` for `audio/ogg; codecs=opus`.
+fn file_name(kind: &str, media_type: &str) -> String {
+    match media_type.split(['/', ';']).nth(1) {
+        Some("mpeg") => format!("{kind}.mp3"),
+        Some(subtype) if kind != "document" => format!("{kind}.{subtype}"),
+        _ => kind.into(),
+    }
+}
+
+fn contact_line(contact: &Value) -> String {
+    let phones: String = list(&contact["phones"]).iter().map(|phone| format!(" {}", text(&phone["phone"]))).collect();
+    format!("[Contact] {}{phones}", text(&contact["name"]["formatted_name"]))
+}
+
+fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}

@@ -1,0 +1,204 @@
+//! Tests of WhatsApp against pywa.
+
+use super::*;
+use crate::platforms::api::recording::{Recording, store};
+use crate::testing::{SESSION, file_part, ready, text_part};
+use crate::{Content, InboundEvent, Reference};
+use proto::log::command::{Command, Party};
+
+const USER: &str = "BR.1234567890";
+const WA_ID: &str = "551187654321";
+
+fn recording() -> Recording {
+    Recording::new("whatsapp", include_str!("../../../recorded/whatsapp.json"))
+}
+
+/// The only entry of a recorded webhook.
+fn entry(name: &str) -> Value {
+    let body = wire::text(&recording().find("callbacks", name)["body"]);
+    serde_json::from_str::<Value>(&body).unwrap()["entry"][0].take()
+}
+
+/// The events of a recorded webhook after a change to its `value`.
+fn changed(name: &str, change: impl FnOnce(&mut Value)) -> Vec<InboundEvent> {
+    let mut entry = entry(name);
+    change(&mut entry["changes"][0]["value"]);
+    events::parse(&json!({ "entry": [entry] }), "1001")
+}
+
+#[test]
+fn webhooks_are_verified_and_parsed_as_by_pywa() {
+    recording().check_callbacks();
+    assert_eq!(recording().inbound("challenge").response.body(), b"4711");
+}
+
+#[test]
+fn other_content_becomes_a_text_a_file_or_a_placeholder() {
+    let recording = recording();
+    let file = |name: &str| Content::Message {
+        text: String::new(),
+        files: vec![Media { id: "800".into(), name: name.into() }],
+    };
+    assert_eq!(recording.event("voice").content, file("audio.ogg"));
+    assert_eq!(recording.event("document").content, file("a.pdf"));
+    assert_eq!(recording.event("location").content, Content::text("[Location 52.52, 13.405] Shop"));
+    assert_eq!(recording.event("contacts").content, Content::text("[Contact] Bo +15550101"));
+    assert_eq!(recording.event("sticker").content, Content::Unsupported("sticker".into()));
+    assert_eq!(recording.inbound("reaction").events, []);
+}
+
+#[test]
+fn events_of_the_apps_other_numbers_are_skipped() {
+    assert_eq!(changed("text", |value| value["metadata"]["phone_number_id"] = json!("1002")), []);
+}
+
+#[test]
+fn messages_are_sent_as_by_pywa() {
+    let (recording, fixture) = (recording(), recording().fixture());
+    let send = |name, to, part: Part| {
+        fixture.respond_json(200, json!({ "messages": [{ "id": "wamid.out" }] }));
+        assert_eq!(ready(fixture.client().send(to, &part)).unwrap(), "wamid.out");
+        assert!(
+            fixture.host.state().requests.iter().all(|sent| sent.headers()["authorization"] == "Bearer test-access")
+        );
+        recording.check_requests(&fixture, name);
+    };
+    send("text", USER, text_part("Olá", &[]));
+    send("text to a number", WA_ID, text_part("Olá", &[]));
+    send("buttons", USER, text_part("OK?", &["Yes", "No"]));
+    send("list", USER, text_part("Which?", &["A", "B", "C", "D"]));
+    for media in ["image/png", "audio/ogg", "video/mp4", "application/pdf"] {
+        fixture.respond_json(200, json!({ "id": "900" }));
+        send(media, USER, file_part("a", media, b"bytes"));
+    }
+}
+
+#[test]
+fn choices_become_buttons_only_within_the_limits() {
+    let label = |length| vec!["é".repeat(length)];
+    assert_eq!([20, 21].map(|length| interactive("OK?", &label(length))["type"].take()), ["button", "list"]);
+    assert!(has_buttons(&"a".repeat(1_024), &label(24)));
+    assert!(!has_buttons(&"a".repeat(1_025), &label(1)) && !has_buttons("OK?", &label(25)));
+    assert!(!has_buttons("OK?", &["Yes".into(), "Yes".into()]));
+}
+
+#[test]
+fn errors_are_classified_as_by_pywa() {
+    let (recording, fixture) = (recording(), recording().fixture());
+    for error in recording.list("errors") {
+        fixture.respond_json(400, json!({ "error": { "code": error["code"], "message": "Bad test-access" } }));
+        let failure = ready(fixture.client().send(USER, &text_part("Hi", &[]))).unwrap_err();
+        assert!(failure.to_string().contains("Bad ***"), "{failure}");
+        let (key, expected) = match failure {
+            Failure::Setup(_) | Failure::Token(_) => ("group", "AuthorizationError"),
+            Failure::Retry(..) => ("group", "ThrottlingError"),
+            Failure::Refused(FailureReason::WindowClosed, _) => ("class", "ReEngagementMessage"),
+            Failure::Refused(FailureReason::Unreachable, _) => ("class", "MessageUndeliverable"),
+            Failure::Refused(FailureReason::Unsupported, _) => ("class", "UnsupportedMessageType"),
+            Failure::Refused(..) => ("class", "InvalidParameter"),
+        };
+        assert_eq!(error[key], expected, "{error}");
+    }
+}
+
+#[test]
+fn the_connection_test_reports_a_wrong_number_and_retries_a_gateway_error() {
+    let fixture = recording().fixture();
+    fixture.respond_json(200, json!({ "id": "1001" }));
+    fixture.respond_json(400, json!({ "error": { "code": 100, "error_subcode": 33 } }));
+    fixture.respond(502, &[], "<html>");
+    let results = [(); 3].map(|()| ready(fixture.client().connect("")));
+    assert!(matches!(results, [Ok(()), Err(Failure::Setup(_)), Err(Failure::Retry(..))]), "{results:?}");
+}
+
+#[test]
+fn pitfall_10_each_download_requests_a_new_url() {
+    let fixture = recording().fixture();
+    let Content::Message { files, .. } = recording().event("image").content else { panic!("not a message") };
+    let [expired, fresh] = [("old", 404), ("new", 200)].map(|(path, status)| {
+        fixture.respond_json(200, json!({ "url": format!("http://127.0.0.1:9/{path}") }));
+        fixture.respond(status, &[], "bytes");
+        ready(fixture.client().download(&files[0]))
+    });
+    assert!(matches!(expired, Err(Failure::Retry(..))), "{expired:?}");
+    assert_eq!(fresh, Ok(File { name: "image.jpeg".into(), bytes: b"bytes".into() }));
+    let sent = fixture.requests();
+    assert_eq!(
+        sent.iter().map(|sent| sent.uri().path()).collect::<Vec<_>>(),
+        ["/v26.0/800", "/old", "/v26.0/800", "/new"]
+    );
+    assert!(sent.iter().all(|sent| sent.headers()["authorization"] == "Bearer test-access"));
+}
+
+#[test]
+fn pitfall_12_bad_items_and_lost_files_do_not_block_the_rest() {
+    let fixture = recording().fixture();
+    let events = changed("image", |value| {
+        value["messages"] = json!([7, { "id": "a" }, { "id": "b", "from_user_id": USER, "type": "hologram" }, value["messages"][0].take()]);
+    });
+    fixture.respond_json(400, json!({ "error": { "code": 100, "error_subcode": 33 } }));
+    let note = "[The file image.jpeg could not be stored: WhatsApp no longer has it]";
+    assert_eq!(store(&fixture, events), ["[Unsupported hologram]", "Look", note]);
+}
+
+#[test]
+fn pitfall_14_group_messages_are_ignored() {
+    assert_eq!(changed("text", |value| value["messages"][0]["group_id"] = json!("g1")), []);
+}
+
+#[test]
+fn pitfall_15_edits_and_deletions_name_the_original() {
+    let [original, edit, revoke] = ["text", "edit", "revoke"].map(|name| recording().event(name));
+    assert!(original.id != edit.id && original.id != revoke.id);
+    assert_eq!(edit.content, Content::Edit { of: original.id.clone(), text: "Hello".into() });
+    assert_eq!(revoke.content, Content::Recall { of: original.id });
+}
+
+#[test]
+fn pitfall_16_an_echo_is_stored_as_the_sites_message_to_the_visitor() {
+    let (recording, fixture) = (recording(), recording().fixture());
+    store(&fixture, ["text", "echo"].map(|name| recording.event(name)));
+    let stored = fixture.host.state().events.clone();
+    let [Command::Send { session: asked, .. }, Command::Send { session, from, .. }] = &stored[..] else {
+        panic!("{stored:?}")
+    };
+    assert_eq!((session, *from), (asked, Party::System));
+}
+
+#[test]
+fn pitfall_17_every_entry_is_read_and_statuses_name_the_sent_message() {
+    let entries = ["read", "text", "sent", "delivered", "failed"].map(entry);
+    let events = events::parse(&json!({ "entry": entries }), "1001");
+    let of = Reference { session: Some(SESSION), seq: 5, attempt: 0 };
+    let expected = [
+        Content::Receipt { of, is_read: true },
+        Content::text("Olá 😀"),
+        Content::Receipt { of, is_read: false },
+        Content::Failed { of, reason: FailureReason::WindowClosed, detail: "WhatsApp error 131047: 24 hours".into() },
+    ];
+    assert_eq!(events.into_iter().map(|event| event.content).collect::<Vec<_>>(), expected);
+    assert_eq!(changed("read", |value| value["statuses"][0]["biz_opaque_callback_data"] = json!("campaign.7")), []);
+}
+
+#[test]
+fn pitfall_18_a_user_is_their_user_id_or_else_their_unmodified_wa_id() {
+    let [with_number, without] = ["text", "no number"].map(|name| recording().event(name).from);
+    assert_eq!([&with_number.user, &without.user], [USER, USER]);
+    assert!(with_number.facts.contains(&("phone", format!("+{WA_ID}"))));
+    for from in [WA_ID, "5511987654321"] {
+        let events = changed("text", |value| {
+            value["contacts"][0]["user_id"].take();
+            (value["messages"][0]["from_user_id"], value["messages"][0]["from"]) = (Value::Null, json!(from));
+        });
+        assert_eq!([&events[0].from.user, &events[0].from.to.address], [WA_ID, WA_ID]);
+    }
+}
+
+#[test]
+fn pitfall_18_users_in_one_webhook_stay_apart() {
+    let events = changed("text", |value| {
+        let [first, second] = ["1555", "1666"].map(|from| json!({ "id": from, "from": from, "type": "poll" }));
+        (value["messages"], value["contacts"]) = (json!([first, second]), json!([{ "wa_id": "1666" }]));
+    });
+    assert_eq!([&events[0].from.user, &events[1].from.user], ["1555", "1666"]);
+}

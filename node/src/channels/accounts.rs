@@ -1,0 +1,114 @@
+//! Reads channel accounts from the meta group, and keeps this node's token and limits for each.
+//! Invariant: an account whose settings or secrets change starts again without a token.
+
+use crate::app::App;
+use crate::extensions::NodeHost;
+use channels::{Account, Client, Settings, TokenCache, platforms};
+use lru::LruCache;
+use parking_lot::Mutex;
+use proto::ids::SiteId;
+use proto::model::connector::{ConnectorKey, ConnectorKind};
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::ops::Deref;
+use std::sync::{Arc, LazyLock};
+use std::time::Instant;
+use tokio::sync::Semaphore;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
+
+/// As many as a cluster can have.
+const ACCOUNTS_MAX: NonZeroUsize = NonZeroUsize::new(5_000).expect("not zero");
+/// Sends and downloads of one account at the same time. Each account has its own, so a slow platform delays no other.
+const CALLS_MAX: usize = 16;
+/// Authentic callbacks of one account that are being stored.
+const CALLBACKS_MAX: usize = 1_024;
+
+static ACCOUNTS: LazyLock<Mutex<LruCache<ConnectorKey, Arc<LiveAccount>>>> =
+    LazyLock::new(|| Mutex::new(LruCache::sparse(ACCOUNTS_MAX)));
+
+/// An account, with what this node keeps for it.
+pub struct LiveAccount {
+    account: Account,
+    /// The hash of the stored settings and secrets.
+    pub revision: u64,
+    tokens: TokenCache,
+    pub calls: Semaphore,
+    pub callbacks: Semaphore,
+    /// One poll runs at a time.
+    pub polls: Semaphore,
+    /// When this node last wrote each status item.
+    pub reported: Mutex<BTreeMap<&'static str, Instant>>,
+}
+
+impl Deref for LiveAccount {
+    type Target = Account;
+    fn deref(&self) -> &Account {
+        &self.account
+    }
+}
+
+impl LiveAccount {
+    pub fn client<'a>(&'a self, host: &'a NodeHost) -> Client<'a> {
+        Client::new(host, &self.account, &self.tokens)
+    }
+
+    /// `None`: this build does not know the platform.
+    fn parse(key: &ConnectorKey, settings: &str, secrets: &[u8], revision: u64) -> Option<LiveAccount> {
+        let settings: Settings = serde_json::from_str(settings).ok()?;
+        let (platform, secrets) = (platforms::by_name(&settings.platform)?, serde_json::from_slice(secrets));
+        let (site, name, secrets) = (key.site, key.name.clone(), secrets.unwrap_or_default());
+        Some(LiveAccount {
+            account: Account { site, name, platform, settings, secrets },
+            revision,
+            tokens: TokenCache::default(),
+            calls: Semaphore::new(CALLS_MAX),
+            callbacks: Semaphore::new(CALLBACKS_MAX),
+            polls: Semaphore::new(1),
+            reported: Mutex::default(),
+        })
+    }
+}
+
+pub fn key_of(site: SiteId, name: &str) -> ConnectorKey {
+    ConnectorKey { site, kind: ConnectorKind::Channel, name: name.to_owned() }
+}
+
+/// The account with exactly this name, whether it is on or off.
+pub fn find(app: &App, site: SiteId, name: &str) -> Option<Arc<LiveAccount>> {
+    let key = key_of(site, name);
+    let stored = app.cluster.with_meta(|state| {
+        let secrets = state.connector_secrets.get(&key).map(|row| row.secret.0.clone()).unwrap_or_default();
+        Some((state.connectors.get(&key)?.settings.clone(), secrets))
+    });
+    let Some((settings, secrets)) = stored.flatten() else {
+        ACCOUNTS.lock().pop(&key);
+        return None;
+    };
+    let (revision, mut all) = (xxh3_64_with_seed(&secrets, xxh3_64(settings.as_bytes())), ACCOUNTS.lock());
+    if all.peek(&key).is_none_or(|known| known.revision != revision) {
+        all.put(key.clone(), Arc::new(LiveAccount::parse(&key, &settings, &secrets, revision)?));
+    }
+    all.get(&key).cloned()
+}
+
+/// A site's accounts, by name.
+pub fn of_site(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
+    let names: Option<Vec<String>> = app.cluster.with_meta(|state| {
+        state.connectors_of(site, ConnectorKind::Channel).map(|(key, _)| key.name.clone()).collect()
+    });
+    names.into_iter().flatten().filter_map(|name| find(app, site, &name)).collect()
+}
+
+/// The accounts of all sites that are not closed.
+pub fn keys(app: &App) -> Vec<ConnectorKey> {
+    let keys = app.cluster.with_meta(|state| {
+        let is_wanted = |key: &&ConnectorKey| key.kind == ConnectorKind::Channel && !state.is_closed(key.site);
+        state.connectors.keys().filter(is_wanted).cloned().collect()
+    });
+    keys.unwrap_or_default()
+}
+
+/// Whether any site has an account.
+pub fn any(app: &App) -> bool {
+    app.cluster.with_meta(|state| state.connectors.keys().any(|key| key.kind == ConnectorKind::Channel)) == Some(true)
+}

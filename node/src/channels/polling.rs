@@ -1,0 +1,79 @@
+//! Fetches messages from platforms that do not put them in callbacks. The leader of a site's desk also polls regularly.
+//! Invariant: a cursor is stored only after the messages before it are acknowledged. An old cursor is harmless, because sessions drop duplicates.
+
+use super::accounts::{self, LiveAccount};
+use super::status::{self, Statuses};
+use super::{email, receive};
+use crate::app::App;
+use crate::extensions::NodeHost;
+use actix_web::web::Data;
+use host::Error;
+use proto::log::command::Target;
+use proto::model::connector::ConnectorKey;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+use tokio_util::task::AbortOnDropHandle;
+
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+const RETRY_INTERVAL: Duration = Duration::from_secs(15);
+/// The pages that one poll reads. The next poll continues.
+const PAGES_MAX: usize = 1_000;
+
+/// Keeps one task for each account that this node must poll.
+pub async fn watch(weak: Weak<App>) {
+    let mut tasks: BTreeMap<(ConnectorKey, u64), AbortOnDropHandle<()>> = BTreeMap::new();
+    loop {
+        tokio::time::sleep(CHECK_INTERVAL).await;
+        let Some(app) = weak.upgrade() else { return };
+        let router = &app.cluster.router;
+        let led: BTreeSet<_> = router.led().filter(|shard| shard.serving().is_some()).map(|shard| shard.id).collect();
+        let mut before = std::mem::take(&mut tasks);
+        for key in accounts::keys(&app).into_iter().filter(|key| led.contains(&router.shard_of(Target::Desk(key.site))))
+        {
+            let Some(account) = accounts::find(&app, key.site, &key.name) else { continue };
+            let Some(interval) = account.platform.spec().poll_interval.filter(|_| account.settings.on) else {
+                continue;
+            };
+            let key = (key, account.revision);
+            let start = || AbortOnDropHandle::new(app.runtime.spawn(poll_regularly(weak.clone(), account, interval)));
+            let task = before.remove(&key).unwrap_or_else(start);
+            tasks.insert(key, task);
+        }
+    }
+}
+
+async fn poll_regularly(app: Weak<App>, account: Arc<LiveAccount>, interval: Duration) {
+    while let Some(app) = app.upgrade() {
+        // A platform's errors are on the account's page, and the next poll is the retry.
+        let polled = match account.platform.spec().name {
+            "email" => Box::pin(email::poll(&app.into(), &account)).await,
+            _ => Box::pin(poll(app.into(), account.clone(), String::new())).await,
+        };
+        tokio::time::sleep(if polled.is_ok() { interval } else { RETRY_INTERVAL }).await;
+    }
+}
+
+/// Stores all messages after the account's cursor.
+/// # Errors
+/// The platform or a shard is not available.
+pub async fn poll(app: Data<App>, account: Arc<LiveAccount>, hint: String) -> Result<(), Error> {
+    let _turn = account.polls.acquire().await;
+    let host = NodeHost(app.clone());
+    let mut cursor: String = Statuses::read(&app, account.site).await?.get(&account.name, "cursor").unwrap_or_default();
+    for _ in 0..PAGES_MAX {
+        let page = account.client(&host).poll(&cursor, &hint).await.map_err(|failure| {
+            status::report_error(&app, &account, &failure.to_string());
+            Error::new(503, "the messages could not be fetched from the platform")
+        })?;
+        Box::pin(receive::store_all(&app, &account, page.events)).await?;
+        if !page.cursor.is_empty() && page.cursor != cursor {
+            cursor = page.cursor;
+            status::put(&app, &account, "cursor", Some(&cursor)).await?;
+        }
+        if !page.has_more {
+            break;
+        }
+    }
+    Ok(())
+}

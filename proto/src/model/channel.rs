@@ -1,0 +1,159 @@
+//! The link between a session and a messaging platform, such as WeChat, and the changes to it. Version 4.
+//! Invariant: enums grow only at their end, structs never change.
+
+use crate::ids::VisitorId;
+use crate::model::desk::Channel;
+use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+
+/// The format version that introduced channels.
+pub const CHANNELS_SINCE: u16 = 4;
+/// The device name of messages that came from a platform. They are never sent back to it.
+pub const DEVICE: &str = "channel";
+/// The same for messages that no bot may answer.
+pub const DEVICE_WITHOUT_BOTS: &str = "channel-direct";
+
+/// Where the replies to a visitor go.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct ReplyAddress {
+    /// The platform's id of the recipient.
+    pub address: String,
+    /// What else the platform needs for a reply, such as an email's subject.
+    pub thread: String,
+    /// Whether the platform vouches for the sender.
+    pub is_verified: bool,
+}
+
+/// A session's link to a channel account, with the work that is waiting.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct ChannelLink {
+    /// The name of the account through which the visitor last wrote.
+    pub account: String,
+    pub to: ReplyAddress,
+    /// The time of the visitor's last message, in milliseconds since 1970.
+    pub inbound_ms: u64,
+    /// The parts that were sent since then.
+    pub used: u32,
+    /// The choices that were last sent as numbered lines.
+    pub choices: Vec<String>,
+    /// The messages to send, in order.
+    pub queue: Vec<QueuedSend>,
+    /// The newest failure of each message, oldest first.
+    pub failures: Vec<FailedSend>,
+    pub downloads: Vec<Download>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct QueuedSend {
+    pub seq: u64,
+    /// How often an agent has resent the message.
+    pub attempt: u32,
+    pub parts_sent: u32,
+    /// When it was queued, in milliseconds since 1970.
+    pub since_ms: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct FailedSend {
+    pub seq: u64,
+    pub attempt: u32,
+    pub is_resent: bool,
+}
+
+/// A visitor's file that must still be copied from the platform.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Download {
+    /// The cid of the message that the file becomes.
+    pub cid: String,
+    /// The platform's id of the file.
+    pub id: String,
+    pub name: String,
+    /// When the platform announced it, in milliseconds since 1970.
+    pub since_ms: u64,
+}
+
+/// Every change is idempotent.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum ChannelChange {
+    /// Creates the session if necessary, links it to the account, and adds the facts.
+    Open {
+        visitor: VisitorId,
+        channel: Channel,
+        to: ReplyAddress,
+        facts: Vec<(String, String)>,
+    },
+    /// Edits the visitor's message with the cid `of`, or recalls it if there is no text.
+    Amend {
+        of: String,
+        cid: String,
+        text: Option<String>,
+    },
+    Defer(Download),
+    Downloaded {
+        cid: String,
+    },
+    /// The platform accepted the next part of the first message in the queue.
+    Sent {
+        of: QueuedSend,
+        /// How many messages this part completes: more than one if they were merged.
+        completes: u32,
+        /// `None`: the message was empty, and nothing was sent.
+        platform_id: Option<String>,
+        choices: Vec<String>,
+    },
+    /// The message was not delivered. The platform may report this after it has accepted the message.
+    Failed {
+        seq: u64,
+        attempt: u32,
+        reason: FailureReason,
+        detail: String,
+    },
+    Receipt {
+        seq: u64,
+        is_read: bool,
+    },
+    /// Queues a failed message again.
+    Resend {
+        seq: u64,
+    },
+}
+
+/// An event that changes the delivery state of the message at `of`. Only agents see it.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+pub struct Delivery {
+    pub of: u64,
+    pub state: DeliveryState,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<FailureReason>,
+    /// The cause of a failure, in English.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub detail: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub platform_id: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DeliveryState {
+    Queued,
+    Sent,
+    Failed,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum FailureReason {
+    /// The visitor last wrote too long ago.
+    WindowClosed,
+    /// No more messages are allowed until the visitor writes again.
+    QuotaUsed,
+    /// The visitor blocked the account, or cannot be reached.
+    Unreachable,
+    /// The platform does not accept this content.
+    Unsupported,
+    /// The account was turned off or deleted.
+    AccountOff,
+    /// Every try for a day failed.
+    Expired,
+    Other,
+}

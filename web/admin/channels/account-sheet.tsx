@@ -1,0 +1,181 @@
+import { useEffect, useState } from 'preact/hooks'
+import { PLATFORMS } from '../../ui/channels.ts'
+import { Code } from '../components/code.tsx'
+import { Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { CredentialField } from './credential-field.tsx'
+import {
+  ACCOUNTS,
+  type Account,
+  type Accounts,
+  accountPath,
+  changesServer,
+  type Draft,
+  draftOf,
+  FIELDS,
+  newDraft,
+} from './platforms.ts'
+import { ConnectionTest, Failures, LastMessage } from './status.tsx'
+import { useChannelWords } from './words.ts'
+
+const POLL_MS = 2000
+
+/** Sets up one account. It stays open after saving, because the later steps need a saved account. */
+export function AccountSheet({ account, onClose }: { account: Account | null; onClose: () => void }) {
+  const say = useChannelWords()
+  const sayAdmin = useWords()
+  const site = useSite()
+  const list = useResource<Accounts>(ACCOUNTS).value
+  const [stored, setStored] = useState(account)
+  const [name, setName] = useState(account?.name ?? '')
+  const [draft, setDraft] = useState(() => (account ? draftOf(account) : newDraft('wechat')))
+  const [isChanged, setChanged] = useState(false)
+  const saved = stored && (list?.accounts.find(each => each.name === stored.name) ?? stored)
+  const isTaken = !saved && list?.accounts.some(each => each.name.toLowerCase() === name.toLowerCase())
+  const change = (part: Partial<Draft>) => {
+    setDraft({ ...draft, ...part })
+    setChanged(true)
+  }
+  const save = async () => {
+    const result = await site.write<Account>('PUT', accountPath(name), draft)
+    setStored(result)
+    setDraft(draftOf(result))
+    setChanged(false)
+  }
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || site.load(ACCOUNTS), POLL_MS)
+    return () => clearInterval(timer)
+  }, [site])
+  return (
+    <Sheet
+      title={saved ? `${saved.name} · ${say(`channel.${saved.platform}`)}` : sayAdmin('channels.one')}
+      isWide
+      staysOpen
+      isChanged={isChanged}
+      onClose={onClose}
+      {...((isChanged || !saved) && { save })}
+    >
+      {saved ? (
+        <Switch label={say('account.on')} isOn={draft.on} onSwitch={on => change({ on })} />
+      ) : (
+        <div class="two">
+          <SelectField
+            label={say('account.platform')}
+            value={draft.platform}
+            options={PLATFORMS.map(platform => [platform, say(`channel.${platform}`)] as const)}
+            onPick={platform => setDraft(newDraft(platform))}
+          />
+          <TextField
+            label={say('account.name')}
+            hint={say('account.name_why')}
+            fault={isTaken ? say('account.taken') : undefined}
+            required
+            maxLength={64}
+            pattern="[A-Za-z0-9._\-]+"
+            value={name}
+            onText={setName}
+          />
+        </div>
+      )}
+      {saved && <Failures account={saved} />}
+      <Steps draft={draft} change={change} saved={saved} isChanged={isChanged} />
+      <Options draft={draft} change={change} hasProxy={list?.has_proxy ?? false} />
+    </Sheet>
+  )
+}
+
+interface DraftProps {
+  draft: Draft
+  change: (part: Partial<Draft>) => void
+}
+
+function Steps({ draft, change, saved, isChanged }: DraftProps & { saved: Account | null; isChanged: boolean }) {
+  const say = useChannelWords()
+  const site = useSite()
+  const { platform, fields } = draft
+  const saveFirst = <p class="quiet">{say('account.save_first')}</p>
+  return (
+    <ol class="channel-steps">
+      <li>
+        <h3>{say('account.credentials')}</h3>
+        <p>{say(`find.${platform}`)}</p>
+        <div class="two">
+          {FIELDS[platform].map(field => (
+            <CredentialField
+              key={`${platform} ${field.name}`}
+              field={field}
+              value={fields[field.name]}
+              isStored={saved?.secrets.includes(field.name) ?? false}
+              isOutdated={saved !== null && changesServer(draft, saved)}
+              onChange={value => change({ fields: { ...fields, [field.name]: value } })}
+            />
+          ))}
+        </div>
+      </li>
+      <li>
+        <h3>{say('account.connect')}</h3>
+        {saved ? <p>{say(`connect.${platform}`)}</p> : saveFirst}
+        {saved && platform !== 'email' && (
+          <>
+            <p class="label">{say('account.callback')}</p>
+            <Code text={`${site.api.nodes[0]}${saved.callback_path.slice(1)}`} label={say('account.callback')} />
+          </>
+        )}
+      </li>
+      <li>
+        <h3>{say('account.check')}</h3>
+        {saved && (isChanged ? saveFirst : <ConnectionTest account={saved} />)}
+      </li>
+      <li>
+        <h3>{say('account.first')}</h3>
+        {saved && !saved.received_ms && <p>{say('account.first_why')}</p>}
+        <div role="status">{saved && <LastMessage account={saved} />}</div>
+      </li>
+    </ol>
+  )
+}
+
+function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }) {
+  const say = useChannelWords()
+  const hasApi = draft.platform !== 'email' && draft.platform !== 'api'
+  return (
+    <>
+      <Foldout title={say('account.texts')}>
+        {(['handoff', 'away'] as const).map(kind => (
+          <TextField
+            key={kind}
+            label={say(`account.${kind}`)}
+            hint={say(`account.${kind}_why`)}
+            isLong
+            rows={2}
+            maxBytes={1024}
+            value={draft[`${kind}_text`]}
+            onText={text => change({ [`${kind}_text`]: text })}
+          />
+        ))}
+      </Foldout>
+      {hasApi && (
+        <Foldout title={say('account.advanced')}>
+          <TextField
+            label={say('account.base_url')}
+            hint={say('account.base_url_why')}
+            type="url"
+            maxBytes={1024}
+            value={draft.base_url}
+            onText={base_url => change({ base_url })}
+          />
+          {(hasProxy || draft.use_proxy) && (
+            <Switch
+              label={say('account.proxy')}
+              hint={say('account.proxy_why')}
+              isOn={draft.use_proxy}
+              onSwitch={use_proxy => change({ use_proxy })}
+            />
+          )}
+        </Foldout>
+      )}
+    </>
+  )
+}

@@ -1,0 +1,51 @@
+import { CopyButton } from '../components/code.tsx'
+import { TextField } from '../components/form.tsx'
+import type { Field } from './platforms.ts'
+import { useChannelWords } from './words.ts'
+
+interface CredentialFieldProps {
+  field: Field
+  value: string | undefined
+  /** The node has a secret for this field. */
+  isStored: boolean
+  /** The stored secret cannot be kept. */
+  isOutdated: boolean
+  onChange: (value: string | undefined) => void
+}
+
+export function CredentialField({ field, value, isStored, isOutdated, onChange }: CredentialFieldProps) {
+  const say = useChannelWords()
+  const { isSecret, isOptional, generate } = field
+  const name = say(`credential.${field.name}`)
+  const isKept = isStored && value === undefined
+  const kept = isOutdated ? 'account.again' : 'account.kept'
+  const hint = isKept ? kept : generate && value ? 'account.copy_now' : isOptional && 'account.optional'
+  return (
+    <div class="credential">
+      <TextField
+        label={name}
+        hint={hint && say(hint)}
+        type={isSecret && !generate ? 'password' : 'text'}
+        // Keeps browsers from filling in the admin's own password.
+        {...(isSecret && { autocomplete: 'new-password' })}
+        required={isKept ? isOutdated : !isOptional}
+        maxBytes={1024}
+        value={value ?? ''}
+        onText={text => onChange(isSecret ? text || undefined : text)}
+      />
+      <p class="channel-buttons">
+        {generate && value && <CopyButton text={value} label={say('account.copy', { name })} />}
+        {generate && (
+          <button type="button" class="btn bare small" onClick={() => onChange(generate())}>
+            {say('account.generate', { name })}
+          </button>
+        )}
+        {isKept && isOptional && (
+          <button type="button" class="btn bare small" onClick={() => onChange('')}>
+            {say('account.clear', { name })}
+          </button>
+        )}
+      </p>
+    </div>
+  )
+}

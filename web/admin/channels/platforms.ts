@@ -1,0 +1,77 @@
+// The fields of each platform's accounts, as in extensions/channels/src/platforms/.
+import type { Override, SiteResponse } from '../../api/schemas.ts'
+import type { Platform } from '../../ui/channels.ts'
+import type { adminChannelsEn } from '../../ui/words/admin-channels-en.ts'
+
+/** The schema also allows `web` and `app`, which have no accounts. */
+export type Account = Override<SiteResponse<'ChannelAccount'>, { platform: Platform }>
+export type Accounts = Override<SiteResponse<'ChannelAccounts'>, { accounts: readonly Account[] }>
+
+export const ACCOUNTS = 'channel-accounts'
+export const accountPath = (name: string) => `${ACCOUNTS}/${encodeURIComponent(name)}`
+
+type FieldName<Key = keyof typeof adminChannelsEn> = Key extends `credential.${infer Name}` ? Name : never
+
+export interface Field {
+  name: FieldName
+  isSecret?: boolean
+  isOptional?: boolean
+  /** Set for a secret that the admin may choose. */
+  generate?: () => string
+}
+
+const randomBytes = (count: number) => crypto.getRandomValues(new Uint8Array(count))
+/** WeChat accepts only letters and digits. */
+const randomText = (length: number) => Array.from(randomBytes(length), byte => (byte % 32).toString(32)).join('')
+const signingSecret = () => `whsec_${btoa(String.fromCharCode(...randomBytes(32)))}`
+
+const secret = (name: FieldName): Field => ({ name, isSecret: true })
+const generated = (name: FieldName, length: number): Field => ({ ...secret(name), generate: () => randomText(length) })
+const optional = (field: Field): Field => ({ ...field, isOptional: true })
+
+export const FIELDS: Readonly<Record<Platform, readonly Field[]>> = {
+  wechat: [{ name: 'app_id' }, secret('app_secret'), generated('token', 32), optional(generated('aes_key', 43))],
+  wecom: [
+    { name: 'corp_id' },
+    secret('corp_secret'),
+    generated('token', 32),
+    generated('aes_key', 43),
+    { name: 'open_kfid' },
+  ],
+  feishu: [{ name: 'app_id' }, secret('app_secret'), secret('verification_token'), optional(secret('encrypt_key'))],
+  telegram: [secret('bot_token')],
+  whatsapp: [{ name: 'phone_number_id' }, secret('access_token'), secret('app_secret'), generated('verify_token', 32)],
+  email: [
+    { name: 'address' },
+    optional({ name: 'imap_server' }),
+    optional({ name: 'smtp_server' }),
+    optional({ name: 'username' }),
+    optional(secret('password')),
+    optional({ name: 'trusted_authserv' }),
+  ],
+  api: [{ name: 'url' }, { ...secret('secret'), generate: signingSecret }],
+}
+
+/** The body of a request that saves an account. A secret that is absent is kept, and an empty one is removed. */
+export type Draft = Pick<Account, 'platform' | 'on' | 'base_url' | 'use_proxy' | 'handoff_text' | 'away_text'> & {
+  fields: Readonly<Record<string, string | undefined>>
+}
+
+/** Optional secrets are not generated, because they turn on a feature such as encryption. */
+export function newDraft(platform: Platform): Draft {
+  const fields = Object.fromEntries(
+    FIELDS[platform].map(({ name, generate, isOptional }) => [name, isOptional ? undefined : generate?.()]),
+  )
+  return { platform, on: true, base_url: '', use_proxy: false, handoff_text: '', away_text: '', fields }
+}
+
+export function draftOf({ platform, on, base_url, use_proxy, handoff_text, away_text, fields }: Account): Draft {
+  return { platform, on, base_url, use_proxy, handoff_text, away_text, fields }
+}
+
+/** The node never sends a stored secret to another server, so all secrets must be entered again. */
+export function changesServer(draft: Draft, saved: Account): boolean {
+  const servers = ({ base_url, fields }: Draft) =>
+    [base_url, fields.imap_server, fields.smtp_server].map(server => server?.trim() ?? '').join(' ')
+  return servers(draft) !== servers(saved)
+}

@@ -1,0 +1,87 @@
+import { useState } from 'preact/hooks'
+import type { SiteSchema } from '../../api/schemas.ts'
+import { Alert } from '../../ui/alert.tsx'
+import { timeFormats } from '../../ui/times.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { slowRequest } from '../site/slow-request.ts'
+import { useAction, useSite } from '../site/use-site.ts'
+import { ACCOUNTS, type Account, accountPath } from './platforms.ts'
+import { useChannelWords } from './words.ts'
+
+export function LastMessage({ account: { received_ms } }: { account: Account }) {
+  const say = useChannelWords()
+  const time = received_ms && timeFormats(say.locale).ago(received_ms, say('now'))
+  return <p class="quiet">{time ? say('account.received', { time }) : say('account.waiting')}</p>
+}
+
+export function LastError({ account: { error } }: { account: Account }) {
+  const say = useChannelWords()
+  if (!error) return null
+  return (
+    <p class="hint bad">
+      {say('account.error', { time: timeFormats(say.locale).ago(error.at_ms, say('now')) })}{' '}
+      <span lang="en">{error.detail}</span>
+    </p>
+  )
+}
+
+export function ConnectionTest({ account }: { account: Account }) {
+  const say = useChannelWords()
+  const site = useSite()
+  const [result, setResult] = useState<SiteSchema<'ChannelTest'> | null>(null)
+  const { act, problem, state } = useAction()
+  const test = async () => {
+    setResult(null)
+    setResult(await slowRequest(site, 'POST', `${accountPath(account.name)}/test`, { public_url: site.api.nodes[0] }))
+    await site.refresh([ACCOUNTS])
+  }
+  const hasFailed = result !== null && !result.ok
+  return (
+    <>
+      <p class="channel-buttons">
+        <button type="button" class="btn small" aria-disabled={state === 'busy'} onClick={() => void act(test)}>
+          {say('account.test')}
+        </button>
+        <span role="status">
+          {state === 'busy' ? say('account.testing') : result?.ok && <span class="tag ok">{say('account.works')}</span>}
+        </span>
+      </p>
+      <Alert text={hasFailed ? say('account.test_failed') : null} detail={result?.error ?? undefined} />
+      {!hasFailed && <LastError account={account} />}
+      <ErrorMessage problem={problem} />
+    </>
+  )
+}
+
+export function Failures({ account: { failures } }: { account: Account }) {
+  const say = useChannelWords()
+  const site = useSite()
+  const { act, problem } = useAction()
+  const resend = (session: string, seq: number) =>
+    act(() => site.write('POST', `conversations/${session}/resend`, { seq }, { changes: [ACCOUNTS] }))
+  if (failures.length === 0) return null
+  return (
+    <div class="channel-failures">
+      <h3>{say('account.failures')}</h3>
+      <ErrorMessage problem={problem} />
+      <ul class="rows">
+        {failures.map(({ session, seq, at_ms, detail }) => (
+          <li key={`${session} ${seq}`}>
+            <div>
+              <p lang="en">{detail}</p>
+              <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+            </div>
+            <span class="channel-buttons">
+              <a class="btn bare small" href={`../console/#all/${session}/${seq}`} target="_blank" rel="noopener">
+                {say('account.open')}
+              </a>
+              <button type="button" class="btn small" onClick={() => void resend(session, seq)}>
+                {say('account.resend')}
+              </button>
+            </span>
+          </li>
+        ))}
+      </ul>
+    </div>
+  )
+}

@@ -1,0 +1,26 @@
+// Made-up accounts on messaging platforms.
+import { type Account, type Accounts, FIELDS, newDraft } from '../channels/platforms.ts'
+
+/** An account as the API returns it: with the names of its secrets, but not their values. */
+export function savedAccount(name: string, body: Partial<Account>): Account {
+  const status = { callback_path: `/v1/channels/pinemoss/${name}`, received_ms: null, error: null, failures: [] }
+  const account = { ...newDraft('wechat'), name, ...status, secrets: [], fields: {}, ...body }
+  const secrets: string[] = FIELDS[account.platform].filter(field => field.isSecret).map(field => field.name)
+  const fields = Object.entries(account.fields).filter(([field]) => !secrets.includes(field))
+  return { ...account, secrets, fields: Object.fromEntries(fields) as Account['fields'] }
+}
+
+const at_ms = Date.now() - 600_000
+
+export const channelAccounts: Accounts = {
+  has_proxy: true,
+  accounts: [
+    savedAccount('orders', { platform: 'telegram', received_ms: at_ms }),
+    savedAccount('shop', {
+      fields: { app_id: 'wx0123456789abcdef' },
+      error: { at_ms, detail: 'add 203.0.113.7 to the IP allowlist' },
+      failures: [{ session: 's1', seq: 5, at_ms, detail: 'the reply window has closed' }],
+    }),
+    savedAccount('support', { platform: 'email', on: false, fields: { address: 'support@pinemoss.example' } }),
+  ],
+}

@@ -1,0 +1,61 @@
+import { useState } from 'preact/hooks'
+import type { ChannelLink } from '../../api/types.ts'
+import { check, checks, clock } from '../../ui/action-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import type { Conversation } from '../desk/conversation.ts'
+import type { MessageItem } from '../desk/timeline.ts'
+import { useDesk } from '../use-screen.ts'
+import { windowState } from './limits.ts'
+import { useChannelWords } from './words.ts'
+
+const STATES = {
+  queued: [clock, 'talk.sending'],
+  sent: [check, 'log.sent'],
+  delivered: [check, 'talk.delivered'],
+  read: [checks, 'talk.read'],
+} as const
+const REASONS = ['window_closed', 'quota_used', 'unreachable', 'unsupported', 'account_off', 'expired'] as const
+
+interface DeliveryStateProps {
+  item: MessageItem
+  talk: Conversation
+  link: ChannelLink | null | undefined
+  /** Who wrote the message and when. Empty if that is shown elsewhere. */
+  author: string
+}
+
+/** How far a message has come on its way through a messaging platform. */
+export function DeliveryState(props: DeliveryStateProps) {
+  const say = useChannelWords()
+  const state = props.item.outbound?.state ?? 'queued'
+  if (state === 'failed') return <Failure {...props} />
+  const [icon, word] = STATES[state]
+  return (
+    <p class="meta">
+      <Icon path={icon} size={14} />
+      {[say(word), props.author].filter(Boolean).join(' · ')}
+    </p>
+  )
+}
+
+function Failure({ item: { seq, outbound }, talk, link }: DeliveryStateProps) {
+  const say = useChannelWords()
+  const { me } = useDesk()
+  const [isRefused, setRefused] = useState(false)
+  const reason = REASONS.find(each => each === outbound?.reason) ?? 'other'
+  const isOpen = link && ['open', 'ending'].includes(windowState(link, Date.now()))
+  return (
+    <p class="meta is-bad undelivered">
+      <span title={outbound?.detail}>
+        <b>{say('delivery.failed')}</b> {say(`delivery.${reason}`)}{' '}
+        {reason === 'other' && <span lang="en">{outbound?.detail}</span>}
+      </span>
+      {isRefused && <span role="alert">{say('delivery.resend_failed')}</span>}
+      {isOpen && seq !== null && me.role !== 'viewer' && (
+        <button type="button" onClick={() => void talk.resend(seq).catch(() => setRefused(true))}>
+          {say('delivery.resend')}
+        </button>
+      )}
+    </p>
+  )
+}

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest'
+import type { Delivery, SessionEvent } from '../../protocol/frames.ts'
+import { buildTimeline } from '../desk/timeline.ts'
+import { countParts, windowState } from './limits.ts'
+
+const HOUR = 3_600_000
+const link = { account: 'shop', address: 'o1', queued: [], text_max: 6, text_unit: 'bytes', reply_until_ms: 9 * HOUR }
+
+it('the reply window ends with the last hour or the last message', () => {
+  expect([0, 8, 9].map(hours => windowState(link, hours * HOUR))).toEqual(['open', 'ending', 'closed'])
+  expect([2, 1, 0].map(n => windowState({ ...link, messages_left: n }, 0))).toEqual(['open', 'ending', 'used'])
+  expect(windowState({ ...link, reply_until_ms: null }, 99 * HOUR)).toBe('open')
+})
+
+it("a text is measured in the platform's unit", () => {
+  expect(['bytes', 'utf16'].map(text_unit => countParts({ ...link, text_unit }, '你好吗'))).toEqual([2, 1])
+})
+
+it('the newest delivery event wins, and the cursor applies only to sent messages', () => {
+  const stateAfter = (theirRead: number, ...states: Delivery['state'][]) => {
+    const events: SessionEvent[] = [
+      { session: 's', seq: 1, ts: 0, kind: 'message', from: { kind: 'agent', id: 'a2' }, text: 'Hi' },
+      ...states.map((state, at) => ({ session: 's', seq: at + 2, ts: 0, kind: 'hidden', delivery: { of: 1, state } })),
+    ]
+    const items = buildTimeline({ events, unsent: [], failed: [], me: 'a1', base: '', theirRead, link })
+    return items.map(item => item.kind === 'message' && item.outbound?.state).join()
+  }
+  expect(stateAfter(0)).toBe('queued')
+  expect(stateAfter(0, 'sent')).toBe('sent')
+  expect(stateAfter(9, 'sent', 'failed')).toBe('failed')
+  expect(stateAfter(9, 'failed', 'queued')).toBe('queued')
+  expect(stateAfter(9, 'failed', 'queued', 'sent')).toBe('read')
+})
