@@ -32,6 +32,7 @@ mod figures;
 
 mod limits;
 
+mod https;
 mod listeners;
 
 mod deployed;
