@@ -1,0 +1,1 @@
+var e=[`wechat`,`wecom`,`feishu`,`telegram`,`whatsapp`,`email`,`api`],t=[`web`,`app`,...e];export{e as n,t};

@@ -1,0 +1,1 @@
+import{J as e}from"./admin-wQtBPac4.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{q as e}from"./admin-D3lASYjt.js";var t=()=>e();export{t};
