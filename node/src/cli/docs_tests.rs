@@ -3,7 +3,7 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 12] = [
+const GUIDES: [&str; 13] = [
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
@@ -14,6 +14,7 @@ const GUIDES: [&str; 12] = [
     "docs/WEBHOOKS.md",
     "docs/MAIL.md",
     "docs/ARCHIVE.md",
+    "docs/HTTPS.md",
     "docs/PROXIES.md",
     "docs/BOTS.md",
 ];
