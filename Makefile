@@ -62,6 +62,9 @@ define keep_binaries
 @for bin in everdesk everdesk-bench everdesk-chaos everdesk-delayer $(2); do if [ -f "$(CARGO_TARGET_DIR)/release/$$bin" ]; then install -m 755 "$(CARGO_TARGET_DIR)/release/$$bin" '$(1)/'; fi; done
 endef
 
+# A build leaves gigabytes of binaries to be written. During a test or a measurement, that would stall the nodes' syncs.
+SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
+
 .PHONY: build
 build: setup-build ## build the release binaries; with PGO=1 a faster one, which takes half an hour more
 	@$(CARGO) build $(CARGO_FLAGS) --bins
@@ -105,6 +108,7 @@ NEXTEST = EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' $(CARGO) nextest run $(TEST_FL
 build-tests: setup
 	@$(CARGO) build $(TEST_FLAGS) --bins --tests
 	$(call keep_binaries,$(TEST_BIN_DIR),everdesk-sim)
+	@$(SYNC_BINARIES)
 
 .PHONY: test
 test: build-tests ## set up and run all tests and the simulation (with ARGS, which go to nextest, only those tests: make test ARGS=acked_message)
@@ -211,9 +215,6 @@ upgrade-test: build-tests ## upgrade a cluster node by node, this build to one t
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --ignore-default-filter -E 'binary(upgrade)' --no-capture $(ARGS)
 
 ##@ measure
-
-# A build leaves a gigabyte of binaries to be written. During a measurement that would stall the nodes' syncs for some 100 ms.
-SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
 
 .PHONY: bench
 bench: build ## measure three nodes end to end over WebSockets (ARGS goes to everdesk-bench)

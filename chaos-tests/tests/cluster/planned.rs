@@ -12,8 +12,8 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
 const TALK_WITHIN: Duration = Duration::from_secs(60);
-/// How long an operator's service manager waits before it kills the process.
-const STOP_WITHIN: Duration = Duration::from_secs(10);
+/// How long the systemd unit and the Compose file wait before they kill the process.
+const STOP_WITHIN: Duration = Duration::from_secs(30);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() -> anyhow::Result<()> {
@@ -22,7 +22,7 @@ async fn a_node_that_is_told_to_stop_hands_its_leaders_over_and_ends_with_0() ->
     load.talk(1_500, TALK_WITHIN).await?;
     let (leaving, shards) = cluster.busiest_leader().await?;
     let process = cluster.process(leaving).context("not running")?;
-    let status = process.terminate(STOP_WITHIN).await?;
+    let status = process.terminate(STOP_WITHIN).await.with_context(|| cluster.log_tail(leaving))?;
     assert_eq!(status.code(), Some(0), "{}", cluster.log_tail(leaving));
     let log = cluster.log_tail(leaving);
     assert!(log.contains("transferred shard leadership") && log.contains("kept=0"), "{log}");

@@ -14,7 +14,7 @@ use proto::version::{VERSION_MAX, VERSION_MIN};
 /// The version of the build that stands for the next release.
 const NEXT: u16 = VERSION_MAX + 1;
 const TALK_WITHIN: Duration = Duration::from_secs(120);
-const STOP_WITHIN: Duration = Duration::from_secs(10);
+const STOP_WITHIN: Duration = Duration::from_secs(30);
 const SOON: Duration = Duration::from_secs(60);
 /// The value of `finalize_after_s` in its test. Sending messages after each change of a build takes less time.
 const AFTER: Duration = Duration::from_secs(20);

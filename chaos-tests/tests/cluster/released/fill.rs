@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 const PASSWORD: &str = "correct horse battery staple";
-const STOP_WITHIN: Duration = Duration::from_secs(15);
+const STOP_WITHIN: Duration = Duration::from_secs(30);
 
 /// A request to the release, and its answer.
 #[derive(Debug, Serialize, Deserialize)]
