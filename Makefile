@@ -133,8 +133,9 @@ simulate:
 
 # Not in CI: an hour and a half on two cores. As root, because the lab breaks networks, disks and clocks of its own.
 .PHONY: test-long
-test-long: build-tests ## run what takes too long for every change: the lab's tests, 1,000 simulated runs, 30 minutes of chaos, an upgrade
+test-long: build-tests ## run what takes too long for every change: the lab's tests, more accessibility checks, 1,000 simulated runs, 30 minutes of chaos, an upgrade
 	@$(NEXTEST) --profile long
+	@cd web && EVERDESK_LONG=1 npx vitest run --config e2e/vitest.config.ts screens.e2e
 	@$(MAKE) simulate SEEDS=1000
 	@$(MAKE) chaos MINUTES=30
 	@$(MAKE) upgrade-test

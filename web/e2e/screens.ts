@@ -26,6 +26,15 @@ export interface Shown {
   phone?: '1'
 }
 
+/**
+ * The themes and languages that axe checks in a wide window. Each takes minutes, and the narrow window already covers light
+ * English, so only `make test-long` checks that twice.
+ */
+export const WIDE_VARIANTS: readonly (readonly ['light' | 'dark', string])[] = [
+  ['dark', 'zh-CN'],
+  ...(process.env.EVERDESK_LONG ? [['light', 'en-GB'] as const] : []),
+]
+
 export class Screens {
   private readonly server: PreviewServer
   private readonly browser: Browser

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
-import { barriers, Screens, tooWideEitherWay } from '../../e2e/screens.ts'
+import { barriers, Screens, tooWideEitherWay, WIDE_VARIANTS } from '../../e2e/screens.ts'
 import { adminBotsEn } from '../../ui/words/admin-bots-en.ts'
 import { adminEn } from '../../ui/words/admin-en.ts'
 import { adminSystemsEn } from '../../ui/words/admin-systems-en.ts'
@@ -21,10 +21,7 @@ const WIDE = { viewport: { width: 1280, height: 860 } }
 const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true }
 const names = Object.keys(states)
 
-it.each([
-  ['light', 'en-GB'],
-  ['dark', 'zh-CN'],
-] as const)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
+it.each(WIDE_VARIANTS)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
   expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
 })
 

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, Screens, tooWideEitherWay } from '../../e2e/screens.ts'
+import { barriers, Screens, tooWideEitherWay, WIDE_VARIANTS } from '../../e2e/screens.ts'
 import { states } from './states.ts'
 
 let screens: Screens
@@ -13,10 +13,7 @@ const WIDE = { viewport: { width: 1280, height: 860 } }
 const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true }
 const names = Object.keys(states)
 
-it.each([
-  ['light', 'en-GB'],
-  ['dark', 'zh-CN'],
-] as const)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
+it.each(WIDE_VARIANTS)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
   expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
 })
 

@@ -1,6 +1,6 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, it } from 'vitest'
-import { barriers, harmIn, Screens, tooWide, tooWideEitherWay } from '../../e2e/screens.ts'
+import { barriers, harmIn, Screens, tooWide, tooWideEitherWay, WIDE_VARIANTS } from '../../e2e/screens.ts'
 import { harmful } from './harmful.ts'
 import { states } from './states.ts'
 
@@ -15,10 +15,7 @@ const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile
 /** Those that wait for seconds, or differ only in what is in them. */
 const names = ['login', ...Object.keys(states).filter(name => name !== 'many')]
 
-it.each([
-  ['light', 'en-GB'],
-  ['dark', 'zh-CN'],
-] as const)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
+it.each(WIDE_VARIANTS)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
   expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
 })
 
