@@ -36,6 +36,7 @@ COPY --from=build /everdesk /rootfs/usr/local/bin/everdesk
 COPY docker/start.sh docker/rootfs.sh /rootfs/usr/local/lib/everdesk/
 # The binary embeds a list of common passwords, whose license must ship with it.
 COPY LICENSE node/src/passwords/common.LICENSE /rootfs/usr/share/doc/everdesk/
+COPY docker/everdesk.toml /rootfs/usr/share/doc/everdesk/
 RUN sh /rootfs/usr/local/lib/everdesk/rootfs.sh /rootfs /owned
 
 FROM scratch

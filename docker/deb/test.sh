@@ -47,6 +47,7 @@ docker cp "$deb" "$name:/tmp/everdesk.deb"
 inside dpkg -i /tmp/everdesk.deb >"$work/dpkg.log" 2>&1 || { cat "$work/dpkg.log" >&2; fail "dpkg -i"; }
 [ "$(inside systemctl is-enabled everdesk || true)" = disabled ] || fail "the installation enabled the service"
 [ "$(inside stat -c %a /etc/default/everdesk)" = 640 ] || fail "everybody may read the settings, and the secrets in them"
+[ "$(inside stat -c %a:%G /etc/everdesk/everdesk.toml)" = 640:everdesk ] || fail "the configuration file has the wrong mode or group"
 ok "dpkg -i: installed, with its user, not started"
 
 inside systemctl start everdesk || fail "systemctl start"

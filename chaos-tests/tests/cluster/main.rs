@@ -1,6 +1,7 @@
 //! Tests with real processes. They are one binary, because linking RocksDB takes long.
 //! Invariant: after each fault all checks in `oracle` pass, and every process has ended.
 
+mod config_file;
 mod conversation;
 mod first_start;
 mod history;

@@ -3,12 +3,13 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 12] = [
+const GUIDES: [&str; 13] = [
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
     "docs/BACKUP.md",
     "docs/PACKAGES.md",
+    "docs/CONFIGURATION.md",
     "docs/MEASUREMENTS.md",
     "docs/AUDIT.md",
     "docs/WEBHOOKS.md",

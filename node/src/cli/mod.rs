@@ -4,6 +4,7 @@ mod admin;
 mod audit;
 mod backup;
 mod call;
+mod config;
 #[cfg(test)]
 mod configuration_tests;
 #[cfg(test)]
@@ -20,8 +21,9 @@ use crate::audit::verify::Broken;
 use crate::startup::config::Config;
 use anyhow::Context;
 use call::{Target, call};
-use clap::{CommandFactory, FromArgMatches};
+use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use cluster::offline::RestoreSummary;
+use config::{ConfigCommand, ConfigFile, FileError};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::ExitCode;
@@ -37,6 +39,11 @@ pub struct Cli {
 #[derive(Debug, clap::Subcommand)]
 enum Command {
     Start(Box<Config>),
+    /// Check a node's configuration.
+    Config {
+        #[command(subcommand)]
+        command: ConfigCommand,
+    },
     /// Create join tokens for new nodes.
     Token {
         #[command(subcommand)]
@@ -169,19 +176,10 @@ fn full_command() -> clap::Command {
     Cli::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands()))
 }
 
-/// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage (from clap), 3 a broken audit log, 75 a full disk.
+/// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage or an invalid configuration file, 3 a broken audit log, 75 a full disk.
 pub fn main() -> ExitCode {
     output::install_broken_pipe_hook();
-    let matches = full_command().get_matches();
-    let done = match matches.subcommand_matches("admin").map(admin::run) {
-        Some(Ok(true)) => Ok(()),
-        Some(Err(error)) => Err(error),
-        Some(Ok(false)) | None => match Cli::from_arg_matches(&matches) {
-            Ok(line) => run(line),
-            Err(error) => error.exit(),
-        },
-    };
-    match done {
+    match parse_and_run() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error:#}");
@@ -189,6 +187,22 @@ pub fn main() -> ExitCode {
         }
     }
 }
+
+fn parse_and_run() -> anyhow::Result<()> {
+    let (command, mut args) = (full_command(), std::env::args_os().collect());
+    let file = config::apply(command.clone(), &mut args)?;
+    let matches = command.get_matches_from(args);
+    if let Some(admin) = matches.subcommand_matches("admin")
+        && admin::run(admin)?
+    {
+        return Ok(());
+    }
+    let line = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    run(line, &matches, file.as_ref())
+}
+
+/// The exit status of clap's errors. systemd does not restart a node after it.
+const EXIT_USAGE: u8 = 2;
 
 /// The disk was full at the start. The exit status is the same as when it fills up later.
 #[derive(Debug, thiserror::Error)]
@@ -207,13 +221,15 @@ fn exit_code(error: &anyhow::Error) -> ExitCode {
     match () {
         () if error.is::<DiskFull>() => ExitCode::from(storage::EXIT_DISK),
         () if error.is::<Broken>() => ExitCode::from(audit::BROKEN),
+        () if error.is::<FileError>() => ExitCode::from(EXIT_USAGE),
         () => ExitCode::FAILURE,
     }
 }
 
-fn run(line: Cli) -> anyhow::Result<()> {
+fn run(line: Cli, matches: &ArgMatches, file: Option<&ConfigFile>) -> anyhow::Result<()> {
     match line.command {
         Command::Start(config) => crate::startup::run(*config).map_err(mark_disk_full),
+        Command::Config { command: ConfigCommand::Check(config) } => config::check(&config, matches, file),
         Command::Token { command: TokenCommand::Create { target } } => create_token(&target),
         Command::Agent { command: AgentCommand::Add { site, name, target, .. } } => add_agent(&target, &site, &name),
         Command::Site { command: SiteCommand::Add { name, named, target } } => {

@@ -1,4 +1,4 @@
-//! The settings of `everdesk start`; clap reads them from flags and the environment.
+//! The settings of `everdesk start`; clap reads them from flags, the environment and the configuration file.
 //! Invariant: settings that passed `validate` need no second check, and the debug output shows no secret.
 
 use crate::email::SmtpSettings;
@@ -17,6 +17,9 @@ const THREADS_MAX: usize = 256;
 /// Start a node. The first start creates a cluster, or joins one if you pass `--join`. Later starts resume from the data directory.
 #[derive(Debug, Clone, clap::Args)]
 pub struct Config {
+    /// TOML file with a key for any of the other flags. Flags and environment variables take precedence over it.
+    #[arg(long = "config", env = "EVERDESK_CONFIG", help_heading = "General", value_name = "FILE")]
+    pub config_file: Option<PathBuf>,
     /// Directory for this node's data and for the admin token that the other commands use.
     #[arg(long, env = "EVERDESK_DATA_DIR", help_heading = "Data", default_value = "./data")]
     pub data_dir: PathBuf,

@@ -133,7 +133,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
 }
 
-fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
+pub(crate) fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
     Geo::open(file).map_err(|error| anyhow::anyhow!("--geo-file {} {error}", file.unwrap_or(Path::new("")).display()))
 }
 
