@@ -27,12 +27,12 @@ export EVERDESK_BENCH_BIN := $(BIN_DIR)/everdesk-bench
 # Compiling RocksDB is most of a clean build. What runs here links the one that `setup` may have installed; packages compile it.
 # By hand: eval "$(make env)" first, or cargo compiles it.
 ROCKSDB_DIR = $(if $(COMPILE_ROCKSDB),,$(shell test -e '$(EVERDESK_CACHE)/rocksdb/.version' && echo '$(EVERDESK_CACHE)/rocksdb/lib'))
-ROCKSDB_ENV = $(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)')
+ROCKSDB_ENV = $(if $(COMPILE_ROCKSDB),env -u ROCKSDB_LIB_DIR,$(if $(ROCKSDB_DIR),ROCKSDB_LIB_DIR='$(ROCKSDB_DIR)'))
 CARGO = $(ROCKSDB_ENV) cargo
 
 # PGO=1: profile-guided optimisation, for a faster `everdesk` after two more builds. See docs/adr/0038-optimise-the-whole-program.md.
 PGO = 0
-compare deb: PGO = 1
+compare deb dist: PGO = 1
 
 ARGS ?=
 N ?= 1
@@ -66,11 +66,12 @@ endef
 SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
 
 .PHONY: build
-build: setup-build ## build the release binaries; with PGO=1 a faster one, which takes half an hour more
+build: setup-build ## build the release binaries for this machine; with PGO=1 a faster one, which takes half an hour more
 	@$(CARGO) build $(CARGO_FLAGS) --bins
 	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
+	@$(if $(ROCKSDB_DIR),echo 'note: this binary needs libraries from $(ROCKSDB_DIR); for other machines use `make dist`' >&2)
 
 # `--workspace` keeps the features, and so the cache, of the other targets.
 .PHONY: build-server
@@ -260,7 +261,7 @@ docs: setup-build ## build the API documentation of the crates and check the lin
 
 ##@ packages
 
-deb docker-test: COMPILE_ROCKSDB := yes
+deb dist docker-test: COMPILE_ROCKSDB := yes
 
 .PHONY: test-packages
 test-packages: ## render and check the Helm chart, and check the systemd unit
@@ -275,6 +276,10 @@ docker-test: build ## build the image, compose three nodes, chat, kill one (root
 .PHONY: deb
 deb: build ## make the .deb of this machine's architecture (built with PGO, unless PGO=0)
 	@bash docker/deb/build.sh
+
+.PHONY: dist
+dist: build ## make a tarball with a stripped binary for other machines, the systemd unit and the example configuration (built with PGO, unless PGO=0)
+	@bash docker/dist.sh '$(EVERDESK_BIN)' '$(CARGO_TARGET_DIR)/dist'
 
 .PHONY: cross
 cross: ## build the binary for aarch64 and run it under qemu-user (RocksDB: half an hour on two cores)
