@@ -20,6 +20,7 @@ mod extensions;
 pub mod gateway;
 pub mod health;
 pub mod http;
+pub mod https;
 mod leader_tasks;
 pub mod node_handle;
 mod notices;

@@ -98,7 +98,7 @@ async fn the_oldest_of_too_many_tabs_gives_way_and_the_next_one_waits() -> anyho
 }
 
 /// Paths that the OpenAPI documents do not list.
-const OTHER_PATHS: [&str; 12] = [
+pub const OTHER_PATHS: [&str; 12] = [
     "/",
     "/demo",
     "/demo/link.js",
@@ -142,6 +142,6 @@ async fn every_answer_keeps_out_of_foreign_frames_and_of_caches() -> anyhow::Res
 }
 
 /// Puts a value in place of each parameter of a path.
-fn filled(path: &str) -> String {
+pub fn filled(path: &str) -> String {
     path.split('/').map(|part| if part.starts_with('{') { "1" } else { part }).collect::<Vec<_>>().join("/")
 }

@@ -33,6 +33,7 @@ mod figures;
 
 mod limits;
 
+mod https;
 mod listeners;
 
 mod deployed;

@@ -6,6 +6,7 @@ use super::cors::operators_origins;
 use super::refuse;
 use crate::api::has_tag;
 use crate::app::App;
+use crate::http::clients_server::is_https;
 use crate::http::registry::register_public;
 use actix_web::http::header;
 use actix_web::web::{self, Data, Query, ServiceConfig};
@@ -14,6 +15,7 @@ use cluster::meta::MetaState;
 use proto::client::ErrorCode;
 use proto::ids::SiteId;
 use serde::Deserialize;
+use std::sync::LazyLock;
 
 /// Scripts and styles come from this node only. Conversations may continue at other nodes, and pictures and files may lie elsewhere.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
@@ -44,6 +46,19 @@ const PAGES: [&str; 8] = [
     "/demo",
     "/demo/{file:.*}",
 ];
+
+/// The `Link` header that lets a browser request the widget's script and styles before it has parsed the page.
+static WIDGET_PRELOADS: LazyLock<String> = LazyLock::new(|| {
+    let page = ::web::asset("/widget/").map(|asset| String::from_utf8_lossy(asset.bytes)).unwrap_or_default();
+    let links = page.split('"').filter(|text| text.starts_with("../assets/")).filter_map(|file| {
+        match file.rsplit_once('.')?.1 {
+            "js" => Some(format!("<{file}>; rel=modulepreload; crossorigin")),
+            "css" => Some(format!("<{file}>; rel=preload; as=style; crossorigin")),
+            _ => None,
+        }
+    });
+    links.collect::<Vec<_>>().join(", ")
+});
 
 /// The query of the widget's page: the site's name.
 #[derive(Debug, Deserialize)]
@@ -128,6 +143,9 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery
             response
                 .insert_header(("cross-origin-embedder-policy", "require-corp"))
                 .insert_header(("cross-origin-resource-policy", "cross-origin"));
+            if is_https(&request) {
+                response.insert_header((header::LINK, WIDGET_PRELOADS.as_str()));
+            }
         }
     } else if request.path() == WORKER {
         response.insert_header((header::CONTENT_SECURITY_POLICY, WORKER_POLICY));

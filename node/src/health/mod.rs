@@ -10,6 +10,7 @@ pub(crate) mod tcp_watch;
 
 use crate::app::App;
 use crate::gateway::{refuse, retry_after};
+use crate::http::clients_server::is_https;
 use crate::util::client_address;
 use actix_web::web::Data;
 use actix_web::{HttpRequest, HttpResponse};
@@ -47,7 +48,11 @@ pub async fn ready(app: Data<App>) -> HttpResponse {
 }
 
 /// `GET /metrics` at the clients' listener: for everybody, or for the networks that the operator named.
+/// The HTTPS listener faces the internet, so it serves them only to named networks.
 pub async fn metrics(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    if app.metrics_allow.is_empty() && is_https(&request) {
+        return refuse(ErrorCode::NotFound, "no such path");
+    }
     let peer = request.peer_addr().map(|address| address.ip().to_canonical());
     let address = client_address::of(&request, &app.trusted_proxies);
     // Behind a proxy that was not named to this node, the real address of the caller is unknown.

@@ -2,65 +2,103 @@
 
 use super::body_budget::limit_body;
 use super::listener::{KEEP_ALIVE, protect};
-use super::upgraded;
+use super::upgraded::{self, Connection};
 use crate::app::App;
 use crate::bots::Bots;
-use actix_http::{HttpService, Request, Response};
+use crate::https::Https;
+use actix_http::error::DispatchError;
+use actix_http::{HttpService, Protocol, Request, Response};
+use actix_server::GracefulShutdownSignal;
 use actix_service::{ServiceFactoryExt, map_config};
 use actix_web::body::BoxBody;
 use actix_web::dev::{AppConfig, Server, ServiceFactory, ServiceResponse, fn_factory, fn_service};
 use actix_web::middleware::from_fn;
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
-use actix_web::{App as HttpApp, Error};
+use actix_web::{App as HttpApp, Error, HttpRequest};
 use proto::client::limits::UNTAKEN_MAX;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::rc::Rc;
 use std::time::Duration;
 
 /// How long the last answer may take to reach a client whose connection ends.
-const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
+pub const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Starts the server. `connections`: the most that each thread accepts.
+/// A connection that is ready for HTTP, with the client's address.
+pub type Accepted<C> = (C, Protocol, Option<SocketAddr>);
+
+/// What a listener needs to serve the routes for clients.
+#[derive(Clone)]
+pub struct Listener {
+    pub app: Data<App>,
+    pub bots: Data<Bots>,
+    pub stops: GracefulShutdownSignal,
+    pub scheme: Scheme,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scheme {
+    Http,
+    Https,
+}
+
+/// Whether a request came through the node's own HTTPS listener.
+pub fn is_https(request: &HttpRequest) -> bool {
+    request.app_data::<Scheme>() == Some(&Scheme::Https)
+}
+
+/// Starts the server. `connections`: the most that each thread accepts, on all listeners together.
 /// # Errors
-/// The listener cannot be used.
+/// A listener cannot be used.
 pub fn start(
     app: &Data<App>,
     bots: &Data<Bots>,
-    listener: TcpListener,
+    (plain, https): (TcpListener, Option<Https>),
     (workers, connections): (usize, usize),
 ) -> std::io::Result<Server> {
-    let server =
+    let mut server =
         Server::build().workers(workers).max_concurrent_connections(connections).disable_signals().shutdown_timeout(2);
-    let (stops, address, app) = (server.graceful_shutdown_signal(), listener.local_addr()?, app.clone());
-    let bots = bots.clone();
-    let server = server.listen("clients", listener, move || {
-        let (stops, for_sockets) = (stops.clone(), (app.clone(), bots.clone()));
-        let sockets = fn_factory(move || {
-            let routes = routes(for_sockets.clone()).new_service(());
-            async move {
-                let routes = Rc::new(routes.await?);
-                Ok::<_, ()>(fn_service(move |(request, framed)| upgraded::serve(routes.clone(), request, framed)))
-            }
+    let stops = server.graceful_shutdown_signal();
+    let listener = Listener { app: app.clone(), bots: bots.clone(), stops, scheme: Scheme::Http };
+    if let Some(https) = https {
+        server = https.start(server, Listener { scheme: Scheme::Https, ..listener.clone() })?;
+    }
+    let server = server.listen("clients", plain, move || {
+        let accept = fn_service(|client: TcpStream| async move {
+            configure(&client);
+            let peer = client.peer_addr().ok();
+            Ok::<_, DispatchError>((client, Protocol::Http1, peer))
         });
-        HttpService::build()
-            .graceful_shutdown_signal(move || {
-                let stops = stops.clone();
-                async move { stops.notified().await }
-            })
-            .keep_alive(KEEP_ALIVE)
-            .client_disconnect_timeout(DISCONNECT_TIMEOUT)
-            .local_addr(address)
-            .on_connect_ext(|client: &TcpStream, _| configure(client))
-            .upgrade(sockets)
-            .finish(routes((app.clone(), bots.clone())))
-            .tcp()
+        accept.and_then(http1::<TcpStream>(listener.clone()))
     })?;
     Ok(server.run())
 }
 
+/// Serves HTTP/1 and WebSockets, for one thread.
+pub fn http1<C: Connection>(
+    listener: Listener,
+) -> impl ServiceFactory<Accepted<C>, Config = (), Response = (), Error = DispatchError, InitError = ()> {
+    let (stops, for_sockets) = (listener.stops.clone(), listener.clone());
+    let sockets = fn_factory(move || {
+        let routes = routes(for_sockets.clone()).new_service(());
+        async move {
+            let routes = Rc::new(routes.await?);
+            Ok::<_, ()>(fn_service(move |(request, framed)| upgraded::serve::<_, C>(routes.clone(), request, framed)))
+        }
+    });
+    HttpService::build()
+        .graceful_shutdown_signal(move || {
+            let stops = stops.clone();
+            async move { stops.notified().await }
+        })
+        .keep_alive(KEEP_ALIVE)
+        .client_disconnect_timeout(DISCONNECT_TIMEOUT)
+        .upgrade(sockets)
+        .finish(routes(listener))
+}
+
 /// Sets up a new connection. It ends soon after the client has vanished, even if the network does not report it.
-fn configure(client: &TcpStream) {
+pub fn configure(client: &TcpStream) {
     // With Nagle's algorithm a frame would wait until the client's kernel acknowledges the one before, which it delays by 40 ms or more.
     let set = client.set_nodelay(true).and_then(|()| cluster::transport::set_send_timeout(client, UNTAKEN_MAX));
     if let Err(error) = set {
@@ -69,12 +107,12 @@ fn configure(client: &TcpStream) {
 }
 
 /// All routes for clients, for one thread.
-fn routes(
-    (app, bots): (Data<App>, Data<Bots>),
+pub fn routes(
+    Listener { app, bots, scheme, .. }: Listener,
 ) -> impl ServiceFactory<Request, Config = (), Response = Response<BoxBody>, Error = Response<BoxBody>, InitError = ()>
 {
-    let routes = HttpApp::new().app_data(app).app_data(bots).wrap(from_fn(limit_body)).wrap(from_fn(protect));
-    let routes = routes.configure(crate::gateway::routes);
+    let routes = HttpApp::new().app_data(app).app_data(bots).app_data(scheme);
+    let routes = routes.wrap(from_fn(limit_body)).wrap(from_fn(protect)).configure(crate::gateway::routes);
     let routes = map_config(routes, |()| AppConfig::default());
     routes
         .map(|response: ServiceResponse<_>| Response::from(response).map_into_boxed_body())

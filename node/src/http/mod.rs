@@ -16,4 +16,4 @@ pub(crate) mod registry;
 pub mod route;
 pub(crate) mod stream_limits;
 pub(crate) mod tenant;
-mod upgraded;
+pub(crate) mod upgraded;

@@ -1,6 +1,6 @@
 //! Serves a connection whose request asks for a WebSocket, without actix-http's dispatcher: that one keeps two buffers of 8 KiB for as long as the
 //! connection is open. The routes and their middleware are the same as for other requests.
-//! Invariant: an idle connection has no buffer.
+//! Invariant: an idle connection has no buffer, except the one that TLS keeps.
 
 use crate::util::tcp_connection::Ends;
 use actix_codec::{Encoder, Framed, FramedParts};
@@ -20,7 +20,7 @@ use std::pin::{Pin, pin};
 use std::rc::Rc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
-use tokio::io::Interest;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Bytes that are read at a time. All connections of a thread share the buffer.
 const READ_BYTES: usize = 32 << 10;
@@ -33,23 +33,35 @@ thread_local! {
     static READ: RefCell<Box<[u8]>> = RefCell::new(vec![0; READ_BYTES].into_boxed_slice());
 }
 
+/// A client's connection, with or without TLS.
+pub trait Connection: AsyncRead + AsyncWrite + Unpin + 'static {
+    fn tcp(&self) -> &TcpStream;
+}
+
+impl Connection for TcpStream {
+    fn tcp(&self) -> &TcpStream {
+        self
+    }
+}
+
 /// Calls the route of the request, and carries bytes between it and the client until one of them ends.
 /// # Errors
 /// Never: a client that goes away is no fault.
-pub async fn serve<S>(routes: Rc<S>, request: Request, framed: Framed<TcpStream, Codec>) -> Result<(), Infallible>
+pub async fn serve<S, C>(routes: Rc<S>, request: Request, framed: Framed<C, Codec>) -> Result<(), Infallible>
 where
+    C: Connection,
     S: Service<Request>,
     S::Response: Into<Response<BoxBody>>,
     S::Error: Into<Response<BoxBody>>,
 {
     let FramedParts { io, codec, read_buf, write_buf, .. } = framed.into_parts();
-    let client = Rc::new(io);
+    let client = Rc::new(RefCell::new(io));
     let early = Bytes::copy_from_slice(&read_buf);
     drop(read_buf);
     let input: BoxedPayloadStream = Box::pin(Input { client: client.clone(), early, may_have_more: false });
     let (request, _) = request.replace_payload(Payload::Stream { payload: input });
-    if let (Ok(local), Ok(remote)) = (client.local_addr(), client.peer_addr()) {
-        request.extensions_mut().insert::<Ends>((local, remote));
+    if let Ok(ends) = ends_of(&client) {
+        request.extensions_mut().insert::<Ends>(ends);
     }
     let response = match routes.call(request).await {
         Ok(response) => response.into(),
@@ -62,8 +74,13 @@ where
     Ok(())
 }
 
+fn ends_of(client: &RefCell<impl Connection>) -> io::Result<Ends> {
+    let client = client.borrow();
+    Ok((client.tcp().local_addr()?, client.tcp().peer_addr()?))
+}
+
 async fn answer(
-    client: &TcpStream,
+    client: &RefCell<impl Connection>,
     response: Response<BoxBody>,
     mut codec: Codec,
     mut head: BytesMut,
@@ -92,7 +109,7 @@ async fn answer(
 
 /// Sends `first`, and then all that `next` gives.
 async fn send<E>(
-    client: &TcpStream,
+    client: &RefCell<impl Connection>,
     first: Bytes,
     mut next: impl FnMut(&mut Context<'_>) -> Poll<Option<Result<Bytes, E>>>,
 ) -> io::Result<()> {
@@ -108,15 +125,16 @@ async fn send<E>(
                     Poll::Pending => break,
                 }
             }
+            let mut client = client.borrow_mut();
             if waiting.is_empty() {
+                // TLS accepts bytes that the kernel has no room for yet.
+                ready!(Pin::new(&mut *client).poll_flush(task))?;
                 return if has_ended { Poll::Ready(Ok(())) } else { Poll::Pending };
             }
-            ready!(client.poll_write_ready(task))?;
-            match client.try_write(&waiting) {
-                Ok(sent) if sent == waiting.len() => waiting = Bytes::new(),
-                Ok(sent) => drop(waiting.split_to(sent)),
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                Err(error) => return Poll::Ready(Err(error)),
+            match ready!(Pin::new(&mut *client).poll_write(task, &waiting))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                sent if sent == waiting.len() => waiting = Bytes::new(),
+                sent => drop(waiting.split_to(sent)),
             }
         }
     })
@@ -124,43 +142,33 @@ async fn send<E>(
 }
 
 /// Ends the connection. Bytes that were not read yet would make the kernel reset it, and the client might lose the last frame.
-async fn close(client: &TcpStream) -> io::Result<()> {
-    socket2::SockRef::from(client).shutdown(std::net::Shutdown::Write)?;
+async fn close(client: &RefCell<impl Connection>) -> io::Result<()> {
+    poll_fn(|task| Pin::new(&mut *client.borrow_mut()).poll_shutdown(task)).await?;
     while poll_fn(|task| read(client, task)).await?.is_some() {}
     Ok(())
 }
 
 /// `None`: the client has closed its side.
-fn read(client: &TcpStream, task: &mut Context<'_>) -> Poll<io::Result<Option<Bytes>>> {
-    loop {
-        ready!(client.poll_read_ready(task))?;
-        let mut bytes = Bytes::new();
-        let read = client.try_io(Interest::READABLE, || {
-            READ.with_borrow_mut(|buffer| {
-                let len = client.try_read(buffer)?;
-                bytes = Bytes::copy_from_slice(&buffer[..len]);
-                // A short read has emptied the socket. Telling tokio so saves a second call that would find nothing.
-                if (1..READ_BYTES).contains(&len) { Err(io::ErrorKind::WouldBlock.into()) } else { Ok(()) }
-            })
-        });
-        match read {
-            _ if !bytes.is_empty() => return Poll::Ready(Ok(Some(bytes))),
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-            ended => return Poll::Ready(ended.map(|()| None)),
-        }
-    }
+fn read(client: &RefCell<impl Connection>, task: &mut Context<'_>) -> Poll<io::Result<Option<Bytes>>> {
+    READ.with_borrow_mut(|buffer| {
+        let mut buffer = ReadBuf::new(buffer);
+        // After a short read, tokio knows that the socket is empty and makes no second system call.
+        ready!(Pin::new(&mut *client.borrow_mut()).poll_read(task, &mut buffer))?;
+        let bytes = buffer.filled();
+        Poll::Ready(Ok((!bytes.is_empty()).then(|| Bytes::copy_from_slice(bytes))))
+    })
 }
 
 /// What the client sends, as the body of its request.
-struct Input {
-    client: Rc<TcpStream>,
+struct Input<C> {
+    client: Rc<RefCell<C>>,
     /// What came together with the request.
     early: Bytes,
     /// The last read filled the buffer.
     may_have_more: bool,
 }
 
-impl Stream for Input {
+impl<C: Connection> Stream for Input<C> {
     type Item = Result<Bytes, PayloadError>;
 
     fn poll_next(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Option<Self::Item>> {

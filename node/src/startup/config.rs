@@ -2,6 +2,7 @@
 //! Invariant: settings that passed `validate` need no second check, and the debug output shows no secret.
 
 use crate::email::SmtpSettings;
+use crate::https::HttpsSettings;
 use crate::telemetry::LogConfig;
 use crate::util::addresses::{listen_address, network};
 use crate::util::egress::AllowedNet;
@@ -121,6 +122,8 @@ pub struct Config {
     /// Length of a day for retention and the archive, in seconds. For tests.
     #[arg(long, env = "EVERDESK_RETENTION_DAY_S", hide = true, default_value_t = crate::archive::retention::DAY.as_secs(), value_parser = clap::value_parser!(u64).range(1..))]
     pub retention_day_s: u64,
+    #[command(flatten, next_help_heading = "HTTPS")]
+    pub https: HttpsSettings,
     #[command(flatten, next_help_heading = "Email")]
     pub smtp: SmtpSettings,
     #[command(flatten, next_help_heading = "Logging")]
@@ -170,7 +173,9 @@ impl Config {
                 self.peer_listen
             ));
         }
-        let listeners = [&self.listen, &self.peer_listen, &self.admin_listen];
+        self.https.validate().map_err(ConfigError)?;
+        let mut listeners = vec![self.listen, self.peer_listen, self.admin_listen];
+        listeners.extend(self.https.address().into_iter().chain(self.https.redirect_listen));
         for (at, one) in listeners.iter().enumerate() {
             if one.port() != 0 && listeners[..at].contains(one) {
                 return wrong(format!("two listeners use {one}: choose another port for one of them"));
@@ -275,6 +280,24 @@ mod tests {
             let told = Line::try_parse_from(["start", flag, "nowhere"]).expect_err("no address").to_string();
             assert!(told.contains(flag) && told.contains(hint), "{told}");
         }
+    }
+
+    #[test]
+    fn incomplete_https_flags_name_what_is_missing() {
+        let faulty: [(&[&str], &str); 5] = [
+            (&["--https-listen", "127.0.0.1:8443"], "--https-listen requires"),
+            (&["--redirect-listen", "127.0.0.1:8000"], "--redirect-listen requires"),
+            (&["--tls-cert", "c.pem"], "--tls-key"),
+            (&["--tls-key", "k.pem"], "--tls-cert"),
+            (&["--tls-cert", "c.pem", "--tls-key", "k.pem", "--https-listen", "127.0.0.1:8080"], "two listeners"),
+        ];
+        for (flags, part) in faulty {
+            let text = error(flags);
+            assert!(text.contains(part), "{flags:?}: {text}");
+        }
+        assert_eq!(config(&[]).https.address(), None);
+        let with_files = config(&["--tls-cert", "c.pem", "--tls-key", "k.pem"]);
+        assert_eq!(with_files.https.address().map(|address| address.port()), Some(443));
     }
 
     #[test]

@@ -17,6 +17,7 @@ use crate::gateway::LoginLimit;
 use crate::http::body_budget::{BodyBudget, limit_body};
 use crate::http::clients_server;
 use crate::http::listener::{Capacity, KEEP_ALIVE, protect};
+use crate::https::Https;
 use crate::push::{Hub, SocketLimits};
 use crate::rate_limits;
 use crate::search::Indexes;
@@ -32,7 +33,7 @@ use config::{Config, half_the_cores};
 use data_dir::DataDir;
 use parking_lot::Mutex;
 use proto::log::command::{NodeAddress, NodeState};
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -69,10 +70,8 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let capacity = capacity();
     let metrics = crate::telemetry::metrics::install()?;
     let geo = open_geo(config.geo_file.as_deref())?;
-    let bind = |address: std::net::SocketAddr| {
-        cluster::transport::listen(address).with_context(|| format!("cannot listen on {address}"))
-    };
     let (clients, peers, admin) = (bind(config.listen)?, bind(config.peer_listen)?, bind(config.admin_listen)?);
+    let https = Https::open(&config.https)?;
     let address = NodeAddress {
         peer: config.advertised(peers.local_addr()?),
         client: config.advertised(clients.local_addr()?),
@@ -127,10 +126,21 @@ pub fn run(config: Config) -> anyhow::Result<()> {
         archive,
     });
     tasks::start_watchers(&app);
-    serve(&config, app.clone(), bots.into(), &address, clients, admin, capacity)?;
+    serve(&config, app.clone(), bots.into(), &address, (clients, https), admin, capacity)?;
     let reason = app.cluster.watch_end().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
+}
+
+/// Opens a port.
+/// # Errors
+/// The address is in use or not allowed.
+pub(crate) fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
+    cluster::transport::listen(address).map_err(|error| {
+        let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
+        let hint = if is_denied { " (ports below 1024 require the capability CAP_NET_BIND_SERVICE)" } else { "" };
+        anyhow::Error::new(error).context(format!("cannot listen on {address}{hint}"))
+    })
 }
 
 pub(crate) fn open_geo(file: Option<&Path>) -> anyhow::Result<Geo> {
@@ -239,7 +249,7 @@ fn serve(
     app: Data<App>,
     bots: Data<Bots>,
     address: &NodeAddress,
-    clients: TcpListener,
+    clients: (TcpListener, Option<Https>),
     admin: TcpListener,
     capacity: Capacity,
 ) -> anyhow::Result<()> {

@@ -1,0 +1,49 @@
+//! Tests of certificates from `--tls-cert` and `--tls-key`.
+
+use anyhow::{Context, ensure};
+use chaos_tests::wait;
+
+use super::{Authority, SOON, start_node, wait_for_log};
+
+#[tokio::test]
+async fn a_renewal_closes_no_socket() -> anyhow::Result<()> {
+    let (authority, _cluster, server) = start_node(&[]).await?;
+    let (mut visitor, mut http1, mut http2) = (server.visitor().await?, server.http1().await?, server.http2().await?);
+    visitor.say("before").await?;
+    // An HTTP/1 connection without any request is closed after 5 s.
+    http1.get("/health/live").await?;
+    let renewed = authority.issue(2201)?;
+    wait::until("the new certificate is served", SOON, async || {
+        (server.certificate().await.ok()? == renewed).then_some(())
+    })
+    .await?;
+    visitor.say("after").await?;
+    ensure!(http1.get("/health/live").await?.status() == 200 && http2.get("/health/live").await?.status() == 200);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_running_node_keeps_its_certificate_when_files_are_bad() -> anyhow::Result<()> {
+    let (authority, cluster, server) = start_node(&[]).await?;
+    let (first, chain) = (server.certificate().await?, authority.file("chain.pem"));
+    let first_chain = std::fs::read(&chain)?;
+    authority.issue(2021)?;
+    wait_for_log(&cluster, 1, "chain.pem expired on 2021-01-01").await?;
+    std::fs::write(&chain, first_chain)?;
+    wait_for_log(&cluster, 1, "key.pem does not match the certificate").await?;
+    std::fs::write(&chain, &first)?;
+    wait_for_log(&cluster, 1, "chain.pem is in DER or PKCS#12 format").await?;
+    ensure!(server.certificate().await? == first);
+    let repaired = authority.issue(2200)?;
+    wait::until("good files are served", SOON, async || (server.certificate().await.ok()? == repaired).then_some(()))
+        .await
+}
+
+#[tokio::test]
+async fn a_node_does_not_start_with_an_expired_certificate() -> anyhow::Result<()> {
+    let authority = Authority::new()?;
+    authority.issue(2021)?;
+    let error = authority.start_node(&[]).await.err().context("the node started")?.to_string();
+    ensure!(error.contains("--tls-cert") && error.contains("expired on 2021-01-01 00:00 UTC: renew it"), "{error}");
+    Ok(())
+}

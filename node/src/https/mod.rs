@@ -1,0 +1,65 @@
+//! Serves clients over HTTPS: TLS 1.2 and 1.3, HTTP/1.1 and HTTP/2, with the same routes as the plain listener.
+//! Invariant: a new certificate applies to new connections only, so replacing it closes no connection.
+
+mod settings;
+
+/// Where the certificate comes from.
+mod certificate;
+mod files;
+mod served;
+
+/// The way of a connection.
+mod http2;
+mod redirect;
+mod server;
+
+pub use settings::HttpsSettings;
+
+use crate::http::clients_server::Listener;
+use crate::startup::bind;
+use actix_server::ServerBuilder;
+use files::Files;
+use std::io;
+use std::net::{SocketAddr, TcpListener};
+
+const HTTP_PORT: u16 = 80;
+const HTTPS_PORT: u16 = 443;
+
+/// The open ports of HTTPS and the source of its certificate, before the server starts.
+pub struct Https {
+    listener: TcpListener,
+    redirect: Option<TcpListener>,
+    files: Files,
+}
+
+impl Https {
+    /// Loads the certificate and opens the ports. Returns `None` if HTTPS is off.
+    /// # Errors
+    /// The certificate or a port cannot be used.
+    pub fn open(settings: &HttpsSettings) -> anyhow::Result<Option<Https>> {
+        let (Some(address), Some(files)) = (settings.address(), settings.files()) else { return Ok(None) };
+        served::replace(files.load().map_err(anyhow::Error::msg)?);
+        let listener = bind(address)?;
+        let redirect = match settings.redirect_listen {
+            Some(address) => Some(bind(address)?),
+            // Another program may have port 80, and HTTPS works without it.
+            None if address.port() == HTTPS_PORT => bind(SocketAddr::new(address.ip(), HTTP_PORT))
+                .inspect_err(|error| tracing::warn!("HTTP is not redirected to HTTPS: {error:#}"))
+                .ok(),
+            None => None,
+        };
+        Ok(Some(Https { listener, redirect, files }))
+    }
+
+    /// Adds the listeners to the server, and starts to follow the certificate's source. Call it inside the actix system.
+    pub(crate) fn start(self, mut builder: ServerBuilder, routes: Listener) -> io::Result<ServerBuilder> {
+        actix_web::rt::spawn(self.files.watch());
+        let address = self.listener.local_addr()?;
+        println!("HTTPS on {address}");
+        if let Some(listener) = self.redirect {
+            println!("redirect to HTTPS from {}", listener.local_addr()?);
+            builder = redirect::listen(builder, listener, address.port())?;
+        }
+        server::listen(builder, self.listener, routes)
+    }
+}

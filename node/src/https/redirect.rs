@@ -1,0 +1,65 @@
+//! Redirects plain HTTP requests to HTTPS. Invariant: this listener serves none of the routes for clients.
+
+use super::HTTPS_PORT;
+use crate::gateway::refuse;
+use crate::http::clients_server::DISCONNECT_TIMEOUT;
+use actix_http::uri::Authority;
+use actix_http::{HttpMessage, HttpService, KeepAlive, Request, header};
+use actix_server::ServerBuilder;
+use actix_web::HttpResponse;
+use actix_web::dev::fn_service;
+use proto::client::ErrorCode;
+use std::convert::Infallible;
+use std::io;
+use std::net::TcpListener;
+
+/// Adds the redirecting listener to the server.
+/// # Errors
+/// The socket cannot be used.
+pub fn listen(builder: ServerBuilder, socket: TcpListener, https_port: u16) -> io::Result<ServerBuilder> {
+    builder.listen("redirect", socket, move || {
+        let service =
+            fn_service(move |request: Request| async move { Ok::<_, Infallible>(redirect(&request, https_port)) });
+        HttpService::build()
+            .keep_alive(KeepAlive::Disabled)
+            .client_disconnect_timeout(DISCONNECT_TIMEOUT)
+            .finish(service)
+            .tcp()
+    })
+}
+
+fn redirect(request: &Request, https_port: u16) -> HttpResponse {
+    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+    let path = request.uri().path_and_query().map_or("/", |path| path.as_str());
+    match host.and_then(|host| location(host, path, https_port)) {
+        Some(location) => HttpResponse::PermanentRedirect().insert_header((header::LOCATION, location)).finish(),
+        None => refuse(ErrorCode::BadRequest, "the request needs a valid Host header and path"),
+    }
+}
+
+/// A client that used port 80 is sent to port 443, because a container or a load balancer may map both to other ports.
+fn location(host: &str, path: &str, https_port: u16) -> Option<String> {
+    let authority = host.parse::<Authority>().ok().filter(|_| path.starts_with('/'))?;
+    let has_port = authority.port().is_some() && https_port != HTTPS_PORT;
+    let port = if has_port { format!(":{https_port}") } else { String::new() };
+    Some(format!("https://{}{port}{path}", authority.host()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_redirect_keeps_host_and_path_and_picks_the_public_port() {
+        for (host, path, port, expected) in [
+            ("chat.example", "/a?b=c", 443, Some("https://chat.example/a?b=c")),
+            ("chat.example", "/", 8443, Some("https://chat.example/")),
+            ("chat.example:8000", "/", 443, Some("https://chat.example/")),
+            ("[::1]:8000", "/", 8443, Some("https://[::1]:8443/")),
+            ("chat.example/x", "/", 443, None),
+            ("chat.example", "*", 443, None),
+        ] {
+            assert_eq!(location(host, path, port).as_deref(), expected, "{host}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Accepts HTTPS connections: does the TLS handshake, and passes each connection to the server for its HTTP version.
+//! Invariant: a client that stalls its handshake does not keep other clients out.
+
+use super::certificate::ALPN_HTTP2;
+use super::{http2, served};
+use crate::http::clients_server::{self, Accepted, Listener};
+use crate::http::upgraded::Connection;
+use actix_http::{Protocol, Request, Response};
+use actix_server::{GracefulShutdownSignal, ServerBuilder};
+use actix_web::body::BoxBody;
+use actix_web::dev::{Service, ServiceFactory, fn_factory, fn_service};
+use actix_web::rt::net::TcpStream;
+use rustls::server::Acceptor;
+use std::convert::Infallible;
+use std::io;
+use std::net::TcpListener;
+use std::rc::Rc;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use tokio_rustls::LazyConfigAcceptor;
+
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+/// Most handshakes that one thread works on at a time, so that a wave of reconnects leaves time for open connections.
+const HANDSHAKES_MAX: usize = 256;
+/// After this time a handshake only waits for its client, and no longer counts toward `HANDSHAKES_MAX`.
+const HANDSHAKE_COUNTS_FOR: Duration = Duration::from_millis(250);
+
+/// Boxed, because every future that it passes through would keep room for its 1 KiB while the connection is open.
+pub type TlsStream = Box<tokio_rustls::server::TlsStream<TcpStream>>;
+
+impl Connection for TlsStream {
+    fn tcp(&self) -> &TcpStream {
+        self.get_ref().0
+    }
+}
+
+/// What the connections of one thread share.
+struct Worker<H, R> {
+    http1: H,
+    routes: Rc<R>,
+    stops: GracefulShutdownSignal,
+    handshakes: Semaphore,
+}
+
+/// Adds the HTTPS listener to the server.
+/// # Errors
+/// The socket cannot be used.
+pub fn listen(builder: ServerBuilder, socket: TcpListener, listener: Listener) -> io::Result<ServerBuilder> {
+    builder.listen("https", socket, move || {
+        let listener = listener.clone();
+        fn_factory(move || {
+            let http1 = clients_server::http1::<TlsStream>(listener.clone()).new_service(());
+            let routes = clients_server::routes(listener.clone()).new_service(());
+            let stops = listener.stops.clone();
+            async move {
+                let (http1, routes) = (http1.await?, Rc::new(routes.await?));
+                let worker = Rc::new(Worker { http1, routes, stops, handshakes: Semaphore::new(HANDSHAKES_MAX) });
+                Ok::<_, ()>(fn_service(move |client: TcpStream| serve(worker.clone(), client)))
+            }
+        })
+    })
+}
+
+async fn serve<H, R>(worker: Rc<Worker<H, R>>, client: TcpStream) -> Result<(), Infallible>
+where
+    H: Service<Accepted<TlsStream>>,
+    R: Service<Request, Response = Response<BoxBody>, Error = Response<BoxBody>> + 'static,
+{
+    clients_server::configure(&client);
+    let peer = client.peer_addr().ok();
+    // The handshake and HTTP/2 are boxed, so that an idle WebSocket does not keep room for their state.
+    let client = match Box::pin(timeout(HANDSHAKE_TIMEOUT, handshake(client, &worker.handshakes))).await {
+        Ok(Ok(client)) => client,
+        failed => {
+            let error = failed.unwrap_or_else(|elapsed| Err(elapsed.into())).err();
+            tracing::debug!(?error, "a TLS handshake failed");
+            return Ok(());
+        }
+    };
+    if client.get_ref().1.alpn_protocol() == Some(ALPN_HTTP2) {
+        Box::pin(http2::serve(worker.routes.clone(), client, worker.stops.clone())).await;
+    } else {
+        // An error means that the client has gone, or was already answered with a status of 400 or above.
+        let _ = worker.http1.call((client, Protocol::Http1, peer)).await;
+    }
+    Ok(())
+}
+
+async fn handshake(client: TcpStream, handshakes: &Semaphore) -> io::Result<TlsStream> {
+    let hello = LazyConfigAcceptor::new(Acceptor::default(), client).await?;
+    let permit = handshakes.acquire().await;
+    let certificate = served::current().ok_or_else(|| io::Error::other("this node has no certificate yet"))?;
+    let mut accept = hello.into_stream(certificate.config.clone());
+    let quick = timeout(HANDSHAKE_COUNTS_FOR, &mut accept).await;
+    drop(permit);
+    match quick {
+        Ok(done) => done.map(Box::new),
+        Err(_) => accept.await.map(Box::new),
+    }
+}
