@@ -210,6 +210,10 @@ channel-oracles: ## record again what other libraries sign, encrypt and parse fo
 imap-test: build-tests ## test the email channel against Dovecot (needs Debian's dovecot-imapd)
 	@scripts/dovecot.sh env $(NEXTEST) --run-ignored only -E 'test(/mail::mailbox::dovecot/)'
 
+.PHONY: acme-test
+acme-test: build-tests ## order and renew HTTPS certificates at Pebble, with three nodes and a killed leader (needs Debian's pebble)
+	@$(NEXTEST) --run-ignored only -E 'test(/^https::acme::/)' $(ARGS)
+
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk

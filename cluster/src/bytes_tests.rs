@@ -4,7 +4,7 @@
 mod golden;
 
 use crate::meta::{
-    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
+    AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow,
     ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
     VersionsRow, WebhookRow, WebhookSecretRow,
@@ -131,6 +131,11 @@ fn rows_of_meta_are_stored_as_their_golden_bytes() {
 fn rows_of_connectors_are_stored_as_their_golden_bytes() {
     is_golden("connector-row", vec![("connector", ConnectorRow { settings: r#"{"on":true}"#.into() })]);
     is_golden("connector-secret-row", vec![("secret", ConnectorSecretRow { secret: SecretBytes(vec![7; 3]) })]);
+}
+
+#[test]
+fn the_acme_row_is_stored_as_its_golden_bytes() {
+    is_golden("acme-row", vec![("acme", AcmeRow { revision: 2, state: SecretBytes(b"{}".to_vec()) })]);
 }
 
 #[test]

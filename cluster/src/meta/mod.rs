@@ -3,6 +3,7 @@
 
 mod access;
 mod accounts;
+mod acme;
 mod api_keys;
 mod connectors;
 mod erasures;
@@ -26,7 +27,7 @@ pub use plan::{GroupPlan, missing_replicas, next_move, preferred_leaders, replic
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
 pub use restore::{Ended, NewClusterParams};
 pub use rows::{
-    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
+    AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow,
     ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
     VersionsRow, WebhookRow, WebhookSecretRow,

@@ -307,6 +307,15 @@ pub struct ConnectorSecretRow {
     pub secret: SecretBytes,
 }
 
+/// The cluster's account, order and certificate at an ACME certificate authority. Since version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct AcmeRow {
+    /// Counts the changes, from 1.
+    pub revision: u64,
+    /// JSON.
+    pub state: SecretBytes,
+}
+
 /// How visitors see an agent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct AgentProfileRow {
@@ -354,5 +363,6 @@ proto::frozen!(
     ErasureRow = 161,
     AgentProfileRow = 170,
     ConnectorRow = 193,
-    ConnectorSecretRow = 194
+    ConnectorSecretRow = 194,
+    AcmeRow = 220
 );

@@ -3,7 +3,7 @@
 use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
 use super::rows::{
-    AccountRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
+    AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
     ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, NodeRow, OnceRow, ReplicaRow, SettingRow,
     SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
 };
@@ -29,7 +29,7 @@ const FIRST_SITE: &str = "demo";
 
 /// Row kinds (first bytes of their keys) that contain unencrypted secrets. Backups leave them out: a restored cluster creates its own, so that a copy of a
 /// cluster cannot act as the original.
-pub const SECRET_KINDS: &[u8] = b"KXIs";
+pub const SECRET_KINDS: &[u8] = b"KXIsh";
 
 /// The whole state of the meta group. It is small enough to stay in memory.
 #[derive(Debug, Default, Clone)]
@@ -58,6 +58,8 @@ pub struct MetaState {
     pub webhook_secrets: BTreeMap<WebhookId, WebhookSecretRow>,
     pub connectors: BTreeMap<ConnectorKey, ConnectorRow>,
     pub connector_secrets: BTreeMap<ConnectorKey, ConnectorSecretRow>,
+    /// `None` until a node starts with `--domain`.
+    pub acme: Option<AcmeRow>,
     pub(super) once: BTreeMap<TokenHash, OnceRow>,
     pub lineage: Option<LineageRow>,
     /// `None` until the founder's token was replaced.
@@ -139,6 +141,7 @@ impl MetaState {
             MetaCommand::SetFounderToken { token } => self.set_founder_token(token),
             MetaCommand::PutConnector { key, settings, secret } => self.put_connector(key, settings, secret),
             MetaCommand::RemoveConnector { key } => self.remove_connector(&key),
+            MetaCommand::PutAcme { revision, state } => self.put_acme(AcmeRow { revision, state }),
             MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
         }
     }

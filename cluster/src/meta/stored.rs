@@ -50,6 +50,7 @@ impl MetaState {
                 .map(|versions| VersionsRow { versions: *versions })
                 .as_ref()),
             b'L' => put(self.lineage.as_ref()),
+            b'h' => put(self.acme.as_ref()),
             b'f' => put(self.founder.as_ref()),
             b'e' => put(self.erasures.get(&SessionId(u128::from_be_bytes(id.try_into().ok()?)))),
             b'P' => put(self.api_tokens.get::<TokenHash>(id.try_into().ok()?)),
@@ -71,7 +72,7 @@ impl MetaState {
 
     /// Returns the whole state as rows.
     pub fn rows(&self) -> RowChanges {
-        let one = [vec![b'C'], vec![b'L'], vec![b'f']].into_iter();
+        let one = [vec![b'C'], vec![b'L'], vec![b'f'], vec![b'h']].into_iter();
         let nodes = self.nodes.keys().copied().map(node_key);
         let replicas = self.replicas.keys().copied().map(replica_key);
         let accounts = self.sites.keys().copied().map(site_key).chain(self.agents.keys().copied().map(agent_key));
@@ -140,6 +141,7 @@ impl MetaState {
                 self.profiles.insert(AgentId(id), get(value)?);
             }
             b'L' => self.lineage = Some(get(value)?),
+            b'h' => self.acme = Some(get(value)?),
             b'f' => self.founder = Some(get(value)?),
             b'e' => {
                 let id = u128::from_be_bytes(id.try_into().map_err(|_| unknown())?);

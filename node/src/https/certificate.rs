@@ -64,6 +64,11 @@ impl Certificate {
             expires_ms: to_ms(leaf.validity().not_after.timestamp()),
         })
     }
+
+    /// The time at which `1 / parts` of the validity period is left, in milliseconds since 1970.
+    pub fn last_part_ms(&self, parts: u64) -> u64 {
+        self.expires_ms - self.expires_ms.saturating_sub(self.starts_ms) / parts
+    }
 }
 
 /// A configuration for TLS 1.2 and 1.3 without early data. `protocols`: the ALPN names, the preferred one first.

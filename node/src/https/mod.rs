@@ -4,6 +4,7 @@
 mod settings;
 
 /// Where the certificate comes from.
+mod acme;
 mod certificate;
 mod files;
 mod served;
@@ -17,10 +18,12 @@ pub use settings::HttpsSettings;
 
 use crate::http::clients_server::Listener;
 use crate::startup::bind;
+use acme::Acme;
 use actix_server::ServerBuilder;
 use files::Files;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::sync::OnceLock;
 
 const HTTP_PORT: u16 = 80;
 const HTTPS_PORT: u16 = 443;
@@ -29,7 +32,20 @@ const HTTPS_PORT: u16 = 443;
 pub struct Https {
     listener: TcpListener,
     redirect: Option<TcpListener>,
-    files: Files,
+    source: Source,
+}
+
+enum Source {
+    Files(Files),
+    Acme(Acme),
+}
+
+/// `https://` with the first `--domain`.
+static ORIGIN: OnceLock<String> = OnceLock::new();
+
+/// The start of links to this node for people, if the node knows its public name.
+pub fn origin() -> Option<&'static str> {
+    ORIGIN.get().map(String::as_str)
 }
 
 impl Https {
@@ -37,8 +53,7 @@ impl Https {
     /// # Errors
     /// The certificate or a port cannot be used.
     pub fn open(settings: &HttpsSettings) -> anyhow::Result<Option<Https>> {
-        let (Some(address), Some(files)) = (settings.address(), settings.files()) else { return Ok(None) };
-        served::replace(files.load().map_err(anyhow::Error::msg)?);
+        let Some(address) = settings.address() else { return Ok(None) };
         let listener = bind(address)?;
         let redirect = match settings.redirect_listen {
             Some(address) => Some(bind(address)?),
@@ -48,18 +63,37 @@ impl Https {
                 .ok(),
             None => None,
         };
-        Ok(Some(Https { listener, redirect, files }))
+        let source = match settings.files() {
+            Some(files) => {
+                served::replace(files.load().map_err(anyhow::Error::msg)?);
+                Source::Files(files)
+            }
+            None => Source::Acme(Acme::new(settings, redirect.is_some())?),
+        };
+        if let Some(domain) = settings.domain.first() {
+            let port = listener.local_addr()?.port();
+            ORIGIN.get_or_init(|| format!("https://{domain}{}", port_suffix(port)));
+        }
+        Ok(Some(Https { listener, redirect, source }))
     }
 
     /// Adds the listeners to the server, and starts to follow the certificate's source. Call it inside the actix system.
     pub(crate) fn start(self, mut builder: ServerBuilder, routes: Listener) -> io::Result<ServerBuilder> {
-        actix_web::rt::spawn(self.files.watch());
+        match self.source {
+            Source::Files(files) => drop(actix_web::rt::spawn(files.watch())),
+            Source::Acme(acme) => acme.start(&routes.app),
+        }
         let address = self.listener.local_addr()?;
         println!("HTTPS on {address}");
         if let Some(listener) = self.redirect {
             println!("redirect to HTTPS from {}", listener.local_addr()?);
-            builder = redirect::listen(builder, listener, address.port())?;
+            builder = redirect::listen(builder, listener, address.port(), routes.app.clone())?;
         }
         server::listen(builder, self.listener, routes)
     }
+}
+
+/// What follows the host in a URL for this HTTPS port.
+fn port_suffix(port: u16) -> String {
+    if port == HTTPS_PORT { String::new() } else { format!(":{port}") }
 }

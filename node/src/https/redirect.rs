@@ -1,6 +1,8 @@
-//! Redirects plain HTTP requests to HTTPS. Invariant: this listener serves none of the routes for clients.
+//! Redirects plain HTTP requests to HTTPS, and answers HTTP-01 challenges. Invariant: this listener serves none of the routes for clients.
 
-use super::HTTPS_PORT;
+use super::acme::challenge;
+use super::port_suffix;
+use crate::app::App;
 use crate::gateway::refuse;
 use crate::http::clients_server::DISCONNECT_TIMEOUT;
 use actix_http::uri::Authority;
@@ -8,6 +10,7 @@ use actix_http::{HttpMessage, HttpService, KeepAlive, Request, header};
 use actix_server::ServerBuilder;
 use actix_web::HttpResponse;
 use actix_web::dev::fn_service;
+use actix_web::web::Data;
 use proto::client::ErrorCode;
 use std::convert::Infallible;
 use std::io;
@@ -16,15 +19,30 @@ use std::net::TcpListener;
 /// Adds the redirecting listener to the server.
 /// # Errors
 /// The socket cannot be used.
-pub fn listen(builder: ServerBuilder, socket: TcpListener, https_port: u16) -> io::Result<ServerBuilder> {
+pub fn listen(
+    builder: ServerBuilder,
+    socket: TcpListener,
+    https_port: u16,
+    app: Data<App>,
+) -> io::Result<ServerBuilder> {
     builder.listen("redirect", socket, move || {
-        let service =
-            fn_service(move |request: Request| async move { Ok::<_, Infallible>(redirect(&request, https_port)) });
+        let app = app.clone();
+        let service = fn_service(move |request: Request| respond(app.clone(), request, https_port));
         HttpService::build()
             .keep_alive(KeepAlive::Disabled)
             .client_disconnect_timeout(DISCONNECT_TIMEOUT)
             .finish(service)
             .tcp()
+    })
+}
+
+async fn respond(app: Data<App>, request: Request, https_port: u16) -> Result<HttpResponse, Infallible> {
+    let Some(token) = request.path().strip_prefix(challenge::HTTP_PATH) else {
+        return Ok(redirect(&request, https_port));
+    };
+    Ok(match challenge::http_response(&app, token).await {
+        Some(text) => HttpResponse::Ok().content_type("text/plain").body(text),
+        None => refuse(ErrorCode::NotFound, "no such challenge"),
     })
 }
 
@@ -40,8 +58,7 @@ fn redirect(request: &Request, https_port: u16) -> HttpResponse {
 /// A client that used port 80 is sent to port 443, because a container or a load balancer may map both to other ports.
 fn location(host: &str, path: &str, https_port: u16) -> Option<String> {
     let authority = host.parse::<Authority>().ok().filter(|_| path.starts_with('/'))?;
-    let has_port = authority.port().is_some() && https_port != HTTPS_PORT;
-    let port = if has_port { format!(":{https_port}") } else { String::new() };
+    let port = authority.port().map(|_| port_suffix(https_port)).unwrap_or_default();
     Some(format!("https://{}{port}{path}", authority.host()))
 }
 

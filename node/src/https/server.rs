@@ -1,8 +1,10 @@
 //! Accepts HTTPS connections: does the TLS handshake, and passes each connection to the server for its HTTP version.
 //! Invariant: a client that stalls its handshake does not keep other clients out.
 
+use super::acme::challenge;
 use super::certificate::ALPN_HTTP2;
 use super::{http2, served};
+use crate::app::App;
 use crate::http::clients_server::{self, Accepted, Listener};
 use crate::http::upgraded::Connection;
 use actix_http::{Protocol, Request, Response};
@@ -10,6 +12,7 @@ use actix_server::{GracefulShutdownSignal, ServerBuilder};
 use actix_web::body::BoxBody;
 use actix_web::dev::{Service, ServiceFactory, fn_factory, fn_service};
 use actix_web::rt::net::TcpStream;
+use actix_web::web::Data;
 use rustls::server::Acceptor;
 use std::convert::Infallible;
 use std::io;
@@ -37,6 +40,7 @@ impl Connection for TlsStream {
 
 /// What the connections of one thread share.
 struct Worker<H, R> {
+    app: Data<App>,
     http1: H,
     routes: Rc<R>,
     stops: GracefulShutdownSignal,
@@ -52,10 +56,10 @@ pub fn listen(builder: ServerBuilder, socket: TcpListener, listener: Listener) -
         fn_factory(move || {
             let http1 = clients_server::http1::<TlsStream>(listener.clone()).new_service(());
             let routes = clients_server::routes(listener.clone()).new_service(());
-            let stops = listener.stops.clone();
+            let (app, stops) = (listener.app.clone(), listener.stops.clone());
             async move {
                 let (http1, routes) = (http1.await?, Rc::new(routes.await?));
-                let worker = Rc::new(Worker { http1, routes, stops, handshakes: Semaphore::new(HANDSHAKES_MAX) });
+                let worker = Rc::new(Worker { app, http1, routes, stops, handshakes: Semaphore::new(HANDSHAKES_MAX) });
                 Ok::<_, ()>(fn_service(move |client: TcpStream| serve(worker.clone(), client)))
             }
         })
@@ -70,7 +74,7 @@ where
     clients_server::configure(&client);
     let peer = client.peer_addr().ok();
     // The handshake and HTTP/2 are boxed, so that an idle WebSocket does not keep room for their state.
-    let client = match Box::pin(timeout(HANDSHAKE_TIMEOUT, handshake(client, &worker.handshakes))).await {
+    let client = match Box::pin(timeout(HANDSHAKE_TIMEOUT, handshake(client, &worker.app, &worker.handshakes))).await {
         Ok(Ok(client)) => client,
         failed => {
             let error = failed.unwrap_or_else(|elapsed| Err(elapsed.into())).err();
@@ -78,20 +82,28 @@ where
             return Ok(());
         }
     };
-    if client.get_ref().1.alpn_protocol() == Some(ALPN_HTTP2) {
-        Box::pin(http2::serve(worker.routes.clone(), client, worker.stops.clone())).await;
-    } else {
+    match client.get_ref().1.alpn_protocol() {
+        Some(ALPN_HTTP2) => Box::pin(http2::serve(worker.routes.clone(), client, worker.stops.clone())).await,
+        // The handshake was the whole answer.
+        Some(challenge::ALPN) => {}
         // An error means that the client has gone, or was already answered with a status of 400 or above.
-        let _ = worker.http1.call((client, Protocol::Http1, peer)).await;
+        _ => drop(worker.http1.call((client, Protocol::Http1, peer)).await),
     }
     Ok(())
 }
 
-async fn handshake(client: TcpStream, handshakes: &Semaphore) -> io::Result<TlsStream> {
+async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::Result<TlsStream> {
     let hello = LazyConfigAcceptor::new(Acceptor::default(), client).await?;
+    let is_challenge = hello.client_hello().alpn().is_some_and(|mut names| names.any(|name| name == challenge::ALPN));
+    let config = if is_challenge {
+        let domain = hello.client_hello().server_name().unwrap_or_default().to_owned();
+        challenge::tls_config(app, &domain).await.ok_or("there is no ACME challenge for this name")
+    } else {
+        served::current().map(|served| served.config.clone()).ok_or("this node has no certificate yet")
+    };
+    let config = config.map_err(io::Error::other)?;
     let permit = handshakes.acquire().await;
-    let certificate = served::current().ok_or_else(|| io::Error::other("this node has no certificate yet"))?;
-    let mut accept = hello.into_stream(certificate.config.clone());
+    let mut accept = hello.into_stream(config);
     let quick = timeout(HANDSHAKE_COUNTS_FOR, &mut accept).await;
     drop(permit);
     match quick {

@@ -284,7 +284,8 @@ mod tests {
 
     #[test]
     fn incomplete_https_flags_name_what_is_missing() {
-        let faulty: [(&[&str], &str); 5] = [
+        let faulty: [(&[&str], &str); 6] = [
+            (&["--domain", "chat.example", "--tls-cert", "c.pem", "--tls-key", "k.pem"], "cannot be combined"),
             (&["--https-listen", "127.0.0.1:8443"], "--https-listen requires"),
             (&["--redirect-listen", "127.0.0.1:8000"], "--redirect-listen requires"),
             (&["--tls-cert", "c.pem"], "--tls-key"),

@@ -43,9 +43,10 @@ impl SetupLink {
     }
 
     /// The address to open. Browsers send nothing behind `#`, so the token is in no log of a proxy.
-    /// `client`: the `host:port` of a node for clients.
+    /// `client`: the `host:port` of a node for clients, which is used unless the node has a `--domain`.
     pub fn address(&self, client: &str) -> String {
-        format!("http://{client}/admin/#start={}", self.token.expose())
+        let origin = crate::https::origin().map_or_else(|| format!("http://{client}"), str::to_owned);
+        format!("{origin}/admin/#start={}", self.token.expose())
     }
 }
 

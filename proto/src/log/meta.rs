@@ -122,6 +122,8 @@ pub enum MetaCommand {
     PutConnector { key: ConnectorKey, settings: String, secret: Option<SecretBytes> },
     /// Removes a connector and its secret. Idempotent.
     RemoveConnector { key: ConnectorKey },
+    /// Replaces the cluster's ACME state, which is JSON with private keys. Refused unless `revision` is one above the stored one. Idempotent.
+    PutAcme { revision: u64, state: SecretBytes },
 }
 
 /// Who changes an account. Their rights are checked when the change is applied.
@@ -160,6 +162,7 @@ impl MetaCommand {
             | MetaCommand::SetFounderToken { .. }
             | MetaCommand::NoteErased { .. } => 2,
             MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
+            MetaCommand::PutAcme { .. } => 4,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

@@ -112,6 +112,8 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
         webhooks::meta_command(),
         accounts::meta_command(),
         bots::meta_command(),
+        (any::<u64>(), bytes().prop_map(SecretBytes))
+            .prop_map(|(revision, state)| MetaCommand::PutAcme { revision, state }),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),
         vec(session(), 0..4).prop_map(|sessions| MetaCommand::NoteErased { sessions }),

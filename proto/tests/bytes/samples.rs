@@ -248,7 +248,8 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
 
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
     let first = [meta::cluster_commands(), webhooks::meta_commands(), accounts::meta_commands()].concat();
-    [first, meta::samples(), bots::meta_samples()].concat()
+    let acme = ("put acme", MetaCommand::PutAcme { revision: 2, state: SecretBytes(b"{}".to_vec()) });
+    [first, meta::samples(), bots::meta_samples(), vec![acme]].concat()
 }
 
 pub fn once_answer() -> OnceAnswer {

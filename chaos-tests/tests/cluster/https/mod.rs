@@ -1,7 +1,9 @@
 //! Tests of the HTTPS listener: certificates, HTTP/2, WebSockets and event streams over TLS, and the redirect.
 
+mod acme;
 mod client;
 mod files;
+mod pebble;
 mod routes;
 
 use std::path::PathBuf;
