@@ -8,6 +8,7 @@ use crate::calls::ask::{Ask, ask_responsive};
 use crate::calls::meta::{propose, unexpected};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
+use crate::https::HttpsStatus;
 use crate::telemetry::warnings::Warning;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
@@ -87,6 +88,16 @@ pub struct ClusterView {
     pub shards: Vec<ShardView>,
     /// The encoder of each node that responded.
     pub encoders: Vec<NodeEncoder>,
+    /// The certificate of each node that responded and has HTTPS turned on.
+    pub https: Vec<NodeHttps>,
+}
+
+#[derive(Debug, Serialize, ToSchema)]
+pub struct NodeHttps {
+    #[schema(value_type = String, example = "n1")]
+    pub node: NodeId,
+    #[serde(flatten)]
+    pub status: HttpsStatus,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -115,8 +126,10 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let of_earlier = ask_responsive::<Vec<String>>(&app, || Ask::Warnings, WARNINGS_TIMEOUT);
     let unreachable_nodes = ask_responsive::<Vec<NodeId>>(&app, || Ask::Unheard, WARNINGS_TIMEOUT);
     let encoders = ask_responsive::<EncoderStatus>(&app, || Ask::Encoder, WARNINGS_TIMEOUT);
-    let (gathered, told, of_earlier, unreachable_nodes, encoders) =
-        futures_util::future::join5(gather(&app), warnings, of_earlier, unreachable_nodes, encoders).await;
+    let https = ask_responsive::<Option<HttpsStatus>>(&app, || Ask::Https, WARNINGS_TIMEOUT);
+    let (gathered, told, of_earlier, unreachable_nodes, encoders, https) =
+        tokio::join!(Box::pin(gather(&app)), warnings, of_earlier, unreachable_nodes, encoders, https);
+    let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
     let (nodes, shards) = gathered?;
     let nodes: Vec<NodeView> = nodes.into_iter().map(view).collect();
@@ -137,7 +150,7 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     }
     let (node, cluster) = (app.cluster.me, app.cluster.cluster.to_string());
     let name = app.cluster.with_meta(|state| state.name()).flatten().map(|name| name.to_string());
-    Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards, encoders }))
+    Ok(Json(ClusterView { node, cluster, name, ready: app.cluster.is_ready(), health, nodes, shards, encoders, https }))
 }
 
 /// Finds the broken links, given each node's list of unreachable peers. A node that no peer can reach is down instead.

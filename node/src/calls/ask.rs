@@ -28,6 +28,8 @@ pub enum Ask {
     WarningCauses,
     /// Which encoder the node has loaded.
     Encoder,
+    /// Which HTTPS certificate the node serves.
+    Https,
     /// The nodes that it does not hear.
     Unheard,
     /// The node's time, in milliseconds since 1970.

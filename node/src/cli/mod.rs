@@ -10,6 +10,7 @@ mod configuration_tests;
 #[cfg(test)]
 mod docs_tests;
 mod health;
+mod https;
 mod knowledge;
 mod new_directory;
 mod output;
@@ -350,6 +351,7 @@ fn status(target: &Target, json: bool) -> anyhow::Result<()> {
             replicas.join(", ")
         );
     }
+    https::print_certificates(&body["https"]);
     knowledge::print_encoders(&body["encoders"]);
     Ok(())
 }

@@ -3,6 +3,7 @@
 
 use super::certificate::{Certificate, Unusable, format_time};
 use super::served;
+use crate::telemetry::warnings::{self, Warning};
 use cluster::shard::now_ms;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -30,7 +31,7 @@ impl Files {
 
     /// Serves the files' certificate whenever they contain a new one. It compares contents, so it also follows symbolic links that are replaced.
     pub async fn watch(self) {
-        let (mut loaded, mut last_error, mut reported) = (None, None, None);
+        let (mut loaded, mut last_error) = (None, None);
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             let files = self.clone();
@@ -38,11 +39,10 @@ impl Files {
             let error =
                 contents.and_then(|contents| reload(contents, &mut loaded)).err().map(|error| self.explain(&error));
             // The two files are replaced one after the other, so an error counts only when it is seen twice.
-            if error == last_error && error != reported {
-                reported.clone_from(&error);
-                if let Some(why) = &error {
-                    tracing::error!("the previous HTTPS certificate stays in use, because {why}");
-                }
+            if error == last_error {
+                warnings::replace(error.clone().map(|why| Warning::HttpsFiles { why }), |known| {
+                    matches!(known, Warning::HttpsFiles { .. })
+                });
             }
             last_error = error;
         }

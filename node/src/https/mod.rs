@@ -8,13 +8,16 @@ mod acme;
 mod certificate;
 mod files;
 mod served;
+mod status;
 
 /// The way of a connection.
 mod http2;
 mod redirect;
 mod server;
 
+pub use certificate::format_time;
 pub use settings::HttpsSettings;
+pub use status::{HttpsStatus, status};
 
 use crate::http::clients_server::Listener;
 use crate::startup::bind;
@@ -83,6 +86,7 @@ impl Https {
             Source::Files(files) => drop(actix_web::rt::spawn(files.watch())),
             Source::Acme(acme) => acme.start(&routes.app),
         }
+        actix_web::rt::spawn(status::watch());
         let address = self.listener.local_addr()?;
         println!("HTTPS on {address}");
         if let Some(listener) = self.redirect {

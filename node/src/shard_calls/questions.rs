@@ -41,6 +41,7 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
         Ask::Warnings => told(&crate::telemetry::warnings::all().iter().map(ToString::to_string).collect::<Vec<_>>()),
         Ask::WarningCauses => told(&crate::telemetry::warnings::all()),
         Ask::Encoder => told(&crate::bots::encoder::status()),
+        Ask::Https => told(&crate::https::status()),
         Ask::Unheard => told(&node.unreachable_nodes()),
         Ask::Figures => told(&local.hub.figures.all()),
         Ask::Leaders => told(&local.hub.leaders.remembered()),

@@ -1,6 +1,7 @@
 //! Keeps the warnings for this node's operator until their cause is gone. `everdesk status` and the cluster page show those of all nodes.
 //! Invariant: there is one warning per subject, so there are never more warnings than subjects.
 
+use crate::https::format_time;
 use parking_lot::Mutex;
 use proto::ids::NodeId;
 use serde::{Deserialize, Serialize};
@@ -63,6 +64,22 @@ pub enum Warning {
         #[schema(value_type = String, example = "n1")]
         at: NodeId,
     },
+    /// The node has no HTTPS certificate, so HTTPS clients cannot connect.
+    HttpsMissing,
+    /// The node's HTTPS certificate expires soon or has expired.
+    HttpsExpiry {
+        /// In milliseconds since 1970.
+        expires_ms: u64,
+        expired: bool,
+    },
+    /// The certificate files cannot be used, so the node serves its previous certificate.
+    HttpsFiles { why: String },
+    /// The last attempt to get the HTTPS certificate with ACME has failed.
+    HttpsOrder {
+        why: String,
+        /// When the next attempt begins, in milliseconds since 1970.
+        retry_ms: u64,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -105,6 +122,22 @@ impl fmt::Display for Warning {
                 out,
                 "{at} was removed, and the founder token on its disk is still valid on every node: rotate it with `everdesk admin credentials renew founder-token`"
             ),
+            Warning::HttpsMissing => write!(
+                out,
+                "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority"
+            ),
+            Warning::HttpsExpiry { expires_ms, expired } => {
+                let expires = if *expired { "expired" } else { "expires" };
+                write!(out, "the HTTPS certificate {expires} on {} and has not been renewed", format_time(*expires_ms))
+            }
+            Warning::HttpsFiles { why } => write!(out, "the previous HTTPS certificate stays in use, because {why}"),
+            Warning::HttpsOrder { why, retry_ms } => {
+                write!(
+                    out,
+                    "cannot get the HTTPS certificate: {why}; the next attempt is on {}",
+                    format_time(*retry_ms)
+                )
+            }
         }
     }
 }
@@ -147,6 +180,14 @@ pub fn update(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool, ove
         }
         None if clear(is_about) => tracing::info!("{over}"),
         None => {}
+    }
+}
+
+/// Like `update`, for warnings whose text names a cause: each new text is logged.
+pub fn replace(current: Option<Warning>, is_about: impl Fn(&Warning) -> bool) {
+    clear(|known| is_about(known) && Some(known) != current.as_ref());
+    if let Some(warning) = current.filter(|warning| set(warning.clone())) {
+        tracing::error!("{warning}");
     }
 }
 

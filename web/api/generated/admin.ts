@@ -82,6 +82,7 @@ export interface components {
             cluster: string;
             encoders: components["schemas"]["NodeEncoder"][];
             health: components["schemas"]["Verdict"];
+            https: components["schemas"]["NodeHttps"][];
             name?: string | null;
             node: string;
             nodes: components["schemas"]["NodeView"][];
@@ -224,6 +225,11 @@ export interface components {
             week?: components["schemas"]["OpenOn"][];
             zone: string;
         };
+        HttpsStatus: {
+            acme: boolean;
+            domains: string[];
+            expires_ms?: number | null;
+        };
         InvitationView: {
             agent: string;
             seq: number;
@@ -352,6 +358,9 @@ export interface components {
         };
         NodeFigures: {
             figures: components["schemas"]["NodeFigure"][];
+            node: string;
+        };
+        NodeHttps: components["schemas"]["HttpsStatus"] & {
             node: string;
         };
         NodeMemory: {
@@ -676,6 +685,19 @@ export interface components {
         } | {
             about: "founder_token";
             at: string;
+        } | {
+            about: "https_missing";
+        } | {
+            about: "https_expiry";
+            expired: boolean;
+            expires_ms: number;
+        } | {
+            about: "https_files";
+            why: string;
+        } | {
+            about: "https_order";
+            retry_ms: number;
+            why: string;
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

@@ -15,8 +15,11 @@ export type WarningCause = AdminSchema<'Warning'> & AdminResponse<'WarningView',
 
 export type ClusterView = Override<
   Omit<AdminResponse<'ClusterView'>, 'cluster' | 'ready'>,
-  { health: Health; shards: ShardView[] }
+  { health: Health; shards: ShardView[]; https?: NodeHttps[] }
 >
+
+/** The certificate that a node serves to HTTPS clients. Older nodes send none. */
+export type NodeHttps = AdminSchema<'NodeHttps'>
 
 /** During an upgrade, the page may reach an older node that sends no `causes`. */
 type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes?: WarningCause[] }>

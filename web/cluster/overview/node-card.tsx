@@ -1,6 +1,6 @@
 import { NodeMenu } from '../actions/node-menu.tsx'
 import type { MetricsSample, NodeView } from '../api/types.ts'
-import { formatBytes, formatDuration, formatNumber, formatSpan } from '../format.ts'
+import { formatBytes, formatDate, formatDuration, formatNumber, formatSpan } from '../format.ts'
 import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import { Sparkline } from './sparkline.tsx'
@@ -16,6 +16,7 @@ export function NodeCard({ node, at }: { node: NodeView; at: number }) {
   const pages = all.map(figure => figure.sockets)
   const [least, most] = [Math.min(...pages), Math.max(...pages)]
   const leads = view?.shards.filter(shard => shard.leader === node.node).length ?? 0
+  const https = view?.https?.find(each => each.node === node.node)
   return (
     <li class={`card node ${colorOf(at)} ${node.up ? '' : 'down'}`}>
       <header>
@@ -41,6 +42,13 @@ export function NodeCard({ node, at }: { node: NodeView; at: number }) {
         </div>
       </dl>
       {last && <MoreMetrics figures={all} last={last} />}
+      {https && (
+        <p class="quiet https" title={https.domains.join(', ')}>
+          {https.expires_ms
+            ? say('node.https_until', { date: formatDate(say, https.expires_ms) })
+            : say('node.https_waiting')}
+        </p>
+      )}
       <Sparkline
         class="spark"
         figures={all}

@@ -42,3 +42,18 @@ it('disks, links and clients are told with their figures', async () => {
     "40 clients aren't responding to n3. Check the network between them.",
   ])
 })
+
+it('HTTPS warnings name the date or the cause', async () => {
+  const expires_ms = new Date(2027, 0, 12, 12).getTime()
+  const causes: WarningCause[] = [
+    { node: 'n1', text: 'a', about: 'https_expiry', expires_ms, expired: true },
+    { node: 'n2', text: 'b', about: 'https_files', why: '--tls-key key.pem does not match the certificate' },
+    { node: 'n3', text: 'c', about: 'https_order', why: 'cannot reach the CA', retry_ms: expires_ms },
+  ]
+  const shown = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await loadClusterTranslator('en'))
+  expect(shown.map(warning => warning.text)).toEqual([
+    expect.stringMatching(/^The HTTPS certificate on n1 expired on .*12.*2027/),
+    expect.stringMatching(/^n2 is still using its previous HTTPS certificate.*does not match/),
+    expect.stringMatching(/cannot reach the CA.*12:00/),
+  ])
+})

@@ -1,6 +1,6 @@
 // What nodes warn of, in the reader's language.
 import type { ClusterView, WarningCause } from '../api/types.ts'
-import { formatBytes, formatSpan, joinWithAnd } from '../format.ts'
+import { formatBytes, formatDate, formatShortTime, formatSpan, joinWithAnd } from '../format.ts'
 import type { ClusterTranslator } from '../words.ts'
 
 export interface Warning {
@@ -41,5 +41,16 @@ function describeCause(cause: WarningCause, say: ClusterTranslator): string | un
       return say('warn.email', { node, why: cause.why })
     case 'founder_token':
       return say('warn.founder_token', { node: cause.at })
+    case 'https_missing':
+      return say('warn.https_missing', { node })
+    case 'https_expiry':
+      return say(cause.expired ? 'warn.https_expired' : 'warn.https_expires', {
+        node,
+        date: formatDate(say, cause.expires_ms),
+      })
+    case 'https_files':
+      return say('warn.https_files', { node, why: cause.why })
+    case 'https_order':
+      return say('warn.https_order', { why: cause.why, time: formatShortTime(say, cause.retry_ms) })
   }
 }

@@ -50,6 +50,14 @@ export const clusterEn = {
     "{node} can't send email because the SMTP server rejected its credentials or sender address ({why}). Check --smtp-url, the password, and --mail-from. Emails are queued until this is fixed.",
   'warn.founder_token':
     '{node} was removed, but the founder token on its disk is still valid on all nodes. To rotate it, run: everdesk admin credentials renew founder-token',
+  'warn.https_missing':
+    '{node} has no HTTPS certificate yet. Check that every node has --domain and can reach the certificate authority.',
+  'warn.https_expires': "The HTTPS certificate on {node} expires on {date} and hasn't been renewed.",
+  'warn.https_expired':
+    'The HTTPS certificate on {node} expired on {date}. Browsers refuse to connect until it is renewed.',
+  'warn.https_files':
+    "{node} is still using its previous HTTPS certificate because the new files can't be used ({why}).",
+  'warn.https_order': "The cluster can't get its HTTPS certificate: {why}. The next attempt is at {time}.",
   'health.electing': { one: '{shards} has no leader right now', other: '{shards} have no leader right now' },
   'health.electing_why': 'A leader election is in progress. Messages are delayed until it finishes, but none are lost.',
   'health.all_stand': 'All conversations are unavailable',
@@ -67,6 +75,8 @@ export const clusterEn = {
   'health.moved_on': "{home} isn't responding. This page is now connected to {node}.",
   'health.old': 'Showing the last known status, from {time}.',
 
+  'node.https_until': 'HTTPS certificate valid until {date}',
+  'node.https_waiting': 'Waiting for the HTTPS certificate',
   'node.up': 'Up',
   'node.down': 'Down',
   'node.silent': 'Not responding',

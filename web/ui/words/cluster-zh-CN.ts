@@ -36,6 +36,11 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
     '{node} 无法发送邮件：SMTP 服务器拒绝了账号或发件人地址（{why}）。请检查 --smtp-url、密码和 --mail-from，邮件将在恢复后补发',
   'warn.founder_token':
     '{node} 已被移除，但其磁盘上的创建者令牌在所有节点上仍然有效。请运行以下命令轮换：everdesk admin credentials renew founder-token',
+  'warn.https_missing': '{node} 还没有 HTTPS 证书。请检查每个节点是否都设置了 --domain，并且能访问证书颁发机构',
+  'warn.https_expires': '{node} 的 HTTPS 证书将于 {date} 到期，尚未续期',
+  'warn.https_expired': '{node} 的 HTTPS 证书已于 {date} 过期，续期之前浏览器将拒绝连接',
+  'warn.https_files': '新的证书文件无法使用（{why}），{node} 仍在使用之前的 HTTPS 证书',
+  'warn.https_order': '集群无法获取 HTTPS 证书（{why}），将于 {time} 重试',
   'health.electing': '{shards} 暂时没有 leader',
   'health.electing_why': '正在选举新的 leader，期间消息会延迟，但不会丢失',
   'health.all_stand': '所有对话已中断',
@@ -53,6 +58,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'health.moved_on': '{home} 没有响应，此页面已切换到 {node}',
   'health.old': '以下为最后获取到的状态（{time}）',
 
+  'node.https_until': 'HTTPS 证书有效期至 {date}',
+  'node.https_waiting': '正在等待 HTTPS 证书',
   'node.up': '在线',
   'node.down': '宕机',
   'node.silent': '无响应',

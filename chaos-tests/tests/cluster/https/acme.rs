@@ -8,7 +8,7 @@ use chaos_tests::http as plain;
 use chaos_tests::wait;
 
 use super::pebble::Pebble;
-use super::{SOON, https_address, redirect_address};
+use super::{SOON, https_address, redirect_address, wait_for_warning};
 
 const NODES: [u64; 3] = [1, 2, 3];
 const NINETY_DAYS_S: u64 = 90 * 86_400;
@@ -75,10 +75,12 @@ async fn a_failed_validation_is_reported_and_retried_over_http() -> anyhow::Resu
     // As if port 443 led to a server without TLS.
     pebble.tls.route_to(vec![cluster.node(1).client.clone()]);
     pebble.http.route_to(NODES.iter().map(|node| redirect_address(&cluster, *node)).collect::<Result<_, _>>()?);
-    let is_logged =
-        || NODES.iter().any(|node| cluster.log_lines_with(*node, "with TLS-ALPN-01 on port 443: check its DNS") > 0);
-    wait::until("the failure is logged", ISSUED_WITHIN, async || is_logged().then_some(())).await?;
+    wait_for_warning(&cluster, "with TLS-ALPN-01 on port 443: check its DNS", true).await?;
+    let status = cluster.command(&["status"], "").await?;
+    ensure!(status.matches("cannot get the HTTPS certificate").count() == 1, "{status}");
+    ensure!(status.contains("HTTPS on n1, n2, n3: waiting for the first certificate"), "{status}");
     shared_certificate(&pebble, &cluster, &NODES, &[]).await?;
+    wait_for_warning(&cluster, "HTTPS", false).await?;
     ensure!(pebble.http.accepted() >= 3 && pebble.counts()? == (2, 1), "{:?}", pebble.counts()?);
     Ok(())
 }

@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 use chaos_tests::wait;
 
-use super::{Authority, SOON, start_node, wait_for_log};
+use super::{Authority, SOON, start_node, wait_for_log, wait_for_warning};
 
 #[tokio::test]
 async fn a_renewal_closes_no_socket() -> anyhow::Result<()> {
@@ -34,9 +34,19 @@ async fn a_running_node_keeps_its_certificate_when_files_are_bad() -> anyhow::Re
     std::fs::write(&chain, &first)?;
     wait_for_log(&cluster, 1, "chain.pem is in DER or PKCS#12 format").await?;
     ensure!(server.certificate().await? == first);
+    let status = cluster.command(&["status"], "").await?;
+    ensure!(
+        status.starts_with("DEGRADED") && status.contains("n1: the previous HTTPS certificate stays in use"),
+        "{status}"
+    );
+    ensure!(
+        status.contains("HTTPS on n1: the certificate for chat.example expires on 2200-01-01 00:00 UTC"),
+        "{status}"
+    );
     let repaired = authority.issue(2200)?;
     wait::until("good files are served", SOON, async || (server.certificate().await.ok()? == repaired).then_some(()))
-        .await
+        .await?;
+    wait_for_warning(&cluster, "HTTPS", false).await
 }
 
 #[tokio::test]
@@ -46,4 +56,14 @@ async fn a_node_does_not_start_with_an_expired_certificate() -> anyhow::Result<(
     let error = authority.start_node(&[]).await.err().context("the node started")?.to_string();
     ensure!(error.contains("--tls-cert") && error.contains("expired on 2021-01-01 00:00 UTC: renew it"), "{error}");
     Ok(())
+}
+
+#[tokio::test]
+async fn status_warns_when_a_sixth_of_the_validity_is_left() -> anyhow::Result<()> {
+    let (authority, cluster, _server) = start_node(&[]).await?;
+    let year = 1970 + (cluster::shard::now_ms() / 31_556_952_000) as i32;
+    authority.issue(year + 2)?;
+    wait_for_warning(&cluster, &format!("n1: the HTTPS certificate expires on {}-01-01", year + 2), true).await?;
+    authority.issue(2200)?;
+    wait_for_warning(&cluster, "HTTPS", false).await
 }

@@ -43,7 +43,7 @@ impl Authority {
     /// Writes a new certificate and key that expire at the start of `year`. Returns the certificate as DER.
     fn issue(&self, year: i32) -> anyhow::Result<Vec<u8>> {
         let mut params = CertificateParams::new([DOMAIN.to_owned(), "127.0.0.1".to_owned()])?;
-        (params.not_before, params.not_after) = (rcgen::date_time_ymd(2020, 1, 1), rcgen::date_time_ymd(year, 1, 1));
+        (params.not_before, params.not_after) = (rcgen::date_time_ymd(2000, 1, 1), rcgen::date_time_ymd(year, 1, 1));
         let key = KeyPair::generate()?;
         let certificate = params.signed_by(&key, &self.issuer)?;
         std::fs::write(self.file("chain.pem"), certificate.pem())?;
@@ -86,4 +86,13 @@ fn printed_after(cluster: &Cluster, number: u64, start: &str) -> anyhow::Result<
 async fn wait_for_log(cluster: &Cluster, number: u64, part: &str) -> anyhow::Result<()> {
     let logged = wait::until(part, SOON, async || (cluster.log_lines_with(number, part) > 0).then_some(()));
     logged.await.with_context(|| cluster.log_tail(number))
+}
+
+/// Waits until the cluster's status has a warning that contains `part`, or has none.
+async fn wait_for_warning(cluster: &Cluster, part: &str, is_wanted: bool) -> anyhow::Result<()> {
+    wait::until(&format!("a warning with {part:?} is {is_wanted}"), SOON, async || {
+        let warnings = cluster.status(1).await.ok()?.raw["health"]["warnings"].to_string();
+        (warnings.contains(part) == is_wanted).then_some(())
+    })
+    .await
 }

@@ -7,15 +7,15 @@ mod order;
 mod renewal;
 mod state;
 
-use super::certificate::format_time;
 use super::{HttpsSettings, served};
 use crate::app::App;
+use crate::telemetry::warnings::{self, Warning};
 use client::CaClient;
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use proto::ids::META_SHARD;
 use renewal::Schedule;
-use state::{NotStored, Stored, Wanted};
+use state::{Failure, NotStored, Stored, Wanted};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -61,6 +61,7 @@ impl Acme {
         loop {
             tokio::time::sleep(POLL_INTERVAL).await;
             if !is_leader(&node) {
+                report(None);
                 continue;
             }
             tokio::select! {
@@ -84,6 +85,7 @@ impl Acme {
 
     async fn order_if_due(&self, node: &ClusterNode, schedule: &mut Schedule) -> anyhow::Result<()> {
         let mut stored = Stored::local(node)?;
+        report(stored.state.failure.as_ref());
         if !schedule.is_due(&stored.state, &self.client).await {
             return Ok(());
         }
@@ -98,11 +100,8 @@ impl Acme {
             Ok(result) => return result,
             Err(_) => anyhow::anyhow!("the order did not finish in 10 minutes"),
         };
-        let failure = stored.state.fail(&order::explain(&error), now_ms()).clone();
-        stored.save(node).await?;
-        let retry = format_time(failure.retry_ms);
-        tracing::error!("cannot get the HTTPS certificate: {}; the next attempt is at {retry}", failure.reason);
-        Ok(())
+        stored.state.fail(&order::explain(&error), now_ms());
+        stored.save(node).await
     }
 }
 
@@ -121,6 +120,13 @@ async fn serve_issued(node: Arc<ClusterNode>) {
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Only the meta leader warns, so that the cluster's status shows a failure once.
+fn report(failure: Option<&Failure>) {
+    let warning =
+        failure.map(|failure| Warning::HttpsOrder { why: failure.reason.clone(), retry_ms: failure.retry_ms });
+    warnings::replace(warning, |known| matches!(known, Warning::HttpsOrder { .. }));
 }
 
 fn is_leader(node: &ClusterNode) -> bool {
