@@ -15,6 +15,7 @@ const GUIDES: [&str; 13] = [
     "docs/WEBHOOKS.md",
     "docs/MAIL.md",
     "docs/ARCHIVE.md",
+    "docs/HTTPS.md",
     "docs/PROXIES.md",
     "docs/BOTS.md",
 ];
