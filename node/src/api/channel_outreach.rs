@@ -103,7 +103,5 @@ pub async fn send_template(
 
 async fn email_accounts(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
     catch_up(app).await;
-    let mut all = accounts::of_site(app, site);
-    all.retain(|account| account.platform.spec().name == "email" && account.settings.on);
-    all
+    accounts::mailboxes(app, site)
 }

@@ -99,6 +99,13 @@ pub fn of_site(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
     names.into_iter().flatten().filter_map(|name| find(app, site, &name)).collect()
 }
 
+/// A site's email accounts that are on, by name.
+pub fn mailboxes(app: &App, site: SiteId) -> Vec<Arc<LiveAccount>> {
+    let mut accounts = of_site(app, site);
+    accounts.retain(|account| account.platform.spec().name == "email" && account.settings.on);
+    accounts
+}
+
 /// The accounts of all sites that are not closed.
 pub fn keys(app: &App) -> Vec<ConnectorKey> {
     let keys = app.cluster.with_meta(|state| {

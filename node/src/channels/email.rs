@@ -38,8 +38,7 @@ const TEST_WITHIN: Duration = Duration::from_secs(12);
 /// # Errors
 /// The site refuses the message. After a temporary error, deliver the email again.
 pub async fn receive(app: &Data<App>, site: SiteId, raw: Bytes) -> Result<Option<Arrival>, Error> {
-    let mut accounts = accounts::of_site(app, site);
-    accounts.retain(|account| account.platform.spec().name == "email" && account.settings.on);
+    let accounts = accounts::mailboxes(app, site);
     if accounts.is_empty() {
         return Ok(None);
     }
