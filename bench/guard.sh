@@ -7,6 +7,9 @@ base=$(git rev-parse --verify --quiet "${1:-}^{commit}") || { echo "guard: name 
 shift
 binary=${CARGO_TARGET_DIR:?run this through make bench-guard}/guard/everdesk-$base
 
+# To compare flags, both sides run the same build.
+if [ "$base" = "$(git rev-parse HEAD)" ] && [ -z "$(git status --porcelain)" ]; then binary=${EVERDESK_BIN:?}; fi
+
 if [ ! -x "$binary" ]; then
   echo "guard: builds $base, which is kept for the next time" >&2
   tree=$(mktemp -d)

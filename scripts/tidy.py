@@ -29,10 +29,11 @@ BESIDE = {
     "host": ["proto", "chat"],
     "channels": ["proto", "chat", "host", "knowledge"],
     "llm": [],
+    "signin": [],
     "knowledge": [],
     "matcher": ["encoder"],
     "bots": ["proto", "knowledge", "matcher", "llm"],
-    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots"],
+    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

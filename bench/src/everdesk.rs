@@ -45,14 +45,15 @@ pub async fn measure_level(target: &Target, load: &Load, in_flight: usize) -> an
 /// # Errors
 /// A node refuses.
 pub async fn open_level(target: &Target, load: &Load, in_flight: usize) -> anyhow::Result<ClosedLoop<EverdeskWire>> {
-    let clients = target.clients();
+    let (clients, addresses) = (target.clients(), target.socket_addresses());
     let sockets = load.sockets(in_flight);
     let mut lanes = Vec::with_capacity(sockets);
     let mut texts = load.texts();
     for number in 0..sockets {
         let addr = &clients[number % clients.len()];
         let visitor = create_visitors(addr, 1).await?.pop().context("no visitor")?;
-        lanes.push(Lane::new(connect(addr, &visitor).await?, EverdeskWire::new(visitor.session, texts.fork())));
+        let line = connect(&addresses[number % addresses.len()], &visitor).await?;
+        lanes.push(Lane::new(line, EverdeskWire::new(visitor.session, texts.fork())));
     }
     Ok(ClosedLoop::new(in_flight, lanes))
 }
@@ -80,8 +81,9 @@ pub async fn create_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<Vis
 /// The node refuses.
 pub async fn connect(addr: &str, visitor: &VisitorCreated) -> anyhow::Result<Line> {
     let mut line = Line::connect(addr).await?;
+    let host = addr.trim_start_matches(crate::tls::SCHEME);
     let upgrade = format!(
-        "GET /v1/ws HTTP/1.1\r\nHost: {addr}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
+        "GET /v1/ws HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
          Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: {SUBPROTOCOL}\r\n\r\n"
     );
     line.out.extend_from_slice(upgrade.as_bytes());

@@ -28,6 +28,15 @@ pub struct GuardArgs {
     /// How often both builds are started and measured. The median ratio counts.
     #[arg(long, default_value_t = 5)]
     rounds: usize,
+    /// Additional argument for `everdesk start` of this build. Can be repeated.
+    #[arg(long = "node-arg", allow_hyphen_values = true)]
+    node_args: Vec<String>,
+    /// The same for the other build.
+    #[arg(long = "against-arg", allow_hyphen_values = true)]
+    against_args: Vec<String>,
+    /// Measure this build over HTTPS, with a self-signed certificate.
+    #[arg(long)]
+    https: bool,
 }
 
 /// Measures both builds and prints the ratios.
@@ -37,10 +46,11 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
     args.load.validate()?;
     let levels = args.load.levels();
     let mut rounds = vec![Vec::new(); levels.len()];
+    let mut node_args = args.node_args.clone();
+    let _certificate = args.https.then(|| crate::tls::add_flags(&mut node_args)).transpose()?;
     for _ in 0..args.rounds.max(1) {
-        let start =
-            async |build| Cluster::start_build(build, 3, &[]).await.map(|cluster| Target::Own(Box::new(cluster)));
-        let (ours, theirs) = tokio::try_join!(Box::pin(start(binary()?)), Box::pin(start(args.against.clone())))?;
+        let (ours, theirs) = (start(binary()?, &node_args), start(args.against.clone(), &args.against_args));
+        let (ours, theirs) = tokio::try_join!(Box::pin(ours), Box::pin(theirs))?;
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
             rounds.push(measure_in_turns(&ours, &theirs, &args.load, *in_flight).await?);
         }
@@ -54,6 +64,11 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
         }
     }
     if slow.is_empty() { Ok(()) } else { bail!("more than a tenth slower at {} in flight", slow.join(" and ")) }
+}
+
+async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Target> {
+    let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
+    Ok(Target::Own(Box::new(Cluster::start_build(build, 3, &flags).await?)))
 }
 
 async fn measure_in_turns(ours: &Target, theirs: &Target, load: &Load, in_flight: usize) -> anyhow::Result<Pair> {

@@ -25,6 +25,9 @@ pub struct IdleArgs {
     /// With `--idle`: close the sockets, wait this many seconds for session actors to be passivated, and print the memory left per session.
     #[arg(long, value_name = "SECS")]
     hibernate: Option<u64>,
+    /// With `--idle`: open the sockets over HTTPS.
+    #[arg(long, requires = "idle")]
+    https: bool,
 }
 
 impl IdleArgs {
@@ -47,7 +50,9 @@ const SPARE_FILES: u64 = 200;
 /// # Errors
 /// The cluster does not start, or the limit of open files is too low.
 pub async fn run(args: &IdleArgs, target: &TargetArgs, as_json: bool) -> anyhow::Result<()> {
-    let mut cluster = Target::own(target).await?;
+    let mut target = target.clone();
+    let _certificate = args.https.then(|| crate::tls::add_flags(&mut target.node_args)).transpose()?;
+    let mut cluster = Target::own(&target).await?;
     let mut object = json!({});
     if let Some(secs) = args.idle_cpu {
         // A new cluster still moves leaders and flushes.
@@ -110,7 +115,7 @@ async fn idle_sockets(
     // New sessions give most of their memory back. Counted from before that, sockets would seem to cost less than they do.
     tokio::time::sleep(PASSIVATED).await;
     let with_visitors = Memory::of(cluster)?;
-    let mut lines = open_sockets(&addr, visitors).await?;
+    let mut lines = open_sockets(&crate::tls::socket_address(cluster.node(1)), visitors).await?;
     keep_alive(&mut lines, SETTLE).await?;
     let with_fresh_sockets = Memory::of(cluster)?;
     keep_alive(&mut lines, PASSIVATED).await?;

@@ -38,6 +38,7 @@ mod channels;
 
 mod talk;
 mod texts;
+mod tls;
 
 mod pushes;
 

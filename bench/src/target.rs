@@ -79,6 +79,14 @@ impl Target {
         }
     }
 
+    /// Where sockets connect, in the order of `clients`.
+    pub fn socket_addresses(&self) -> Vec<String> {
+        match self {
+            Target::Own(cluster) => cluster.members().map(crate::tls::socket_address).collect(),
+            Target::External(clients) => clients.clone(),
+        }
+    }
+
     pub async fn counters(&self) -> Counters {
         let machine = Counters::of_machine();
         let Target::Own(cluster) = self else { return machine };

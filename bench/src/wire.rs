@@ -4,7 +4,11 @@
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
+use futures_util::FutureExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
+
+use crate::tls;
 
 /// The server's answer to a send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,9 +35,13 @@ pub trait Wire {
     fn take(&mut self, input: &[u8], out: &mut Vec<u8>) -> anyhow::Result<Option<(usize, Option<Answer>)>>;
 }
 
+/// A connection with or without TLS.
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send + Sync {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send + Sync> Stream for T {}
+
 /// A socket with its buffers.
 pub struct Line {
-    stream: TcpStream,
+    stream: Box<dyn Stream>,
     pub out: Vec<u8>,
     input: Vec<u8>,
     /// `input[start..end]` was received and is not parsed yet.
@@ -47,8 +55,10 @@ impl Line {
     /// # Errors
     /// Nothing listens at the address.
     pub async fn connect(addr: &str) -> anyhow::Result<Line> {
-        let stream = TcpStream::connect(addr).await?;
-        stream.set_nodelay(true)?;
+        let secure = addr.strip_prefix(tls::SCHEME);
+        let tcp = TcpStream::connect(secure.unwrap_or(addr)).await?;
+        tcp.set_nodelay(true)?;
+        let stream: Box<dyn Stream> = if secure.is_some() { Box::new(tls::connect(tcp).await?) } else { Box::new(tcp) };
         Ok(Line { stream, out: Vec::with_capacity(4096), input: Vec::new(), start: 0, end: 0 })
     }
 
@@ -73,28 +83,19 @@ impl Line {
     /// # Errors
     /// The socket is closed.
     pub async fn read(&mut self) -> anyhow::Result<()> {
-        loop {
-            self.stream.readable().await?;
-            if self.read_now()? {
-                return Ok(());
-            }
+        self.make_room()?;
+        match self.stream.read(&mut self.input[self.end..]).await? {
+            0 => bail!("the node closed the socket"),
+            len => self.end += len,
         }
+        Ok(())
     }
 
     /// Reads the bytes that have arrived. Returns false if there are none.
     /// # Errors
     /// The socket is closed.
     pub fn read_now(&mut self) -> anyhow::Result<bool> {
-        self.make_room()?;
-        match self.stream.try_read(&mut self.input[self.end..]) {
-            Ok(0) => bail!("the node closed the socket"),
-            Ok(len) => {
-                self.end += len;
-                Ok(true)
-            }
-            Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => Ok(false),
-            Err(error) => Err(error.into()),
-        }
+        Ok(tokio::task::unconstrained(self.read()).now_or_never().transpose()?.is_some())
     }
 
     fn make_room(&mut self) -> anyhow::Result<()> {
@@ -125,14 +126,8 @@ impl Line {
     /// # Errors
     /// The socket is broken.
     pub async fn flush(&mut self) -> anyhow::Result<()> {
-        let mut done = 0;
-        while done < self.out.len() {
-            match self.stream.try_write(&self.out[done..]) {
-                Ok(len) => done += len,
-                Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => self.stream.writable().await?,
-                Err(error) => return Err(error.into()),
-            }
-        }
+        self.stream.write_all(&self.out).await?;
+        self.stream.flush().await?;
         self.out.clear();
         Ok(())
     }

@@ -139,6 +139,14 @@ fn the_acme_row_is_stored_as_its_golden_bytes() {
 }
 
 #[test]
+fn sign_in_rows_are_stored_as_their_golden_bytes() {
+    use proto::model::sign_in::{SignInRow, SignInSecretRow};
+    let row = SignInRow { revision: 2, writer: [1; 32], identity: Some([2; 32]), record: "{}".into() };
+    is_golden("sign-in-row", vec![("agent", row)]);
+    is_golden("sign-in-secret-row", vec![("secret", SignInSecretRow { secret: SecretBytes(vec![7; 3]) })]);
+}
+
+#[test]
 fn rows_of_the_admin_api_are_stored_as_their_golden_bytes() {
     let token =
         ApiTokenRow { name: "ci".into(), role: Role::Operator, created_ms: 1_763_700_000_000, expires_ms: None };

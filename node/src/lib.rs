@@ -30,6 +30,7 @@ pub mod rate_limits;
 pub mod search;
 pub mod session;
 pub mod shard_calls;
+mod sign_in;
 mod site;
 mod sla;
 pub mod startup;

@@ -6,6 +6,7 @@ use super::state::{MetaState, is_valid_name, refused};
 use super::stored::agent_key;
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::{AccountChange, AgentRole, ChangedBy, TokenHash};
+use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -173,6 +174,7 @@ impl MetaState {
                 account.link = None;
                 account.generation += 1;
                 row.password = String::new();
+                self.remove_sign_in(SignInOwner::Agent(agent));
             }
             AccountChange::EndLogins => account.generation += 1,
             AccountChange::Link { link, until_ms } => account.link = Some((link, until_ms)),

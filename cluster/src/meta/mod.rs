@@ -14,6 +14,7 @@ mod plan;
 mod profiles;
 mod restore;
 mod rows;
+mod sign_in;
 mod site_config;
 mod state;
 mod stored;
@@ -32,4 +33,5 @@ pub use rows::{
     ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
     VersionsRow, WebhookRow, WebhookSecretRow,
 };
+pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, SECRET_KINDS, is_valid_name};

@@ -12,6 +12,7 @@ use crate::config::SHARDS_MAX;
 use proto::ids::{AgentId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{MetaCommand, NodeAddress, NodeState, TokenHash};
 use proto::model::connector::ConnectorKey;
+use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
 use proto::version::Versions;
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +30,7 @@ const FIRST_SITE: &str = "demo";
 
 /// Row kinds (first bytes of their keys) that contain unencrypted secrets. Backups leave them out: a restored cluster creates its own, so that a copy of a
 /// cluster cannot act as the original.
-pub const SECRET_KINDS: &[u8] = b"KXIsh";
+pub const SECRET_KINDS: &[u8] = b"KXIshU";
 
 /// The whole state of the meta group. It is small enough to stay in memory.
 #[derive(Debug, Default, Clone)]
@@ -60,6 +61,8 @@ pub struct MetaState {
     pub connector_secrets: BTreeMap<ConnectorKey, ConnectorSecretRow>,
     /// `None` until a node starts with `--domain`.
     pub acme: Option<AcmeRow>,
+    pub sign_ins: BTreeMap<SignInOwner, SignInRow>,
+    pub sign_in_secrets: BTreeMap<SignInOwner, SignInSecretRow>,
     pub(super) once: BTreeMap<TokenHash, OnceRow>,
     pub lineage: Option<LineageRow>,
     /// `None` until the founder's token was replaced.
@@ -142,6 +145,7 @@ impl MetaState {
             MetaCommand::PutConnector { key, settings, secret } => self.put_connector(key, settings, secret),
             MetaCommand::RemoveConnector { key } => self.remove_connector(&key),
             MetaCommand::PutAcme { revision, state } => self.put_acme(AcmeRow { revision, state }),
+            MetaCommand::PutSignIn { owner, row, secret } => self.put_sign_in(owner, row, secret),
             MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
         }
     }

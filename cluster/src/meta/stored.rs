@@ -8,6 +8,7 @@ use proto::codec::{self, Frozen};
 use proto::ids::{AgentId, NodeId, ReplicaId, SessionId, SiteId, WebhookId};
 use proto::log::command::TokenHash;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
+use proto::model::sign_in::SignInOwner;
 
 impl MetaState {
     /// Returns the rows that changed since the last call.
@@ -66,6 +67,8 @@ impl MetaState {
             b'X' => put(self.webhook_secrets.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
             b'c' => put(self.connectors.get(&connector_key(id)?)),
             b's' => put(self.connector_secrets.get(&connector_key(id)?)),
+            b'u' => put(self.sign_ins.get(&sign_in_owner(id)?)),
+            b'U' => put(self.sign_in_secrets.get(&sign_in_owner(id)?)),
             _ => None,
         }
     }
@@ -95,7 +98,8 @@ impl MetaState {
         let profiles = self.profiles.keys().map(|id| key(b'p', &id.0.to_be_bytes()));
         let tokens = tokens.chain(profiles).chain(api_keys).chain(configs).chain(rules).chain(identity).chain(emails);
         let connectors = self.connectors.keys().flat_map(|id| [b'c', b's'].map(|kind| key(kind, &connector_id(id))));
-        let tokens = tokens.chain(erasures).chain(connectors);
+        let sign_ins = self.sign_ins.keys().flat_map(|id| [b'u', b'U'].map(|kind| key(kind, &sign_in_id(*id))));
+        let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins);
         let of_admin = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(of_admin);
@@ -166,6 +170,8 @@ impl MetaState {
             }
             b'c' => drop(self.connectors.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
             b's' => drop(self.connector_secrets.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
+            b'u' => drop(self.sign_ins.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
+            b'U' => drop(self.sign_in_secrets.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
             _ => return Err(unknown()),
         }
         Ok(())
@@ -180,6 +186,23 @@ fn connector_key(id: &[u8]) -> Option<ConnectorKey> {
     let (kind, name) = rest.split_first()?;
     let (kind, name) = (*ConnectorKind::ALL.get(usize::from(*kind))?, std::str::from_utf8(name).ok()?.to_owned());
     Some(ConnectorKey { site: SiteId(u32::from_be_bytes(*site)), kind, name })
+}
+pub(super) fn sign_in_id(owner: SignInOwner) -> Vec<u8> {
+    match owner {
+        SignInOwner::Cluster => vec![b'C'],
+        SignInOwner::Operator => vec![b'O'],
+        SignInOwner::Site(site) => site_key(site),
+        SignInOwner::Agent(agent) => agent_key(agent),
+    }
+}
+fn sign_in_owner(id: &[u8]) -> Option<SignInOwner> {
+    match id {
+        [b'C'] => Some(SignInOwner::Cluster),
+        [b'O'] => Some(SignInOwner::Operator),
+        [b'S', site @ ..] => Some(SignInOwner::Site(SiteId(u32::from_be_bytes(site.try_into().ok()?)))),
+        [b'A', agent @ ..] => Some(SignInOwner::Agent(AgentId(u64::from_be_bytes(agent.try_into().ok()?)))),
+        _ => None,
+    }
 }
 fn key(kind: u8, id: &[u8]) -> Vec<u8> {
     [&[kind], id].concat()

@@ -145,7 +145,7 @@ pub async fn add_agent(app: Data<App>, body: Json<NewAgent>) -> Answer<MadeAgent
 }
 
 /// The agent that a path names.
-fn known_agent(app: &App, agent: &str) -> Result<AgentId, Problem> {
+pub fn known_agent(app: &App, agent: &str) -> Result<AgentId, Problem> {
     let agent = agent_of(app, None, agent)?;
     let is_known = read_meta(app, |state| state.agents.contains_key(&agent))?;
     is_known.then_some(agent).ok_or_else(|| Problem::not_found("no such agent"))

@@ -102,7 +102,7 @@ async fn remove_accounts(app: &App, site: SiteId) -> Result<(), Problem> {
     for command in commands {
         propose(app, command).await?;
     }
-    Ok(())
+    crate::sign_in::remove_settings(app, site).await
 }
 
 /// Removes the teams and rules of a site, and the texts and settings that it stores.

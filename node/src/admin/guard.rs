@@ -9,6 +9,7 @@ use crate::http::body_budget::{self, Sender};
 use crate::http::problem::Problem;
 use crate::http::registry::Guard;
 use crate::http::route::{Route, role_name};
+use crate::sign_in::operator;
 use crate::util::secrets;
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -39,16 +40,14 @@ impl Guard for Role {
         request: ServiceRequest,
         next: Next<BoxBody>,
     ) -> Result<ServiceResponse<BoxBody>, actix_web::Error> {
-        let bearer = match bearer(&app, request.request()) {
-            Some(bearer) => Some(bearer),
-            None => with_password(&app, request.request()).await,
-        };
-        let Some(bearer) = bearer else {
-            if let Some(route) = route {
-                audit::refused(&app, route, &Actor::unknown(), &request, 401);
+        let bearer = match caller(&app, request.request()).await {
+            Ok(bearer) => bearer,
+            Err(denied) => {
+                if let Some(route) = route {
+                    audit::refused(&app, route, &Actor::unknown(), &request, denied.status);
+                }
+                return Ok(request.into_response(denied.error_response()));
             }
-            let denied = Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required");
-            return Ok(request.into_response(denied.error_response()));
         };
         let Some(route) = route else { return next.call(request).await };
         let actor = Actor { chain: OPERATORS, who: bearer.who, role: role_name(bearer.role) };
@@ -67,6 +66,25 @@ impl Guard for Role {
         request.extensions_mut().insert(bearer.role);
         Box::pin(audit::pass_on(&app, route, actor, &bearer.hash, request, next)).await
     }
+}
+
+async fn caller(app: &Data<App>, request: &HttpRequest) -> Result<Bearer, Problem> {
+    if let Some(bearer) = bearer(app, request).or_else(|| with_session(app, request)) {
+        return Ok(bearer);
+    }
+    let denied = || Problem::new(StatusCode::UNAUTHORIZED, "a valid bearer token is required");
+    let bearer = with_password(app, request).await.ok_or_else(denied)?;
+    operator::check_code(app, request).await?;
+    Ok(bearer)
+}
+
+/// Checks a token that stands for the admin password and a code.
+fn with_session(app: &App, request: &HttpRequest) -> Option<Bearer> {
+    let token = secrets::credential(request.headers(), "Bearer").filter(|token| operator::is_session(app, token))?;
+    let stored =
+        app.cluster.with_meta(|state| Some(secrets::hash_token(&state.cluster.as_ref()?.admin_password)))??;
+    let (hash, credential) = (secrets::hash_token(token), Credential::Password(stored));
+    Some(Bearer { who: "password:admin".into(), role: Role::Admin, hash, credential })
 }
 
 /// Whose token it is: this node's own, the founder's, or one that an admin created.

@@ -23,6 +23,7 @@ pub fn table() -> Vec<Route> {
     table.extend(account_routes());
     table.extend(quota_routes());
     table.extend(agent_routes::agent_account_routes());
+    table.extend(crate::sign_in::operator_routes());
     table.extend(session_routes());
     table.extend(desk_routes());
     table.extend(webhook_routes());

@@ -150,7 +150,7 @@ async fn attach(here: &AgentArguments, agent: AgentId, token: Option<TokenHash>,
     };
     let Some(node) = here.node.upgrade() else { return ShardReply::Unknown };
     if let Some(token) = token {
-        if !logins::is_valid(&node, &view, &token) {
+        if !logins::is_valid(&node, agent, &view, &token) {
             return ShardReply::Refused(Refused::BadToken);
         }
         logins::record_use(&here.shard, agent, &view, token);

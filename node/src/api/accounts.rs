@@ -8,15 +8,15 @@ use super::people::{OfAgent, higher_role_error};
 use super::resources;
 use super::seat::call_agent;
 use crate::app::App;
-use crate::audit;
 use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::meta::{propose, read_meta, unexpected};
 use crate::calls::shards::{led, read_as_leader};
-use crate::gateway::{Account, NewLogin, Queue, audit_login, device_of, new_token};
+use crate::gateway::{Account, NewLogin, Queue, device_of, new_token};
 use crate::http::extractors::Answer;
 use crate::http::names::agent_of;
 use crate::http::problem::Problem;
 use crate::passwords::{self, busy};
+use crate::sign_in::{Denied, Proof, admit, check_passwords_allowed};
 use crate::util::secrets::{self, same_hash};
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
@@ -39,7 +39,7 @@ pub fn changed_by(caller: &Caller) -> ChangedBy {
     }
 }
 
-pub(super) fn me(caller: &Caller) -> Result<AgentId, Problem> {
+pub fn me(caller: &Caller) -> Result<AgentId, Problem> {
     match caller.who {
         Who::Agent { agent, .. } => Ok(agent),
         Who::Key { .. } => {
@@ -50,7 +50,7 @@ pub(super) fn me(caller: &Caller) -> Result<AgentId, Problem> {
 
 /// The agent of a path, if they belong to the caller's site and their role is not above the caller's. The meta group checks it again when it
 /// applies the change.
-pub(super) fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Problem> {
+pub fn of_site(app: &App, caller: &Caller, of: &OfAgent) -> Result<AgentId, Problem> {
     let no_agent = || Problem::not_found("no such agent");
     let agent = agent_of(app, Some(caller.site), &of.agent)?;
     let known = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
@@ -113,6 +113,7 @@ pub async fn set_password(
     body: Json<PasswordBody>,
 ) -> Answer<LoggedIn> {
     let agent = me(&caller)?;
+    check_passwords_allowed(&app, agent)?;
     let PasswordBody { old, new } = body.into_inner();
     if !check_password(&app, agent, &request, old).await? {
         return Err(Problem::refused("old: the current password is incorrect"));
@@ -126,7 +127,7 @@ pub async fn set_password(
 /// Whether this is the current password of an agent who is signed in.
 /// # Errors
 /// Too many attempts have failed, or too many checks are waiting.
-pub(super) async fn check_password(
+pub async fn check_password(
     app: &App,
     agent: AgentId,
     request: &HttpRequest,
@@ -157,22 +158,20 @@ pub fn too_many(detail: &str, wait: Duration) -> Problem {
     Problem { retry_after_ms: Some(wait_ms), ..Problem::new(StatusCode::TOO_MANY_REQUESTS, detail) }
 }
 
-/// Logs in an agent who has just set a password without a login. The audit log records it if their role needs that.
+/// Signs in an agent who has just set a password without a login.
 /// # Errors
-/// The audit log or the agent's shard does not answer now. The password is set all the same.
+/// A second factor is required, or the cluster does not answer now. The password is set all the same.
 pub async fn log_in_after_password(
-    app: &Data<App>,
-    (agent, site, role): (AgentId, SiteId, AgentRole),
+    app: &App,
+    agent: AgentId,
     request: &HttpRequest,
     path: &'static str,
-) -> Answer<LoggedIn> {
-    let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
-    let cluster = app.cluster.clone();
-    let told = app.on_raft(async move { audit_login(&cluster, (agent, site, role), address, path).await }).await;
-    if !matches!(told, Some(Ok(()))) {
-        return Err(sign_in_later_error());
+) -> Result<Json<LoggedIn>, Denied> {
+    let generation = read_meta(app, |state| state.generation(agent))?;
+    match admit(app, request, (agent, generation), Proof::Password, path).await {
+        Err(Denied::Error(_)) => Err(sign_in_later_error().into()),
+        admitted => admitted.map(Json),
     }
-    log_in(app, agent, request).await
 }
 
 /// Creates a token for an agent whose account was just changed.
@@ -184,8 +183,7 @@ async fn log_in(app: &Data<App>, agent: AgentId, request: &HttpRequest) -> Answe
     let login = NewLogin { agent, site, name, generation, device: device_of(request) };
     let cluster = app.cluster.clone();
     let made = app.on_raft(async move { new_token(&cluster, login).await }).await;
-    let made = made.and_then(Result::ok).and_then(|body| serde_json::from_value(body).ok());
-    made.map(Json).ok_or_else(sign_in_later_error)
+    made.and_then(Result::ok).map(Json).ok_or_else(sign_in_later_error)
 }
 
 fn sign_in_later_error() -> Problem {
@@ -240,12 +238,16 @@ pub async fn local_logins(node: &ClusterNode, agent: AgentId) -> Result<Logins, 
 }
 
 pub async fn logins(app: Data<App>, caller: ReqData<Caller>) -> Answer<Logins> {
-    let agent = me(&caller)?;
-    let leader = leader_of(&app, app.cluster.router.shard_of(Target::Agent(agent)))?;
-    let mut found: Logins = ask(&app, leader, &Ask::Logins { agent }).await?;
+    logins_of(&app, &caller).await.map(Json)
+}
+
+pub async fn logins_of(app: &Data<App>, caller: &Caller) -> Result<Logins, Problem> {
+    let agent = me(caller)?;
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Agent(agent)))?;
+    let mut found: Logins = ask(app, leader, &Ask::Logins { agent }).await?;
     let current = name_of(&caller.hash);
     found.logins.iter_mut().for_each(|login| login.current = login.login == current);
-    Ok(Json(found))
+    Ok(found)
 }
 
 #[derive(Debug, Deserialize)]

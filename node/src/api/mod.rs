@@ -69,6 +69,9 @@ mod guide_tests;
 pub use access::{Access, Caller, SCOPES, Scope, Who, role_name};
 pub(crate) use accounts::{LoggedIn, SuspendBody, change as change_account, remove_agent, remove_profile};
 pub use accounts::{Logins, local_logins};
+pub(crate) use accounts::{
+    changed_by, check_password, logins_of, me as signed_in_agent, of_site as agent_of_site, too_many,
+};
 pub use appearance::logo::LOGO_OWNER;
 pub use appearance::{Appearance, has_tag, of_site as appearance_of, tag_of};
 pub(crate) use conversation_writes::{Holder, wait_for_assignment};
@@ -78,8 +81,10 @@ pub use guard::caller_of;
 pub use online::{OnlineRequest, OnlineResponse, local_blocked, on_this_node};
 pub(crate) use password_links::emails as link_emails;
 pub(crate) use password_links::{
-    LINK_PATH, LinkBody, MadeLink, new_link, revoke_before as revoke_link_before, use_link,
+    LINK_PATH, LinkBody, MadeLink, check as agent_of_link, new_link, revoke as revoke_link,
+    revoke_before as revoke_link_before, use_link,
 };
+pub(crate) use people::OfAgent;
 pub use profile::{ProfileView, number_of as picture_number};
 pub use reports::median_response_ms;
 pub(crate) use resources::{all as all_resources, remove_all as remove_resources};

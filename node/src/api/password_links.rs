@@ -19,6 +19,7 @@ use crate::gateway::Queue;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::passwords;
+use crate::sign_in::{Denied, check_passwords_allowed};
 use crate::util::secrets;
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -129,11 +130,13 @@ pub async fn revoke_before(app: &App, agent: AgentId, change: &AccountChange) ->
         let keeps_role = state.agents.get(&agent).is_some_and(|row| *change == AccountChange::Role(row.role));
         !keeps_role && state.link_expires_ms(now_ms(), agent).is_some()
     })?;
-    if ends_link {
-        let change = AccountChange::Link { link: TokenHash::default(), until_ms: 0 };
-        propose(app, MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change }).await?;
-    }
-    Ok(())
+    if ends_link { revoke(app, agent).await } else { Ok(()) }
+}
+
+/// Revokes the agent's link.
+pub async fn revoke(app: &App, agent: AgentId) -> Result<(), Problem> {
+    let change = AccountChange::Link { link: TokenHash::default(), until_ms: 0 };
+    propose(app, MetaCommand::ChangeAccount { agent, by: ChangedBy::Operator, change }).await.map(drop)
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -147,23 +150,22 @@ pub struct LinkBody {
 }
 
 /// `POST /v1/agents/password`: sets the password of the agent who has the link, and logs them in.
-pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Answer<LoggedIn> {
+pub async fn use_link(app: Data<App>, request: HttpRequest, body: Json<LinkBody>) -> Result<Json<LoggedIn>, Denied> {
     let LinkBody { link, password } = body.into_inner();
     // Hashing takes much time and memory, so it is done only for a valid link. The link can end while the hash waits for its turn.
-    let (site, name) = check(&app, &link).await?;
+    let (agent, site, name) = check(&app, &link).await?;
+    check_passwords_allowed(&app, agent)?;
     let password = passwords::hash_new(&app, Queue::Site(site), &name, password).await?;
     check(&app, &link).await?;
     let command = MetaCommand::UseLink { link: secrets::hash_token(&link), password };
-    let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected()) };
+    let MetaReply::Agent { agent } = propose(&app, command).await? else { return Err(unexpected().into()) };
     let address = audit::address_text(crate::util::client_address::of(&request, &app.trusted_proxies));
     tracing::info!(%agent, %address, "a password was set using a link");
-    let known = read_meta(&app, |state| state.active_agent(agent).map(|row| (agent, row.site, row.role)))?;
-    let known = known.ok_or_else(|| Problem::not_found("no such agent"))?;
-    log_in_after_password(&app, known, &request, LINK_PATH).await
+    log_in_after_password(&app, agent, &request, LINK_PATH).await
 }
 
-/// Checks a link against the newest state of the meta group, and returns its site and the username.
-async fn check(app: &App, link: &str) -> Result<(SiteId, String), Problem> {
+/// Checks a link against the newest state of the meta group, and returns its agent, site and username.
+pub async fn check(app: &App, link: &str) -> Result<(AgentId, SiteId, String), Problem> {
     let node = app.cluster.clone();
     if app.on_raft(async move { node.meta_catch_up(CATCH_UP_TIMEOUT).await }).await != Some(true) {
         return Err(Problem::unavailable("this node cannot verify the link right now: try again"));
@@ -173,9 +175,9 @@ async fn check(app: &App, link: &str) -> Result<(SiteId, String), Problem> {
         account_of(state, now_ms(), link).map(|(agent, row)| (agent, row.site, row.name.clone()))
     })?;
     let (agent, site, name) = account.ok_or_else(ended)?;
-    let Some((_, Some(address))) = stamps_of(link) else { return Ok((site, name)) };
+    let Some((_, Some(address))) = stamps_of(link) else { return Ok((agent, site, name)) };
     let stored = AddressBook::read(app, site).await?.addresses.remove(&agent);
-    stored.filter(|stored| stored.stamp() == address).map(|_| (site, name)).ok_or_else(ended)
+    stored.filter(|stored| stored.stamp() == address).map(|_| (agent, site, name)).ok_or_else(ended)
 }
 
 /// The stamps of the account and of the address. `None` for a link from an older build.

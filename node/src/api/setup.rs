@@ -6,9 +6,9 @@ use crate::app::App;
 use crate::audit;
 use crate::calls::meta::{propose, read_meta, unexpected};
 use crate::gateway::{Account, Queue};
-use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::passwords;
+use crate::sign_in::Denied;
 use crate::startup::setup_link;
 use actix_web::HttpRequest;
 use actix_web::web::{Data, Json};
@@ -41,7 +41,7 @@ pub struct SetupBody {
 }
 
 /// `POST /v1/setup`
-pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>) -> Answer<LoggedIn> {
+pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>) -> Result<Json<LoggedIn>, Denied> {
     let SetupBody { link, site, name, password } = body.into_inner();
     let link = setup_link::hash_of(&link);
     check_link(&app, &request, &link).await?;
@@ -53,7 +53,7 @@ pub async fn set_up(app: Data<App>, request: HttpRequest, body: Json<SetupBody>)
     claim.end(&app, created.is_ok()).await;
     let (agent, site) = created?;
     tracing::info!(%agent, %site, "the first owner was created using the setup link");
-    log_in_after_password(&app, (agent, site, AgentRole::Owner), &request, SETUP_PATH).await
+    log_in_after_password(&app, agent, &request, SETUP_PATH).await
 }
 
 fn checked(field: &str, name: &str) -> Result<String, Problem> {

@@ -68,6 +68,7 @@ fn with_verbs(noun: Command) -> Command {
         "setup-links" => "Links for the first setup",
         "api-tokens" => "Admin API tokens",
         "credentials" => "The admin password and the founder token",
+        "totp" => "The second factor for the admin password",
         "sessions" => "Visitor sessions",
         "desks" => "A site's queue and routing rules",
         "events" => "A site's event stream",

@@ -3,7 +3,7 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 13] = [
+const GUIDES: [&str; 16] = [
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
@@ -16,6 +16,8 @@ const GUIDES: [&str; 13] = [
     "docs/MAIL.md",
     "docs/ARCHIVE.md",
     "docs/HTTPS.md",
+    "docs/SIGN-IN.md",
+    "docs/guides/deploy.md",
     "docs/PROXIES.md",
     "docs/BOTS.md",
 ];

@@ -23,7 +23,7 @@ const METHODS: &str = "GET, POST";
 /// Methods of the APIs for agents and operators.
 const ALL_METHODS: &str = "GET, POST, PUT, DELETE";
 /// Request headers that pages may send, beside those that CORS always allows.
-const REQUEST_HEADERS: &str = "authorization, content-type, idempotency-key, if-match, if-none-match";
+const REQUEST_HEADERS: &str = "authorization, content-type, everdesk-code, idempotency-key, if-match, if-none-match";
 /// Response headers that pages may read, beside those that CORS always allows.
 const RESPONSE_HEADERS: &str = "date, etag, retry-after";
 /// How long browsers may remember the answer to a preflight, in seconds.

@@ -1,13 +1,15 @@
 //! Logs agents in with site, name and password. Invariant: an unknown name takes as much time as a wrong password.
 
 use super::{Account, refuse, refuse_with};
+use crate::api::LoggedIn;
 use crate::app::App;
 use crate::audit;
 use crate::connection::error_of;
+use crate::sign_in::{Denied, Proof, admit};
 use crate::telemetry::excerpt;
 use crate::util::secrets::{self, Bearer};
 use actix_web::web::{Data, Json};
-use actix_web::{HttpRequest, HttpResponse};
+use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use cluster::node::ClusterNode;
 use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{AgentId, SiteId};
@@ -56,42 +58,58 @@ pub async fn login(app: Data<App>, request: HttpRequest, login: Json<Login>) -> 
     };
     let cluster = app.cluster.clone();
     let address = audit::address_text(client);
-    let device = device_of(&request);
-    let done = app.on_raft(async move {
+    let checked = app.on_raft(async move {
         cluster.meta_catch_up(Duration::from_secs(3)).await;
         let found = cluster
             .with_meta(|state| {
                 let (site, _) = state.site_by_name(&login.site)?;
                 let (agent, row) = state.agent_by_name(site, &login.name)?;
-                let row = state.active_agent(agent).map(|_| row)?;
-                Some((agent, site, row.role, state.generation(agent), row.name.clone(), row.password.clone()))
+                state.active_agent(agent).map(|_| (agent, state.generation(agent), row.password.clone()))
             })
             .flatten();
         // An invited agent has no password yet.
         let stored = found.as_ref().map(|(.., stored)| stored.clone()).filter(|stored| !stored.is_empty());
         let password = login.password.clone();
         let checked = turn.run(move || secrets::verify_password(&password, stored.as_deref())).await;
-        let (Some(Ok(true)), Some((agent, site, role, generation, name, _))) = (checked, found) else {
+        let (Some(Ok(true)), Some((agent, generation, _))) = (checked, found) else {
             login.log_refusal(&address, "incorrect username or password");
             return Err(ErrorInfo::new(ErrorCode::Unauthorized, "incorrect username or password"));
         };
-        tracing::info!(%site, %agent, %address, "logged in");
-        audit_login(&cluster, (agent, site, role), address, PATH).await?;
-        new_token(&cluster, NewLogin { agent, site, name, generation, device }).await
+        Ok((agent, generation))
     });
-    let done = done.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "internal server error")));
-    let outcome = done.as_ref().map_or_else(|error| error.code.as_str(), |_| "ok");
+    let done = match checked.await.unwrap_or_else(|| Err(ErrorInfo::new(ErrorCode::Internal, "internal server error")))
+    {
+        Ok(account) => admit(&app, &request, account, Proof::Password, PATH).await.map_err(with_error_code),
+        Err(error) => Err(Denied::Error(error)),
+    };
+    let outcome = match &done {
+        Ok(_) => "ok",
+        Err(Denied::Error(error)) => error.code.as_str(),
+        Err(_) => "second_factor",
+    };
     metrics::counter!("chat_gateway_logins_total", "outcome" => outcome).increment(1);
     match &done {
-        Ok(_) => app.logins.passed(&attempt, Instant::now()),
-        Err(error) if error.code == ErrorCode::Unauthorized => {}
+        Err(Denied::Error(error)) if error.code == ErrorCode::Unauthorized => {}
         // A failure of the cluster says nothing about the client, so the attempt does not count.
-        Err(_) => app.logins.undo(&attempt),
+        Err(Denied::Error(_)) => app.logins.undo(&attempt),
+        _ => app.logins.passed(&attempt, Instant::now()),
     }
     match done {
         Ok(body) => HttpResponse::Ok().json(body),
-        Err(error) => refuse_with(error),
+        Err(denied) => denied.error_response(),
     }
+}
+
+/// Clients of this route read the field `error` of every refusal.
+fn with_error_code(denied: Denied) -> Denied {
+    let Denied::Problem(problem) = denied else { return denied };
+    let code = match problem.status {
+        403 => ErrorCode::Forbidden,
+        503 => ErrorCode::Unavailable,
+        500 => ErrorCode::Internal,
+        _ => ErrorCode::Unauthorized,
+    };
+    Denied::Error(ErrorInfo::new(code, problem.detail))
 }
 
 /// Records the login of an admin or owner in the site's audit log. Without that record they get no token.
@@ -140,10 +158,10 @@ pub struct NewLogin {
     pub device: String,
 }
 
-/// Creates and stores a token for an agent who proved who they are.
+/// Creates and stores a token. For an agent who is not signed in yet, call `sign_in::admit`, which checks the second factor.
 /// # Errors
 /// The cluster cannot answer now.
-pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<serde_json::Value, ErrorInfo<'static>> {
+pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<LoggedIn, ErrorInfo<'static>> {
     let NewLogin { agent, site, name, generation, device } = login;
     let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");
     let token = secrets::mint_token(Bearer::Agent { agent, generation }).map_err(|_| fault())?;
@@ -155,7 +173,7 @@ pub async fn new_token(cluster: &ClusterNode, login: NewLogin) -> Result<serde_j
     };
     let shard = cluster.router.shard_of(Target::Agent(agent));
     match cluster.router.call(shard, ShardCall::Propose(command)).await {
-        ShardReply::Done => Ok(serde_json::json!({ "agent": agent.to_string(), "token": token.expose() })),
+        ShardReply::Done => Ok(LoggedIn { agent: agent.to_string(), token: token.expose().to_owned() }),
         ShardReply::Refused(_) => Err(fault()),
         no_answer => Err(error_of(&no_answer)),
     }

@@ -46,6 +46,8 @@ pub enum Account<'a> {
     },
     /// An agent who is logged in and enters the password again. It counts apart, so that a stolen login cannot lock its owner out.
     LoggedIn(AgentId),
+    /// Somebody who returns from a site's single sign-on provider.
+    Provider(SiteId),
     Operator,
     /// Somebody with a wrong link for the first owner.
     Setup,
@@ -61,6 +63,7 @@ impl Account<'_> {
                 format!("agent/{address}/{}/{site}{name}", site.len())
             }
             Account::LoggedIn(agent) => format!("own/{address}/{agent}"),
+            Account::Provider(site) => format!("provider/{address}/{site}"),
             Account::Operator => format!("operator/{address}"),
             Account::Setup => format!("setup/{address}"),
         })

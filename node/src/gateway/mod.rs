@@ -16,7 +16,7 @@ mod widget;
 
 pub use chat::session_of;
 pub use cors::{ForeignPage, allow as allow_origins, allow_members, allow_operators_pages};
-pub use login::{NewLogin, audit_login, device_of, new_token};
+pub(crate) use login::{NewLogin, audit_login, device_of, new_token};
 pub use login_limit::{Account, LoginLimit, Queue};
 pub use open_routes::open_routes;
 pub use pages::{cluster_page, configure_for_operators};
@@ -47,10 +47,18 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 /// Turns an error into a response. 429 and 503 always say when to try again.
 pub fn refuse_with(info: ErrorInfo<'_>) -> HttpResponse {
-    refuse_with_challenge(info, None)
+    refusal(info, None, None)
 }
 
-fn refuse_with_challenge(mut info: ErrorInfo<'_>, challenge: Option<&altcha::Challenge>) -> HttpResponse {
+fn refuse_with_challenge(info: ErrorInfo<'_>, challenge: Option<&altcha::Challenge>) -> HttpResponse {
+    refusal(info, challenge, None)
+}
+
+pub(crate) fn refuse_with_ticket(info: ErrorInfo<'_>, ticket: &str) -> HttpResponse {
+    refusal(info, None, Some(ticket))
+}
+
+fn refusal(mut info: ErrorInfo<'_>, challenge: Option<&altcha::Challenge>, ticket: Option<&str>) -> HttpResponse {
     let status = StatusCode::from_u16(info.code.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
     if info.retry_after_ms.is_none() && matches!(status.as_u16(), 429 | 503) {
         info = ErrorInfo::retry(info.code, info.message, RETRY_AFTER);
@@ -67,6 +75,7 @@ fn refuse_with_challenge(mut info: ErrorInfo<'_>, challenge: Option<&altcha::Cha
         retry_after_ms: info.retry_after_ms,
         error: &info,
         challenge,
+        ticket,
     })
 }
 
@@ -84,6 +93,9 @@ struct Refusal<'a> {
     /// The work that gets a new visitor in at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     challenge: Option<&'a altcha::Challenge>,
+    /// Lets an agent continue with a second factor.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ticket: Option<&'a str>,
 }
 
 pub fn refuse(code: ErrorCode, message: &'static str) -> HttpResponse {
@@ -103,7 +115,7 @@ pub fn routes(config: &mut ServiceConfig) {
         // Pages of other origins may use these, if the site allows them.
         register_public(config, resource(&route).wrap(from_fn(cors::allow)));
     }
-    for route in open_routes::login_routes() {
+    for route in open_routes::login_routes().into_iter().chain(crate::sign_in::open_routes()) {
         register_public(config, resource(&route).wrap(from_fn(saved_json)).wrap(from_fn(allow_members)));
     }
     let read = [

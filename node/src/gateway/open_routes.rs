@@ -12,6 +12,7 @@ use proto::client::http::{Login, SiteState, VisitorCreated};
 /// Every such route, also those of attachments and transcripts.
 pub fn open_routes() -> Vec<Route<Open>> {
     let mut table = login_routes();
+    table.extend(crate::sign_in::open_routes());
     table.extend(visitor_routes());
     table.extend(crate::attachments::open_routes());
     table.extend(crate::email::open_routes());
@@ -33,7 +34,7 @@ pub(super) fn login_routes() -> Vec<Route<Open>> {
         })
         .takes::<LinkBody>()
         .answers::<LoggedIn>(200)
-        .refuses(&[400, 404, 413, 415, 422, 429, 503]),
+        .refuses(&[400, 401, 403, 404, 413, 415, 422, 429, 503]),
         Route::post(
             "/v1/agents/password-reset",
             Open::Everybody,

@@ -4,7 +4,6 @@
 use super::server::TlsStream;
 use crate::gateway::refuse;
 use crate::http::listener::KEEP_ALIVE;
-use crate::http::upgraded::Connection;
 use actix_http::body::{BodySize, BoxBody, MessageBody};
 use actix_http::header::{self, HeaderName, HeaderValue};
 use actix_http::{BoxedPayloadStream, Method, Payload, Request, Response, Version};
@@ -40,11 +39,10 @@ const CONNECTION_WINDOW_BYTES: u32 = 512 << 10;
 const PART_BYTES_MAX: usize = 16 << 10;
 
 /// Serves requests until the client leaves, the connection is idle, or the node stops.
-pub async fn serve<R>(routes: Rc<R>, client: TlsStream, stops: GracefulShutdownSignal)
+pub async fn serve<R>(routes: Rc<R>, client: TlsStream, peer: SocketAddr, stops: GracefulShutdownSignal)
 where
     R: Service<Request, Response = Response<BoxBody>, Error = Response<BoxBody>> + 'static,
 {
-    let peer = client.tcp().peer_addr().ok();
     let (streams, was_used) = (Arc::new(Semaphore::new(STREAMS_MAX as usize)), Cell::new(false));
     let service = hyper::service::service_fn(|request| {
         was_used.set(true);
@@ -114,7 +112,7 @@ where
 }
 
 /// actix uses an older version of the `http` crate than hyper. `None`: that version rejects the request.
-fn translate_request(request: http::Request<Incoming>, peer: Option<SocketAddr>) -> Option<Request> {
+fn translate_request(request: http::Request<Incoming>, peer: SocketAddr) -> Option<Request> {
     let (from, body) = request.into_parts();
     let body = body.into_data_stream().map_err(|error| PayloadError::Incomplete(Some(io::Error::other(error))));
     let payload: BoxedPayloadStream = Box::pin(body);
@@ -122,7 +120,7 @@ fn translate_request(request: http::Request<Incoming>, peer: Option<SocketAddr>)
     let head = request.head_mut();
     head.method = Method::from_bytes(from.method.as_str().as_bytes()).ok()?;
     head.uri = from.uri.path_and_query()?.as_str().parse().ok()?;
-    (head.version, head.peer_addr) = (Version::HTTP_2, peer);
+    (head.version, head.peer_addr) = (Version::HTTP_2, Some(peer));
     for (name, value) in &from.headers {
         let name = HeaderName::from_bytes(name.as_str().as_bytes()).ok()?;
         head.headers.append(name, HeaderValue::from_bytes(value.as_bytes()).ok()?);

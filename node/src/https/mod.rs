@@ -12,6 +12,7 @@ mod status;
 
 /// The way of a connection.
 mod http2;
+mod proxy_protocol;
 mod redirect;
 mod server;
 
@@ -36,6 +37,7 @@ pub struct Https {
     listener: TcpListener,
     redirect: Option<TcpListener>,
     source: Source,
+    proxy_protocol: bool,
 }
 
 enum Source {
@@ -77,7 +79,7 @@ impl Https {
             let port = listener.local_addr()?.port();
             ORIGIN.get_or_init(|| format!("https://{domain}{}", port_suffix(port)));
         }
-        Ok(Some(Https { listener, redirect, source }))
+        Ok(Some(Https { listener, redirect, source, proxy_protocol: settings.proxy_protocol }))
     }
 
     /// Adds the listeners to the server, and starts to follow the certificate's source. Call it inside the actix system.
@@ -93,7 +95,7 @@ impl Https {
             println!("redirect to HTTPS from {}", listener.local_addr()?);
             builder = redirect::listen(builder, listener, address.port(), routes.app.clone())?;
         }
-        server::listen(builder, self.listener, routes)
+        server::listen(builder, self.listener, routes, self.proxy_protocol)
     }
 }
 

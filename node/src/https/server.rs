@@ -3,7 +3,7 @@
 
 use super::acme::challenge;
 use super::certificate::ALPN_HTTP2;
-use super::{http2, served};
+use super::{http2, proxy_protocol, served};
 use crate::app::App;
 use crate::http::clients_server::{self, Accepted, Listener};
 use crate::http::upgraded::Connection;
@@ -16,7 +16,7 @@ use actix_web::web::Data;
 use rustls::server::Acceptor;
 use std::convert::Infallible;
 use std::io;
-use std::net::TcpListener;
+use std::net::{SocketAddr, TcpListener};
 use std::rc::Rc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
@@ -45,12 +45,18 @@ struct Worker<H, R> {
     routes: Rc<R>,
     stops: GracefulShutdownSignal,
     handshakes: Semaphore,
+    proxy_protocol: bool,
 }
 
 /// Adds the HTTPS listener to the server.
 /// # Errors
 /// The socket cannot be used.
-pub fn listen(builder: ServerBuilder, socket: TcpListener, listener: Listener) -> io::Result<ServerBuilder> {
+pub fn listen(
+    builder: ServerBuilder,
+    socket: TcpListener,
+    listener: Listener,
+    proxy_protocol: bool,
+) -> io::Result<ServerBuilder> {
     builder.listen("https", socket, move || {
         let listener = listener.clone();
         fn_factory(move || {
@@ -59,7 +65,8 @@ pub fn listen(builder: ServerBuilder, socket: TcpListener, listener: Listener) -
             let (app, stops) = (listener.app.clone(), listener.stops.clone());
             async move {
                 let (http1, routes) = (http1.await?, Rc::new(routes.await?));
-                let worker = Rc::new(Worker { app, http1, routes, stops, handshakes: Semaphore::new(HANDSHAKES_MAX) });
+                let handshakes = Semaphore::new(HANDSHAKES_MAX);
+                let worker = Rc::new(Worker { app, http1, routes, stops, handshakes, proxy_protocol });
                 Ok::<_, ()>(fn_service(move |client: TcpStream| serve(worker.clone(), client)))
             }
         })
@@ -72,10 +79,9 @@ where
     R: Service<Request, Response = Response<BoxBody>, Error = Response<BoxBody>> + 'static,
 {
     clients_server::configure(&client);
-    let peer = client.peer_addr().ok();
     // The handshake and HTTP/2 are boxed, so that an idle WebSocket does not keep room for their state.
-    let client = match Box::pin(timeout(HANDSHAKE_TIMEOUT, handshake(client, &worker.app, &worker.handshakes))).await {
-        Ok(Ok(client)) => client,
+    let (client, peer) = match Box::pin(timeout(HANDSHAKE_TIMEOUT, accept(client, &worker))).await {
+        Ok(Ok(accepted)) => accepted,
         failed => {
             let error = failed.unwrap_or_else(|elapsed| Err(elapsed.into())).err();
             tracing::debug!(?error, "a TLS handshake failed");
@@ -83,13 +89,22 @@ where
         }
     };
     match client.get_ref().1.alpn_protocol() {
-        Some(ALPN_HTTP2) => Box::pin(http2::serve(worker.routes.clone(), client, worker.stops.clone())).await,
+        Some(ALPN_HTTP2) => Box::pin(http2::serve(worker.routes.clone(), client, peer, worker.stops.clone())).await,
         // The handshake was the whole answer.
         Some(challenge::ALPN) => {}
         // An error means that the client has gone, or was already answered with a status of 400 or above.
-        _ => drop(worker.http1.call((client, Protocol::Http1, peer)).await),
+        _ => drop(worker.http1.call((client, Protocol::Http1, Some(peer))).await),
     }
     Ok(())
+}
+
+/// Returns the connection after its handshake, and the client's address.
+async fn accept<H, R>(mut client: TcpStream, worker: &Worker<H, R>) -> io::Result<(TlsStream, SocketAddr)> {
+    let mut peer = client.peer_addr()?;
+    if worker.proxy_protocol && worker.app.trusted_proxies.iter().any(|net| net.contains(&peer.ip().to_canonical())) {
+        peer = proxy_protocol::read_header(&mut client).await?.unwrap_or(peer);
+    }
+    Ok((handshake(client, &worker.app, &worker.handshakes).await?, peer))
 }
 
 async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::Result<TlsStream> {

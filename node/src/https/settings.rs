@@ -37,6 +37,9 @@ pub struct HttpsSettings {
     /// Address on which plain HTTP requests are redirected to HTTPS. Default: port 80 if HTTPS uses port 443.
     #[arg(long, env = "EVERDESK_REDIRECT_LISTEN", value_name = "IP:PORT", value_parser = listen_address)]
     pub redirect_listen: Option<SocketAddr>,
+    /// Expect a PROXY protocol header on HTTPS connections from --trusted-proxy, and take the client's address from it.
+    #[arg(long, env = "EVERDESK_PROXY_PROTOCOL", requires = "trusted_proxy")]
+    pub proxy_protocol: bool,
 }
 
 impl HttpsSettings {

@@ -206,7 +206,7 @@ impl SimNode {
         });
         let (agent, site, generation) = found.flatten().context("no such agent here yet")?;
         let login = NewLogin { agent, site, name, generation, device: String::new() };
-        Ok(answered(new_token(&self.cluster, login).await))
+        Ok(answered(new_token(&self.cluster, login).await.map(|login| json!(login))))
     }
 
     async fn at_desk(&self, site: &str, command: impl FnOnce(SiteId) -> Command) -> anyhow::Result<Value> {

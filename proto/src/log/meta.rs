@@ -5,6 +5,7 @@ use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, Webhook
 use crate::log::command::{SecretBytes, TokenHash};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
+use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
 use crate::version::{VERSION_FIRST, Versions};
 use bincode::{Decode, Encode};
@@ -124,6 +125,8 @@ pub enum MetaCommand {
     RemoveConnector { key: ConnectorKey },
     /// Replaces the cluster's ACME state, which is JSON with private keys. Refused unless `revision` is one above the stored one. Idempotent.
     PutAcme { revision: u64, state: SecretBytes },
+    /// Replaces a sign-in record and its secret, which may be empty. Refused unless the revision is one above the stored one. Idempotent.
+    PutSignIn { owner: SignInOwner, row: SignInRow, secret: SecretBytes },
 }
 
 /// Who changes an account. Their rights are checked when the change is applied.
@@ -162,7 +165,7 @@ impl MetaCommand {
             | MetaCommand::SetFounderToken { .. }
             | MetaCommand::NoteErased { .. } => 2,
             MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
-            MetaCommand::PutAcme { .. } => 4,
+            MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

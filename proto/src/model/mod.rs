@@ -12,5 +12,6 @@ pub mod customer;
 pub mod desk;
 pub mod email;
 pub mod resources;
+pub mod sign_in;
 pub mod sla;
 pub mod webhook;

@@ -8,6 +8,7 @@ use proptest::option;
 use proptest::prelude::*;
 use proto::ids::{ReplicaId, ShardId};
 use proto::log::command::*;
+use proto::model::sign_in::{SignInOwner, SignInRow};
 use proto::version::Versions;
 
 pub fn cluster_commands() -> Vec<(&'static str, MetaCommand)> {
@@ -114,6 +115,10 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
         bots::meta_command(),
         (any::<u64>(), bytes().prop_map(SecretBytes))
             .prop_map(|(revision, state)| MetaCommand::PutAcme { revision, state }),
+        (agent(), any::<u64>(), token(), text(), bytes()).prop_map(|(agent, revision, writer, record, secret)| {
+            let row = SignInRow { revision, writer, identity: Some(writer), record };
+            MetaCommand::PutSignIn { owner: SignInOwner::Agent(agent), row, secret: SecretBytes(secret) }
+        }),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),
         vec(session(), 0..4).prop_map(|sessions| MetaCommand::NoteErased { sessions }),

@@ -7,6 +7,7 @@ use proto::ids::*;
 use proto::log::command::*;
 use proto::model::action::{Act, Whose};
 use proto::model::desk::*;
+use proto::model::sign_in::{SignInOwner, SignInRow};
 use proto::peer::feed::*;
 use proto::peer::*;
 use std::fmt::Debug;
@@ -249,7 +250,15 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
     let first = [meta::cluster_commands(), webhooks::meta_commands(), accounts::meta_commands()].concat();
     let acme = ("put acme", MetaCommand::PutAcme { revision: 2, state: SecretBytes(b"{}".to_vec()) });
-    [first, meta::samples(), bots::meta_samples(), vec![acme]].concat()
+    let row = SignInRow { revision: 2, writer: [1; 32], identity: Some([2; 32]), record: "{}".into() };
+    let sign_ins = [
+        ("put ticket key", SignInOwner::Cluster),
+        ("put operator sign-in", SignInOwner::Operator),
+        ("put site sign-in", SignInOwner::Site(SITE)),
+        ("put agent sign-in", SignInOwner::Agent(AGENT)),
+    ];
+    let put = |(name, owner)| (name, MetaCommand::PutSignIn { owner, row: row.clone(), secret: SecretBytes(vec![7]) });
+    [first, meta::samples(), bots::meta_samples(), vec![acme], sign_ins.map(put).into()].concat()
 }
 
 pub fn once_answer() -> OnceAnswer {

@@ -39,7 +39,9 @@ async fn every_route_answers_alike_over_http2() -> anyhow::Result<()> {
             let one = server.http1().await?.request((method, &path), &[], b"").await?;
             let two = http2.request((method, &path), &[], b"").await?;
             ensure!(one.status() == expected.status && two.status() == expected.status, "{method} {path}: {two:?}");
-            ensure!(*one.body() == expected.body && *two.body() == expected.body, "{method} {path}: {two:?}");
+            let is_random = path == "/v1/agents/login/challenge";
+            let is_alike = *one.body() == expected.body && *two.body() == expected.body;
+            ensure!(is_alike || is_random, "{method} {path}: {two:?}");
             ensure!(lasting_headers(&one) == lasting_headers(&two), "{method} {path}: {one:?} and {two:?}");
             statuses.insert(expected.status);
         }

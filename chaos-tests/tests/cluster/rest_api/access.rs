@@ -27,7 +27,7 @@ const OWN_OR_OF_ALL: [&str; 4] = ["canned set", "canned remove", "views set", "v
 /// The route that ends every login of its caller.
 const ENDS_OWN_LOGINS: &str = "me log-out-everywhere";
 /// Routes that end the logins of the agent in the path. No other route could be tried as that agent afterwards.
-const ENDS_AGENT: [&str; 3] = ["agents suspend", "agents remove", "agents log-out"];
+const ENDS_AGENT: [&str; 4] = ["agents suspend", "agents remove", "agents log-out", "agents reset-factors"];
 
 /// Ids and names that exist at the first site.
 struct There {
@@ -122,10 +122,26 @@ impl There {
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
             "channels set" => channels::api_account(&self.receiver.url()),
             "channels test" => json!({ "public_url": self.receiver.url() }),
-            _ => return None,
+            words => return sign_in_body(words),
         };
         Some(body)
     }
+}
+
+/// The passwords and confirmations are wrong, so that every agent can still sign in afterwards.
+pub fn sign_in_body(words: &str) -> Option<Value> {
+    let passkey = json!({ "id": "x", "client_data": "x", "authenticator_data": "x", "public_key": "x" });
+    Some(match words {
+        "me confirm" => json!({ "password": "not the right one" }),
+        "me remove-sign-in" => json!({ "confirmation": "x", "method": "totp" }),
+        "me set-totp" => json!({ "confirmation": "x", "code": "123456" }),
+        "me add-passkey" => json!({ "confirmation": "x", "name": "x", "passkey": passkey }),
+        "me renew-recovery-codes" | "me start-sso" => json!({ "confirmation": "x" }),
+        "me link-sso" => json!({ "flow": "x", "site": "x", "code": "x", "state": "x", "link": "x" }),
+        "sign-in set" => json!({ "require_second_factor": true, "client_secret": "x", "sso": { "label": "x",
+            "issuer": "x", "client_id": "x", "public_url": "x", "create_agents_for": "x" } }),
+        _ => return None,
+    })
 }
 
 /// Returns everything that the site's owner can see.
@@ -144,6 +160,7 @@ async fn all(addr: &str, owner: &str, there: &There) -> anyhow::Result<String> {
         "/v1/attributes".to_owned(),
         "/v1/settings".to_owned(),
         "/v1/sla".to_owned(),
+        "/v1/sign-in".to_owned(),
         "/v1/blocklist".to_owned(),
         "/v1/views".to_owned(),
         "/v1/appearance".to_owned(),
@@ -296,6 +313,7 @@ impl Everybody {
                 (true, true) => answer.status == 404,
                 // The old password is wrong.
                 (true, false) if matches!(route.words, "me set-password" | "me set-email") => answer.status == 422,
+                (true, false) if sign_in_body(route.words).is_some() => answer.status == 422,
                 // The body is no e-mail.
                 (true, false) if route.words == "mail receive" => answer.status == 400,
                 // The file is empty.

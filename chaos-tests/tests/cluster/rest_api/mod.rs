@@ -37,6 +37,8 @@ mod restores;
 mod search;
 /// What agents do with their own seat.
 mod seat;
+/// Second factors.
+mod sign_in;
 /// The stream of events for other systems.
 mod stream;
 /// Triggers and invitations.

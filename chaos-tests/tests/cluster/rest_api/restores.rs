@@ -9,7 +9,7 @@ use proto::client::Party;
 use proto::client::http::VisitorCreated;
 use std::path::PathBuf;
 
-fn place(cluster: &Cluster) -> String {
+pub fn place(cluster: &Cluster) -> String {
     cluster.dir().join("backups").display().to_string()
 }
 
@@ -27,7 +27,7 @@ async fn wait_for_list(cluster: &Cluster, owner: &str) -> anyhow::Result<PathBuf
 }
 
 /// Restores the newest backup. Returns the running cluster and what the command printed.
-async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster, String)> {
+pub async fn restore(from: &Cluster, flags: &[&str]) -> anyhow::Result<(Cluster, String)> {
     let mut cluster = Cluster::empty(&[])?;
     let dir = cluster.dir().join("restored");
     let (place, target) = (place(from), dir.display().to_string());

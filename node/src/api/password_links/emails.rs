@@ -184,7 +184,9 @@ impl Recipient {
     ) -> Result<(), Problem> {
         let (mailer, to) = app.mailer.clone().zip(address(&self.email)).ok_or_else(email_unavailable)?;
         let (site_name, rules) = site_of(app, self.site)?;
-        let url = format!("{}/console/#{}", self.base_url, made.link);
+        // With the site's name, the page can offer its single sign-on provider.
+        let site: String = url::form_urlencoded::byte_serialize(site_name.as_bytes()).collect();
+        let url = format!("{}/console/?site={site}#{}", self.base_url, made.link);
         let email = LinkEmail { purpose, to, site: &site_name, username: &self.username, url: &url, language };
         let message = email.write(mailer.from(), &rules).map_err(Problem::fault)?;
         let reason = match tokio::time::timeout(SEND_TIMEOUT, mailer.send(message, None, false)).await {

@@ -32,6 +32,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(desk_routes());
     table.extend(people_routes());
     table.extend(accounts::account_routes());
+    table.extend(crate::sign_in::site_routes());
     table.extend(resource_routes());
     table.extend(labels::label_routes());
     table.extend(visitors::visitor_routes());
@@ -396,7 +397,15 @@ mod tests {
         let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
         assert_eq!(
             passwords,
-            ["/v1/agents", "/v1/me/password", "/v1/me/email", "/v1/connectors/{name}", "/v1/channel-accounts/{name}"],
+            [
+                "/v1/agents",
+                "/v1/me/password",
+                "/v1/me/email",
+                "/v1/me/sign-in/confirm",
+                "/v1/sign-in",
+                "/v1/connectors/{name}",
+                "/v1/channel-accounts/{name}"
+            ],
             "their bodies are not hashed"
         );
     }

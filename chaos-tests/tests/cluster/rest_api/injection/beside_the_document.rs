@@ -6,6 +6,18 @@ use super::*;
 /// Longer texts are not put into paths.
 const LINE_BYTES_MAX: usize = 5_000;
 
+/// Returns the paths and bodies that complete a sign-in.
+fn second_steps(text: &str) -> [(&'static str, Value); 4] {
+    let passkey =
+        json!({ "id": text, "client_data": "", "authenticator_data": "", "signature": "", "user_handle": text });
+    [
+        ("/v1/agents/login/options", json!({ "ticket": text })),
+        ("/v1/agents/login/code", json!({ "ticket": text, "code": text })),
+        ("/v1/agents/login/passkey", json!({ "passkey": passkey })),
+        ("/v1/agents/login/sso", json!({ "flow": text, "site": text, "code": "x", "state": "x" })),
+    ]
+}
+
 /// Returns a request for each field, with the text in it. `good` is the token of a visitor.
 fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request)> {
     let get = |path: String, token: &str| Request {
@@ -35,6 +47,7 @@ fn requests(text: &str, session: &str, good: &str) -> Vec<(&'static str, Request
         ),
         ("a session of before", post(visitors, json!({ "identity": { "token": "x" }, "was": text }))),
     ];
+    all.extend(second_steps(text).map(|(path, body)| (path, post(path.into(), body))));
     let mut mail = post("/v1/visitors/transcript/mail".into(), json!({ "to": text }));
     mail.token = good.to_owned();
     all.push(("an address for a transcript", mail));

@@ -5,8 +5,13 @@ use super::fields::{Field, Place};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors and everybody. `beside_the_document` tests them.
-pub const OPEN: [&str; 22] = [
+pub const OPEN: [&str; 30] = [
     "agents_login",
+    "agents_login_challenge",
+    "agents_login_code",
+    "agents_login_options",
+    "agents_login_passkey",
+    "agents_login_sso",
     "agents_reset_password",
     "agents_use_link",
     "attachments_file",
@@ -22,6 +27,9 @@ pub const OPEN: [&str; 22] = [
     "sites_logo",
     "sites_password_reset",
     "sites_show",
+    "sites_sign_in",
+    "sites_sso_callback",
+    "sites_start_sso",
     "sites_widget",
     "visitors_create",
     "visitors_logout",
@@ -155,7 +163,7 @@ pub fn form(field: &Field) -> Option<Form> {
         // An import reports refused rows with status 200. `customers_add` tests the same fields.
         _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
         Place::Path(part) | Place::Query(part) | Place::Body(part) if is_named(part) => Some(Form::Named),
-        _ if has(&CLOSED) => Some(Form::Closed),
+        _ if has(&CLOSED) || is_sign_in_body(field) => Some(Form::Closed),
         Place::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
         Place::Path(_) => Some(Form::Closed),
         // A key may be any visible text that a header can hold.
@@ -165,6 +173,16 @@ pub fn form(field: &Field) -> Option<Form> {
         Place::Query(_) => None,
         Place::Body(_) => Some(Form::Open),
     }
+}
+
+/// Returns a body for the operations that change how agents sign in. It is always refused.
+fn sign_in_body(operation: &str) -> Option<Value> {
+    let words = operation.replace('_', "-").replacen("me-", "me ", 1).replace("in-set", "in set");
+    super::super::access::sign_in_body(&words)
+}
+
+fn is_sign_in_body(field: &Field) -> bool {
+    matches!(field.place, Place::Body(_)) && sign_in_body(&field.operation).is_some()
 }
 
 /// Whether a field names an agent, a team or a connector.
@@ -285,7 +303,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "webhooks_set" => vec![json!({ "url": at.llm_url.replace("127.0.0.1", "localhost"), "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
         _ if operation.starts_with("customers_") => bodies_of_customers(operation, at),
-        _ => bodies_of_bots(operation, at),
+        _ => sign_in_body(operation).map_or_else(|| bodies_of_bots(operation, at), |body| vec![body]),
     }
 }
 

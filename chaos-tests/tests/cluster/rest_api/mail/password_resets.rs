@@ -14,7 +14,7 @@ impl Post {
     async fn link_in(&self, to: &str, subject: &str) -> anyhow::Result<Value> {
         let find = async || self.taken_for(to).ok()?.into_iter().find(|read| read.subject.contains(subject));
         let text = wait::until("the email came", MAIL_WITHIN, find).await?.text;
-        let link = text.lines().find_map(|line| line.strip_prefix("https://chat.shop.example/console/#"));
+        let link = text.lines().find_map(|line| line.strip_prefix("https://chat.shop.example/console/?site=demo#"));
         Ok(link.with_context(|| format!("no link in {text}"))?.into())
     }
 

@@ -1,0 +1,126 @@
+//! The rules for sign-in records. Invariant: only a writer that has seen the latest record can replace it.
+
+use super::state::{MetaState, refused};
+use super::stored::sign_in_id;
+use proto::ids::AgentId;
+use proto::log::command::{SecretBytes, TokenHash};
+use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
+use proto::peer::MetaReply;
+
+/// The reason for a refusal after which the writer should read the record again.
+pub const SIGN_IN_CONFLICT: &str = "another request has changed the sign-in record";
+const RECORD_BYTES_MAX: usize = 48 << 10;
+
+impl MetaState {
+    /// The agent who is linked to an identity at a provider.
+    pub fn agent_with_identity(&self, identity: &TokenHash) -> Option<AgentId> {
+        self.sign_ins.iter().find_map(|(owner, row)| match owner {
+            SignInOwner::Agent(agent) if row.identity.as_ref() == Some(identity) => Some(*agent),
+            _ => None,
+        })
+    }
+
+    pub(super) fn put_sign_in(&mut self, owner: SignInOwner, row: SignInRow, secret: SecretBytes) -> MetaReply {
+        let stored = self.sign_ins.get(&owner);
+        if stored == Some(&row) {
+            return MetaReply::Done;
+        }
+        if row.revision.checked_sub(1) != Some(stored.map_or(0, |stored| stored.revision)) {
+            return refused(SIGN_IN_CONFLICT);
+        }
+        let exists = match owner {
+            SignInOwner::Cluster | SignInOwner::Operator => true,
+            SignInOwner::Site(site) => self.sites.contains_key(&site),
+            SignInOwner::Agent(agent) => self.agents.contains_key(&agent) && !self.is_removed(agent),
+        };
+        if !exists {
+            return refused("no such account");
+        }
+        if row.record.len() + secret.0.len() > RECORD_BYTES_MAX {
+            return refused("the sign-in record must be at most 48 KiB");
+        }
+        let new_identity = row.identity.filter(|_| stored.is_none_or(|stored| stored.identity != row.identity));
+        if new_identity.is_some_and(|identity| self.agent_with_identity(&identity).is_some()) {
+            return refused("this identity is already linked to another agent");
+        }
+        self.remove_sign_in(owner);
+        self.sign_ins.insert(owner, row);
+        if !secret.0.is_empty() {
+            self.sign_in_secrets.insert(owner, SignInSecretRow { secret });
+        }
+        self.sign_in_changed(owner);
+        MetaReply::Done
+    }
+
+    pub(super) fn remove_sign_in(&mut self, owner: SignInOwner) {
+        if self.sign_ins.remove(&owner).is_some() {
+            self.sign_in_secrets.remove(&owner);
+            self.sign_in_changed(owner);
+        }
+    }
+
+    fn sign_in_changed(&mut self, owner: SignInOwner) {
+        self.changed(b'u', &sign_in_id(owner));
+        self.changed(b'U', &sign_in_id(owner));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::state::SECRET_KINDS;
+    use super::super::state::tests::cluster;
+    use super::*;
+    use proto::ids::SiteId;
+    use proto::log::command::{AccountChange, ChangedBy, MetaCommand};
+
+    const ANN: SignInOwner = SignInOwner::Agent(AgentId(1));
+    const BOB: SignInOwner = SignInOwner::Agent(AgentId(2));
+
+    fn with_agents() -> MetaState {
+        let mut state = cluster();
+        for name in ["ann", "bob"] {
+            state.apply(1, MetaCommand::AddAgent { site: "demo".into(), name: name.into(), password: "hash".into() });
+        }
+        state
+    }
+
+    fn put(state: &mut MetaState, owner: SignInOwner, revision: u64, writer: u8, identity: Option<TokenHash>) -> bool {
+        let row = SignInRow { revision, writer: [writer; 32], identity, record: "{}".into() };
+        state.apply(1, MetaCommand::PutSignIn { owner, row, secret: SecretBytes(vec![7]) }) == MetaReply::Done
+    }
+
+    #[test]
+    fn of_two_equal_changes_only_the_first_succeeds() {
+        let mut state = with_agents();
+        assert!(put(&mut state, ANN, 1, 1, None) && put(&mut state, ANN, 1, 1, None), "a retry succeeds");
+        assert!(!put(&mut state, ANN, 1, 2, None) && !put(&mut state, ANN, 3, 2, None));
+        assert!(!put(&mut state, SignInOwner::Agent(AgentId(3)), 1, 1, None));
+    }
+
+    #[test]
+    fn an_identity_belongs_to_one_agent_until_that_agent_is_removed() {
+        let (mut state, identity) = (with_agents(), Some([9; 32]));
+        assert!(put(&mut state, ANN, 1, 1, identity) && put(&mut state, ANN, 2, 1, identity));
+        assert!(!put(&mut state, BOB, 1, 1, identity));
+        let (agent, by) = (AgentId(1), ChangedBy::Operator);
+        state.apply(1, MetaCommand::ChangeAccount { agent, by, change: AccountChange::Removed });
+        assert!(state.sign_in_secrets.is_empty() && put(&mut state, BOB, 1, 1, identity));
+    }
+
+    #[test]
+    fn backups_keep_the_records_but_not_their_secrets() {
+        let mut state = with_agents();
+        for owner in [SignInOwner::Cluster, SignInOwner::Operator, SignInOwner::Site(SiteId(1)), ANN] {
+            assert!(put(&mut state, owner, 1, 1, None));
+        }
+        let (mut whole, mut restored) = (MetaState::default(), MetaState::default());
+        for (key, row) in state.rows() {
+            whole.load(&key, row.as_ref().unwrap()).unwrap();
+            if !SECRET_KINDS.contains(&key[0]) {
+                restored.load(&key, &row.unwrap()).unwrap();
+            }
+        }
+        assert_eq!(whole.sign_in_secrets, state.sign_in_secrets);
+        assert!(restored.sign_ins == state.sign_ins && restored.sign_in_secrets.is_empty());
+    }
+}

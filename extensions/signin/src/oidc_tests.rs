@@ -1,0 +1,102 @@
+//! Tests the checks on ID tokens. The browser tests sign in at a real provider.
+
+use super::*;
+use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use ring::signature::{Ed25519KeyPair, KeyPair};
+use serde_json::json;
+
+const ISSUER: &str = "https://id.example";
+
+struct Case {
+    provider: Provider,
+    client: Client,
+    attempt: Attempt,
+    key: EncodingKey,
+}
+
+fn response(body: &Value) -> Response {
+    Response::new(body.to_string().into())
+}
+
+fn discovery() -> Response {
+    response(&json!({ "issuer": ISSUER, "authorization_endpoint": "https://id.example/auth?tenant=1",
+        "token_endpoint": "https://id.example/token", "jwks_uri": "https://id.example/keys" }))
+}
+
+impl Case {
+    fn new() -> Case {
+        let der = Ed25519KeyPair::generate_pkcs8(&ring::rand::SystemRandom::new()).unwrap();
+        let x = encode(Ed25519KeyPair::from_pkcs8(der.as_ref()).unwrap().public_key());
+        let keys = json!({ "keys": [{ "kty": "future" }, { "kty": "oct", "k": encode("shared") },
+            { "kty": "OKP", "crv": "Ed25519", "x": x }] });
+        let [issuer, id, secret, redirect_uri] = [ISSUER, "desk", "s:ecret", "https://chat.example/"].map(String::from);
+        Case {
+            provider: Provider::parse(ISSUER, &discovery()).unwrap().with_keys(&response(&keys)).unwrap(),
+            client: Client { issuer, id, secret, redirect_uri },
+            attempt: Attempt::of(&Sealer::new(b"key"), "flow"),
+            key: EncodingKey::from_ed_der(der.as_ref()),
+        }
+    }
+
+    fn check_signed(&self, algorithm: Algorithm, key: &EncodingKey, changes: &Value) -> Result<Identity, String> {
+        let expires = jsonwebtoken::get_current_timestamp() + 300;
+        let mut claims =
+            json!({ "iss": ISSUER, "aud": "desk", "sub": "ann", "exp": expires, "nonce": self.attempt.nonce });
+        changes.as_object().unwrap().iter().for_each(|(name, value)| claims[name] = value.clone());
+        let token = jsonwebtoken::encode(&Header::new(algorithm), &claims, key).unwrap();
+        self.provider.identity(&self.client, &self.attempt, &response(&json!({ "id_token": token })))
+    }
+
+    fn check(&self, changes: &Value) -> Result<Identity, String> {
+        self.check_signed(Algorithm::EdDSA, &self.key, changes)
+    }
+}
+
+#[test]
+fn a_token_for_another_client_is_refused() {
+    let case = Case::new();
+    assert_eq!(case.check(&json!({})).unwrap().sub, "ann");
+    assert!(case.check(&json!({ "aud": ["desk", "shop"], "azp": "desk" })).is_ok());
+    for changes in [json!({ "aud": "shop" }), json!({ "aud": ["desk", "shop"] }), json!({ "azp": "shop" })] {
+        assert!(case.check(&changes).is_err(), "{changes}");
+    }
+}
+
+#[test]
+fn a_token_needs_the_issuer_the_nonce_a_valid_time_and_the_providers_key() {
+    let (case, now) = (Case::new(), jsonwebtoken::get_current_timestamp());
+    assert!(case.check(&json!({ "exp": now - 10 })).is_ok(), "clocks may differ");
+    for changes in [
+        json!({ "iss": "https://other.example" }),
+        json!({ "iss": null }),
+        json!({ "aud": null }),
+        json!({ "nonce": "other" }),
+        json!({ "nonce": null }),
+        json!({ "sub": "" }),
+        json!({ "exp": now - 120 }),
+        json!({ "nbf": now + 600 }),
+    ] {
+        assert!(case.check(&changes).is_err(), "{changes}");
+    }
+    assert!(case.check_signed(Algorithm::EdDSA, &Case::new().key, &json!({})).is_err());
+    assert!(case.check_signed(Algorithm::HS256, &EncodingKey::from_secret(b"shared"), &json!({})).is_err());
+    assert!(Provider::parse("https://other.example", &discovery()).unwrap_err().contains("another issuer"));
+}
+
+#[test]
+fn an_unverified_email_address_is_ignored() {
+    let case = Case::new();
+    for (verified, counts) in [(json!(true), true), (json!(false), false), (json!("false"), false)] {
+        let identity = case.check(&json!({ "email": "ann@shop.example", "email_verified": verified })).unwrap();
+        assert_eq!(identity.email().is_some(), counts);
+    }
+}
+
+#[test]
+fn the_browser_never_sees_the_verifier_or_the_client_secret() {
+    let Case { provider, client, attempt, .. } = Case::new();
+    let url = String::from(provider.authorization_url(&client, &attempt).unwrap());
+    assert!(url.contains("?tenant=1&") && !url.contains(&attempt.verifier) && !url.contains("ecret"), "{url}");
+    let request = provider.token_request(&client, &attempt, "code").unwrap();
+    assert_eq!(request.headers()[AUTHORIZATION], format!("Basic {}", Base64::encode_string(b"desk:s%3Aecret")));
+}

@@ -1,0 +1,88 @@
+//! Tests passkeys with a software authenticator. The browser tests use Chromium's.
+
+use super::*;
+use crate::encode;
+use ring::signature::{Ed25519KeyPair, KeyPair};
+
+const ORIGIN: &str = "https://chat.example";
+/// The DER that precedes the 32 bytes of an Ed25519 public key (RFC 8410).
+const KEY_PREFIX: &[u8] = b"\x30\x2a\x30\x05\x06\x03\x2b\x65\x70\x03\x21\x00";
+const VERIFIED: u8 = USER_PRESENT | USER_VERIFIED;
+
+fn key(seed: u8) -> Ed25519KeyPair {
+    Ed25519KeyPair::from_seed_unchecked(&[seed; 32]).unwrap()
+}
+
+fn data(kind: &str, origin: &str, flags: u8, counter: u32) -> (String, Vec<u8>) {
+    let client = serde_json::json!({ "type": kind, "challenge": encode("challenge"), "origin": origin });
+    let domain = sha256(Url::parse(origin).unwrap().host_str().unwrap());
+    (client.to_string(), [domain.as_ref(), &[flags], &counter.to_be_bytes()].concat())
+}
+
+fn registration(origin: &str) -> PasskeyRegistration {
+    let (client, authenticator) = data("webauthn.create", origin, VERIFIED, 1);
+    let public_key = encode([KEY_PREFIX, key(1).public_key().as_ref()].concat());
+    let (client_data, authenticator_data) = (encode(client), encode(authenticator));
+    PasskeyRegistration { id: encode("id"), client_data, authenticator_data, public_key }
+}
+
+fn assertion(seed: u8, (client, authenticator): (String, Vec<u8>)) -> PasskeyAssertion {
+    let signature = encode(key(seed).sign(&[&authenticator, sha256(&client).as_ref()].concat()));
+    let (client_data, authenticator_data) = (encode(client), encode(authenticator));
+    PasskeyAssertion { id: encode("id"), client_data, authenticator_data, signature, user_handle: None }
+}
+
+fn verify(assertion: &PasskeyAssertion, is_alone: bool) -> Result<String, Invalid> {
+    assertion.verify(&mut [registration(ORIGIN).verify(b"challenge", "Laptop", 0).unwrap()], is_alone, 0)
+}
+
+#[test]
+fn a_passkey_of_another_origin_is_refused() {
+    let from = |origin| verify(&assertion(1, data("webauthn.get", origin, VERIFIED, 2)), true);
+    assert_eq!(from(ORIGIN).as_deref(), Ok("challenge"));
+    for origin in ["https://chat.example.net", "https://shop.chat.example", "https://chat.example:8443"] {
+        assert_eq!(from(origin), Err(Invalid::Origin), "{origin}");
+    }
+}
+
+#[test]
+fn an_assertion_needs_the_key_a_person_and_a_higher_counter() {
+    for (seed, kind, flags, counter, is_alone, expected) in [
+        (2, "webauthn.get", VERIFIED, 2, true, Some(Invalid::Response)),
+        (1, "webauthn.create", VERIFIED, 2, true, Some(Invalid::Response)),
+        (1, "webauthn.get", USER_VERIFIED, 2, false, Some(Invalid::Response)),
+        (1, "webauthn.get", USER_PRESENT, 2, true, Some(Invalid::Unverified)),
+        (1, "webauthn.get", USER_PRESENT, 2, false, None),
+        (1, "webauthn.get", VERIFIED, 1, true, Some(Invalid::Cloned)),
+    ] {
+        assert_eq!(verify(&assertion(seed, data(kind, ORIGIN, flags, counter)), is_alone).err(), expected);
+    }
+}
+
+#[test]
+fn a_registration_needs_its_challenge_a_name_and_a_secure_origin() {
+    assert_eq!(registration(ORIGIN).verify(b"other", "Laptop", 0), Err(Invalid::Response));
+    assert_eq!(registration(ORIGIN).verify(b"challenge", " ", 0), Err(Invalid::Name));
+    for origin in ["http://chat.example", "https://192.0.2.1"] {
+        assert_eq!(registration(origin).verify(b"challenge", "Laptop", 0), Err(Invalid::Insecure));
+    }
+}
+
+#[test]
+fn damaged_assertions_are_refused() {
+    let mut random = fastrand::Rng::with_seed(1);
+    for _ in 0..2_000 {
+        let mut damaged = assertion(1, data("webauthn.get", ORIGIN, VERIFIED, 2));
+        let fields = [&mut damaged.client_data, &mut damaged.authenticator_data, &mut damaged.signature];
+        let field = random.choice(fields).unwrap();
+        let mut bytes = decode(field).unwrap();
+        let at = random.usize(..bytes.len());
+        if random.bool() {
+            bytes[at] ^= random.u8(1..);
+        } else {
+            bytes.truncate(at);
+        }
+        *field = encode(bytes);
+        assert!(verify(&damaged, false).is_err(), "{damaged:?}");
+    }
+}

@@ -1,0 +1,119 @@
+//! Decides whether an agent who has passed one step of a sign-in gets a token, or a ticket for the second step.
+//! Invariant: an account with a second factor gets no token without it, whatever the first step was.
+
+use super::{expired, store};
+use crate::api::LoggedIn;
+use crate::app::App;
+use crate::audit;
+use crate::calls::meta::read_meta;
+use crate::gateway::{NewLogin, audit_login, device_of, new_token, refuse_with, refuse_with_ticket};
+use crate::http::problem::Problem;
+use actix_web::http::StatusCode;
+use actix_web::{HttpRequest, HttpResponse, ResponseError};
+use cluster::meta::AgentRow;
+use cluster::shard::now_ms;
+use proto::client::{ErrorCode, ErrorInfo};
+use proto::ids::AgentId;
+use proto::log::command::AgentRole;
+use serde::{Deserialize, Serialize};
+use signin::seal::Sealed;
+
+/// What the agent has proved so far.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Proof {
+    /// A password, or a link with which one was set.
+    Password,
+    /// An identity at the site's provider.
+    Provider,
+    /// Both steps, or a passkey that verified its user.
+    Complete,
+}
+
+/// Proves the first step. It ends with the account's logins.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Ticket {
+    pub agent: u64,
+    pub generation: u32,
+}
+
+impl Sealed for Ticket {
+    const PURPOSE: &'static str = "ticket";
+    const VALID_MINUTES: u64 = 5;
+}
+
+/// Why an agent gets no token.
+#[derive(Debug, thiserror::Error)]
+pub enum Denied {
+    #[error("a second factor is required")]
+    SecondFactor { ticket: String },
+    #[error("{}", .0.message)]
+    Error(ErrorInfo<'static>),
+    #[error("{0}")]
+    Problem(Problem),
+}
+
+impl From<Problem> for Denied {
+    fn from(problem: Problem) -> Denied {
+        Denied::Problem(problem)
+    }
+}
+
+impl ResponseError for Denied {
+    fn error_response(&self) -> HttpResponse {
+        match self {
+            Denied::SecondFactor { ticket } => {
+                refuse_with_ticket(ErrorInfo::new(ErrorCode::Unauthorized, self.to_string()), ticket)
+            }
+            Denied::Error(info) => refuse_with(info.clone()),
+            Denied::Problem(problem) => problem.error_response(),
+        }
+    }
+}
+
+/// The account, if its logins of this generation are still valid.
+pub(super) fn account_row(app: &App, agent: AgentId, generation: u32) -> Result<AgentRow, Problem> {
+    read_meta(app, |state| state.logged_in(agent, generation).cloned())?.ok_or_else(expired)
+}
+
+/// Signs an agent in. `generation`: that of the account when the proof was checked. `path`: the route, for the audit log.
+/// # Errors
+/// See [`Denied`].
+pub async fn admit(
+    app: &App,
+    request: &HttpRequest,
+    (agent, generation): (AgentId, u32),
+    proof: Proof,
+    path: &'static str,
+) -> Result<LoggedIn, Denied> {
+    let row = account_row(app, agent, generation)?;
+    if proof == Proof::Password {
+        check_passwords_allowed(app, agent)?;
+    }
+    if proof != Proof::Complete
+        && (store::account(app, agent)?.factors.any() || store::policy(app, row.site)?.require_second_factor)
+    {
+        let ticket = store::sealer(app).await?.seal(&Ticket { agent: agent.0, generation }, now_ms());
+        return Err(Denied::SecondFactor { ticket });
+    }
+    let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
+    let (site, role, cluster) = (row.site, row.role, app.cluster.clone());
+    let login = NewLogin { agent, site, name: row.name, generation, device: device_of(request) };
+    let created = app.on_raft(async move {
+        tracing::info!(%site, %agent, %address, "logged in");
+        audit_login(&cluster, (agent, site, role), address, path).await?;
+        new_token(&cluster, login).await
+    });
+    let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");
+    created.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
+}
+
+/// # Errors
+/// The agent's site requires single sign-on. Owners are exempt, so that they can sign in while the provider is down.
+pub fn check_passwords_allowed(app: &App, agent: AgentId) -> Result<(), Problem> {
+    let account = read_meta(app, |state| state.agents.get(&agent).map(|row| (row.site, row.role)))?;
+    let (site, role) = account.ok_or_else(|| Problem::not_found("no such agent"))?;
+    if role < AgentRole::Owner && store::policy(app, site)?.sso.is_some_and(|sso| sso.required) {
+        return Err(Problem::new(StatusCode::FORBIDDEN, "this site requires single sign-on").of_kind("sso-required"));
+    }
+    Ok(())
+}

@@ -1,0 +1,120 @@
+//! Reads and changes the sign-in records in the meta group.
+//! Invariant: a change applies only to the record that it was computed from, so a code works once in the whole cluster.
+
+use crate::app::App;
+use crate::calls::meta::{META_WITHIN, propose, read_meta};
+use crate::http::problem::Problem;
+use cluster::meta::{MetaState, SIGN_IN_CONFLICT};
+use proto::ids::{AgentId, SiteId};
+use proto::log::command::{MetaCommand, SecretBytes, TokenHash};
+use proto::model::sign_in::{SignInOwner, SignInRow};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use signin::factors::Factors;
+use signin::seal::Sealer;
+
+/// How often a change is computed again because another one came first.
+const ATTEMPTS_MAX: usize = 5;
+
+/// The record of an agent, or of the admin password. Its secret is that of the authenticator app.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Account {
+    pub factors: Factors,
+    /// The provider at which the account's identity is.
+    pub issuer: Option<String>,
+}
+
+/// The record of a site. Its secret is the client secret at the provider.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Policy {
+    pub require_second_factor: bool,
+    pub sso: Option<super::site::SsoSettings>,
+}
+
+#[derive(Clone, Default, PartialEq)]
+pub struct Stored<T> {
+    pub record: T,
+    /// Empty if there is none, as after a restore.
+    pub secret: Vec<u8>,
+    pub identity: Option<TokenHash>,
+    revision: u64,
+}
+
+/// A record that cannot be parsed is an error, because an empty one would turn the second factor off.
+fn parse<T: Default + DeserializeOwned>(state: &MetaState, owner: SignInOwner) -> Result<Stored<T>, Problem> {
+    let Some(row) = state.sign_ins.get(&owner) else { return Ok(Stored::default()) };
+    let record = serde_json::from_str(&row.record).map_err(|_| Problem::fault("the sign-in settings are damaged"))?;
+    let secret = state.sign_in_secrets.get(&owner).map(|row| row.secret.0.clone()).unwrap_or_default();
+    Ok(Stored { record, secret, identity: row.identity, revision: row.revision })
+}
+
+pub fn read<T: Default + DeserializeOwned>(app: &App, owner: SignInOwner) -> Result<Stored<T>, Problem> {
+    read_meta(app, |state| parse(state, owner))?
+}
+
+pub fn account(app: &App, agent: AgentId) -> Result<Account, Problem> {
+    Ok(read(app, SignInOwner::Agent(agent))?.record)
+}
+
+pub fn policy(app: &App, site: SiteId) -> Result<Policy, Problem> {
+    Ok(read(app, SignInOwner::Site(site))?.record)
+}
+
+/// Whether an agent has an identity at the site's current provider.
+pub fn is_linked(state: &MetaState, site: SiteId, agent: AgentId) -> bool {
+    let owner = SignInOwner::Agent(agent);
+    if state.sign_ins.get(&owner).is_none_or(|row| row.identity.is_none()) {
+        return false;
+    }
+    let sso = parse::<Policy>(state, SignInOwner::Site(site)).ok().and_then(|policy| policy.record.sso);
+    let issuer = parse::<Account>(state, owner).ok().and_then(|account| account.record.issuer);
+    sso.is_some_and(|sso| Some(sso.issuer) == issuer)
+}
+
+/// Changes a record, and returns the result of `change` once the change is committed. Nothing is stored if `change` fails.
+pub async fn update<T, R>(
+    app: &App,
+    owner: SignInOwner,
+    mut change: impl FnMut(&mut Stored<T>) -> Result<R, Problem>,
+) -> Result<R, Problem>
+where
+    T: Clone + Default + PartialEq + Serialize + DeserializeOwned,
+{
+    for _ in 0..ATTEMPTS_MAX {
+        let node = app.cluster.clone();
+        if app.on_raft(async move { node.meta_catch_up(META_WITHIN).await }).await != Some(true) {
+            break;
+        }
+        let before = read::<T>(app, owner)?;
+        let mut after = before.clone();
+        let result = change(&mut after)?;
+        if after == before {
+            return Ok(result);
+        }
+        let record = serde_json::to_string(&after.record).expect("a record is plain data");
+        let row =
+            SignInRow { revision: before.revision + 1, writer: signin::random(), identity: after.identity, record };
+        match propose(app, MetaCommand::PutSignIn { owner, row, secret: SecretBytes(after.secret) }).await {
+            Err(problem) if problem.detail == SIGN_IN_CONFLICT => {}
+            outcome => return outcome.map(|_| result),
+        }
+    }
+    Err(Problem::unavailable("the sign-in could not be recorded right now: try again"))
+}
+
+/// The key for tickets and challenges. The first node that needs it creates it.
+pub async fn sealer(app: &App) -> Result<Sealer, Problem> {
+    let key = read::<()>(app, SignInOwner::Cluster)?.secret;
+    if !key.is_empty() {
+        return Ok(Sealer::new(&key));
+    }
+    update::<(), _>(app, SignInOwner::Cluster, |stored| {
+        if stored.secret.is_empty() {
+            stored.secret = signin::random().to_vec();
+        }
+        Ok(Sealer::new(&stored.secret))
+    })
+    .await
+}
