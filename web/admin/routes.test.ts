@@ -19,8 +19,10 @@ const PAGES: Record<string, readonly string[]> = {
     ...['PUT /v1/agents/{agent}/role', 'PUT /v1/agents/{agent}/suspended', 'POST /v1/agents/{agent}/link'],
     ...['PUT /v1/agents/{agent}/profile', 'PUT /v1/seats/{agent}'],
     ...['POST /v1/agents/{agent}/link/mail', 'PUT /v1/agents/{agent}/email', 'GET /v1/agent-emails'],
+    'DELETE /v1/agents/{agent}/second-factors',
   ],
   teams: ['GET /v1/desk', 'PUT /v1/teams/{team}', 'DELETE /v1/teams/{team}'],
+  'sign-in': ['GET /v1/sign-in', 'PUT /v1/sign-in'],
   routing: ['GET /v1/rules', 'PUT /v1/rules', 'POST /v1/rules/dry-run'],
   sla: ['GET /v1/sla', 'PUT /v1/sla'],
   bots: [
@@ -82,10 +84,12 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'messaging platforms call them': ['* /v1/channels/*'],
   'mail servers pass on answers': ['POST /v1/mail/inbound/mime'],
   'the page before the login asks them': [
-    'POST /v1/agents/login',
+    'POST /v1/agents/login*',
     'POST /v1/agents/password*',
     'POST /v1/setup',
     'GET /v1/sites/{site}/password-reset',
+    'GET /v1/sites/{site}/sign-in',
+    '* /v1/sites/{site}/sso*',
   ],
   "visitors' pages ask them": [
     ...[

@@ -56,6 +56,7 @@ export const pages: readonly [Page, ...Page[]] = [
     sections: [
       section('people', 'tab.people', () => import('./people/people.tsx').then(file => file.People)),
       section('teams', 'tab.teams', () => import('./people/teams.tsx').then(file => file.Teams)),
+      section('sign-in', 'tab.sign_in', () => import('./people/sign-in.tsx').then(file => file.SignIn)),
     ],
   },
   {

@@ -29,6 +29,7 @@ export const settingsIn: Readonly<Record<string, readonly Setting[]>> = {
   channels: ['channels.one'],
   people: ['who.invite', ['csv.people', 'csv.import']],
   teams: [['team.new', 'team.one']],
+  'sign-in': ['auth.require', 'auth.sso'],
   routing: [
     'route.title',
     'try.title',

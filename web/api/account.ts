@@ -1,5 +1,5 @@
 // Who is logged in on this device, and how somebody logs in.
-import { requestAnyNode } from '../protocol/api.ts'
+import { ApiError, requestAnyNode } from '../protocol/api.ts'
 
 export interface Account {
   site: string
@@ -82,7 +82,11 @@ export async function setPasswordByLink(nodes: readonly string[], link: string, 
   return saveLogin(nodes, (await answer.json()).token)
 }
 
-async function saveLogin(nodes: readonly string[], token: string): Promise<Account> {
+/** The ticket for the second step, if a sign-in was rejected because it needs a second factor. */
+export const ticketOf = async (error: unknown) => (error instanceof ApiError && (await error.problem()).ticket) || null
+
+/** Stores a new login on this device. Rejects with `ApiError`. */
+export async function saveLogin(nodes: readonly string[], token: string): Promise<Account> {
   const me = await (await requestAnyNode(nodes, 'me', { headers: { Authorization: `Bearer ${token}` } })).json()
   const account = { site: me.site, name: me.agent.name, agent: me.agent.agent, token }
   saveAccount(account)

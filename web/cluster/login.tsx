@@ -1,11 +1,19 @@
+import { useState } from 'preact/hooks'
 import { LoginForm } from '../ui/login-form.tsx'
 import { AdminApiError } from './api/admin-client.ts'
-import { type Login, login } from './api/credential.ts'
+import { type Login, login, loginWithCode, needsCode } from './api/credential.ts'
+import { CodeForm } from './code-form.tsx'
 import { useWords } from './words.ts'
 
 /** Asks for the admin password or a token. */
 export function ClusterLogin({ own, onLogin }: { own: string; onLogin: (login: Login) => void }) {
   const say = useWords()
+  const [password, setPassword] = useState<string | null>(null)
+  if (password !== null) {
+    return (
+      <CodeForm onCode={code => loginWithCode(own, password, code).then(onLogin)} onBack={() => setPassword(null)} />
+    )
+  }
   return (
     <LoginForm
       title={say('enter.title')}
@@ -19,7 +27,12 @@ export function ClusterLogin({ own, onLogin }: { own: string; onLogin: (login: L
         },
       ]}
       submitLabel={say('enter.go')}
-      onSubmit={({ secret = '' }) => login(own, secret.trim()).then(onLogin)}
+      onSubmit={({ secret = '' }) =>
+        login(own, secret.trim()).then(onLogin, error => {
+          if (!needsCode(error)) throw error
+          setPassword(secret.trim())
+        })
+      }
       explain={error =>
         error instanceof AdminApiError && error.status === 401
           ? { text: say('enter.wrong'), fields: ['secret'] }

@@ -4,6 +4,8 @@ import '../ui/ui.css'
 import '../ui/console.css'
 import type { Account } from '../api/account.ts'
 import { linkFromUrl, loadAccount } from '../api/account.ts'
+import type { SsoReturn } from '../api/sso-flow.ts'
+import { lazy } from '../ui/lazy.tsx'
 import { setTranslator } from '../ui/translator.ts'
 import { Desk, type DeskOptions } from './desk/desk.ts'
 import { Lists } from './desk/lists.ts'
@@ -16,15 +18,19 @@ import { Screen } from './screen.ts'
 import { SetPassword } from './set-password.tsx'
 import { Workspace } from './workspace.tsx'
 
+const FinishSso = lazy(() => import('./finish-sso.tsx').then(file => file.FinishSso))
+
 interface AppProps {
   nodes: readonly string[]
   locale: string
+  /** The response of a single sign-on provider, if the page was opened with one. */
+  sso?: SsoReturn | null
   /** Another way to the nodes, for the page of states and tests. */
   parts?: Partial<DeskOptions>
 }
 
 /** The login, or the console of who is logged in. */
-export function App({ nodes, locale, parts }: AppProps) {
+export function App({ nodes, locale, sso, parts }: AppProps) {
   const [say, setSpoken] = useState<ConsoleTranslator | null>(null)
   const [screen, setScreen] = useState<Screen | null>(null)
   const [link, setLink] = useState(linkFromUrl)
@@ -49,7 +55,7 @@ export function App({ nodes, locale, parts }: AppProps) {
     // Also when another page of this browser has logged in.
     const enter = () => {
       const account = loadAccount()
-      if (account && !isOpen.current && !linkFromUrl()) open(account)
+      if (account && !isOpen.current && !linkFromUrl() && !sso) open(account)
     }
     // A password link that is pasted over the sign-in form changes only the hash.
     const followLink = () => {
@@ -73,13 +79,17 @@ export function App({ nodes, locale, parts }: AppProps) {
   }, [locale])
   if (!say) return null
   setTranslator(say)
+  if (sso) return <FinishSso nodes={nodes} response={sso} />
   if (link) {
-    const enter = (account: Account) => {
+    const dropLink = () => {
       history.replaceState(null, '', location.pathname + location.search)
       setLink(null)
+    }
+    const enter = (account: Account) => {
+      dropLink()
       open(account)
     }
-    return <SetPassword nodes={nodes} link={link} onLogin={enter} />
+    return <SetPassword nodes={nodes} link={link} onLogin={enter} onBack={dropLink} />
   }
   return screen ? (
     <Workspace screen={screen} />

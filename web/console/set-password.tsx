@@ -1,31 +1,60 @@
-import { type Account, setPasswordByLink } from '../api/account.ts'
+import { useState } from 'preact/hooks'
+import { type Account, setPasswordByLink, ticketOf } from '../api/account.ts'
 import { passwordProblem } from '../api/password-problem.ts'
 import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from '../ui/console-words.ts'
 import { LoginForm } from '../ui/login-form.tsx'
+import { SecondStep, SsoButton } from '../ui/sign-in/lazy-parts.ts'
 
 interface Props {
   nodes: readonly string[]
   link: string
   onLogin: (account: Account) => void
+  /** The password is set, but the agent has left the second step. */
+  onBack: () => void
 }
 
-const WHY: Record<number, ConsoleKey> = { 400: 'new.used', 404: 'new.used', 422: 'new.used', 429: 'in.many' }
+const WHY: Record<number, ConsoleKey> = {
+  400: 'new.used',
+  403: 'in.sso_required',
+  404: 'new.used',
+  422: 'new.used',
+  429: 'in.many',
+}
 
-/** The page behind a password link: the agent chooses a password and is signed in. */
-export function SetPassword({ nodes, link, onLogin }: Props) {
+/** The page behind a password link: the agent chooses a password or uses single sign-on, and is signed in. */
+export function SetPassword({ nodes, link, onLogin, onBack }: Props) {
   const say = useWords()
+  const [site, setSite] = useState(new URLSearchParams(location.search).get('site') ?? '')
+  // A link need not name its site, but single sign-on needs the name.
+  const [asksForSite, setAsksForSite] = useState(false)
+  const [ticket, setTicket] = useState<string | null>(null)
+  if (ticket) return <SecondStep nodes={nodes} ticket={ticket} onLogin={onLogin} onBack={onBack} />
   return (
     <LoginForm
       title={say('new.title')}
-      fields={[{ name: 'password', label: say('in.password'), autocomplete: 'new-password', hint: say('new.why') }]}
-      submitLabel={say('new.go')}
-      onSubmit={({ password = '' }) => setPasswordByLink(nodes, link, password).then(onLogin)}
+      fields={[
+        asksForSite
+          ? { name: 'site', label: say('in.site'), autocomplete: 'organization', hasFocus: true, onText: setSite }
+          : { name: 'password', label: say('in.password'), autocomplete: 'new-password', hint: say('new.why') },
+      ]}
+      submitLabel={asksForSite ? null : say('new.go')}
+      onSubmit={async ({ password }) => {
+        if (password === undefined) throw new ApiError(403)
+        await setPasswordByLink(nodes, link, password).then(onLogin, async error => {
+          const next = await ticketOf(error)
+          if (!next) throw error
+          setTicket(next)
+        })
+      }}
       explain={async error => {
         const weakness = await passwordProblem(error)
         if (weakness) return { text: say(weakness), fields: ['password'] }
-        return { text: say(WHY[error instanceof ApiError ? error.status : 0] ?? 'in.nobody') }
+        const status = error instanceof ApiError ? error.status : 0
+        if (status === 403 && !site) setAsksForSite(true)
+        return { text: say(WHY[status] ?? 'in.nobody') }
       }}
+      alternatives={<SsoButton nodes={nodes} site={site.trim()} />}
     />
   )
 }

@@ -97,7 +97,7 @@ test('a teammate joins through an emailed invitation', async () => {
   await field('Email address').fill('clover@shop.example')
   await click('Send invitation')
   await admin.getByText('was sent to clover@shop.example').waitFor()
-  const [link = ''] = /\/desk\/console\/#invite\.[\w.-]+/.exec(textOf(smtp.emails[0]?.data ?? '')) ?? []
+  const [link = ''] = /\/desk\/console\/(\?site=demo)?#invite\.[\w.-]+/.exec(textOf(smtp.emails[0]?.data ?? '')) ?? []
   const theirs = await node.open(link)
   await theirs.getByLabel('Password').fill(PASSWORD)
   await theirs.keyboard.press('Enter')

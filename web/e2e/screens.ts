@@ -151,7 +151,7 @@ export async function barriers(page: Page): Promise<string[]> {
 function barriersNow(page: Page): Promise<string[]> {
   return page.evaluate(async () => {
     const { axe } = window as unknown as { axe: typeof import('axe-core') }
-    const { violations } = await axe.run()
+    const { violations } = await axe.run({ resultTypes: ['violations'] })
     return violations.flatMap(({ id, nodes }) =>
       nodes.map(node => `${id}: ${node.target.join(' ')} ${node.failureSummary ?? ''}`),
     )

@@ -21,6 +21,8 @@ export interface ProblemBody {
   retry_after_ms?: number
   error?: { code?: string; retry_after_ms?: number }
   challenge?: Challenge
+  /** Lets an agent continue a sign-in with a second factor. */
+  ticket?: string
 }
 
 export const retryAfterMs = (problem: ProblemBody) => problem.retry_after_ms ?? problem.error?.retry_after_ms

@@ -1,13 +1,20 @@
 import { useState } from 'preact/hooks'
-import { type Account, lastLogin, login } from '../api/account.ts'
+import { type Account, lastLogin, login, ticketOf } from '../api/account.ts'
 import { ApiError } from '../protocol/api.ts'
 import { type ConsoleKey, useWords } from './console-words.ts'
 import { lazy } from './lazy.tsx'
 import { LoginForm } from './login-form.tsx'
+import { OtherMethods, SecondStep } from './sign-in/lazy-parts.ts'
 
 const ForgotPassword = lazy(() => import('./forgot-password.tsx').then(file => file.ForgotPassword))
 
-const ERRORS: Record<number, ConsoleKey> = { 400: 'in.wrong', 401: 'in.wrong', 404: 'in.wrong', 429: 'in.many' }
+const ERRORS: Record<number, ConsoleKey> = {
+  400: 'in.wrong',
+  401: 'in.wrong',
+  403: 'in.sso_required',
+  404: 'in.wrong',
+  429: 'in.many',
+}
 const FIELDS = ['site', 'name', 'password'] as const
 const AUTOCOMPLETE = { site: 'organization', name: 'username', password: 'current-password' } as const
 
@@ -23,6 +30,9 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
   const say = useWords()
   const [last, setLast] = useState(lastLogin)
   const [isResetting, setResetting] = useState(false)
+  const [typedSite, setTypedSite] = useState(last.site)
+  const [ticket, setTicket] = useState<string | null>(null)
+  if (ticket) return <SecondStep nodes={nodes} ticket={ticket} onLogin={onLogin} onBack={() => setTicket(null)} />
   if (isResetting) return <ForgotPassword nodes={nodes} {...last} onBack={() => setResetting(false)} />
   const focused = last.name ? 'password' : last.site ? 'name' : 'site'
   return (
@@ -34,11 +44,18 @@ export function AgentLogin({ nodes, wasSignedOut, onLogin }: AgentLoginProps) {
         autocomplete: AUTOCOMPLETE[name],
         value: name === 'password' ? '' : last[name],
         hasFocus: name === focused,
+        ...(name === 'site' && { onText: setTypedSite }),
       }))}
       submitLabel={say('in.go')}
       onSubmit={({ site = '', name = '', password = '' }) =>
-        login(nodes, site.trim(), name.trim(), password).then(onLogin)
+        login(nodes, site.trim(), name.trim(), password).then(onLogin, async error => {
+          const next = await ticketOf(error)
+          if (!next) throw error
+          setLast({ site, name })
+          setTicket(next)
+        })
       }
+      alternatives={<OtherMethods nodes={nodes} site={typedSite.trim()} onLogin={onLogin} />}
       explain={error => {
         const key = ERRORS[error instanceof ApiError ? error.status : 0] ?? 'in.nobody'
         return { text: say(key), fields: key === 'in.wrong' ? FIELDS : [] }

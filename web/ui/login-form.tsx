@@ -7,10 +7,11 @@ import './login.css'
 export interface LoginField {
   name: string
   label: string
-  autocomplete: 'organization' | 'username' | 'current-password' | 'new-password'
+  autocomplete: 'organization' | 'username' | 'current-password' | 'new-password' | 'one-time-code'
   hint?: ComponentChildren
   value?: string
   hasFocus?: boolean
+  onText?: (text: string) => void
 }
 
 export interface LoginError {
@@ -22,10 +23,13 @@ export interface LoginError {
 interface LoginFormProps {
   title: string
   fields: readonly LoginField[]
-  submitLabel: string
+  /** Null hides the submit button. */
+  submitLabel: string | null
   onSubmit: (values: Readonly<Record<string, string>>) => Promise<void>
   /** Explains why `onSubmit` was rejected. */
   explain: (error: unknown, values: Readonly<Record<string, string>>) => LoginError | Promise<LoginError>
+  /** Other ways to sign in, shown below the submit button. */
+  alternatives?: ComponentChildren
   /** A secondary action below the submit button. */
   link?: { label: string; onClick: (values: Readonly<Record<string, string>>) => void }
   /** Shown between the title and the fields. */
@@ -33,12 +37,14 @@ interface LoginFormProps {
 }
 
 /** A full-page form for signing in, choosing a password, or setting up a cluster. */
-export function LoginForm({ title, fields, submitLabel, onSubmit, explain, link, children }: LoginFormProps) {
+export function LoginForm(props: LoginFormProps) {
+  const { title, fields, submitLabel, onSubmit, explain, alternatives, link, children } = props
   const [error, setError] = useState<LoginError | null>(null)
   const [isSubmitting, setSubmitting] = useState(false)
   const button = useRef<HTMLButtonElement>(null)
   useLayoutEffect(() => {
-    if (fields.length === 0) button.current?.focus()
+    // A child may have taken the focus already.
+    if (fields.length === 0 && !button.current?.form?.contains(document.activeElement)) button.current?.focus()
   }, [])
   const submit = async (form: HTMLFormElement) => {
     const values = valuesOf(form)
@@ -68,9 +74,12 @@ export function LoginForm({ title, fields, submitLabel, onSubmit, explain, link,
         <p class="hint bad" id="login-error" role="alert">
           {error?.text}
         </p>
-        <button ref={button} type="submit" class="btn main" aria-disabled={isSubmitting}>
-          {submitLabel}
-        </button>
+        {submitLabel && (
+          <button ref={button} type="submit" class="btn main" aria-disabled={isSubmitting}>
+            {submitLabel}
+          </button>
+        )}
+        {alternatives}
         {link && (
           <button type="button" class="btn bare" onClick={event => link.onClick(valuesOf(event.currentTarget.form))}>
             {link.label}
@@ -91,6 +100,7 @@ function Field({
   hint,
   value = '',
   hasFocus,
+  onText,
   isInvalid,
 }: LoginField & { isInvalid: boolean }) {
   const id = `login-${name}`
@@ -114,6 +124,7 @@ function Field({
         minLength={autocomplete === 'new-password' ? 8 : 1}
         required
         defaultValue={value}
+        onInput={event => onText?.(event.currentTarget.value)}
         aria-invalid={isInvalid}
         aria-describedby={hint ? `login-error ${id}-hint` : 'login-error'}
       />

@@ -6,6 +6,8 @@ import { adminZhCN } from './words/admin-zh-CN.ts'
 import { consoleEn } from './words/console-en.ts'
 import { consoleZhCN } from './words/console-zh-CN.ts'
 import { en } from './words/en.ts'
+import { signInEn } from './words/sign-in-en.ts'
+import { signInZhCN } from './words/sign-in-zh-CN.ts'
 import { zhCN } from './words/zh-CN.ts'
 import { createTranslator, resolveLanguage, type Word } from './words.ts'
 
@@ -16,15 +18,15 @@ const places = (word: Word) => {
 
 it('says the same places in every language', () => {
   const [english, chinese]: Record<string, Word>[] = [
-    { ...en, ...consoleEn, ...adminEn, ...adminSystemsEn },
-    { ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN },
+    { ...en, ...consoleEn, ...adminEn, ...adminSystemsEn, ...signInEn },
+    { ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN, ...signInZhCN },
   ]
   for (const [key, word] of Object.entries(english ?? {}))
     expect(places(chinese?.[key] ?? ''), key).toEqual(places(word))
 })
 
 it('means one thing by a key', () => {
-  const keys = [en, consoleEn, adminEn, adminSystemsEn].flatMap(words => Object.keys(words))
+  const keys = [en, consoleEn, adminEn, adminSystemsEn, signInEn].flatMap(words => Object.keys(words))
   expect(keys.filter((key, at) => keys.indexOf(key) !== at)).toEqual([])
 })
 

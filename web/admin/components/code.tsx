@@ -1,5 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import { check } from '../../ui/action-icons.ts'
+import { copyText } from '../../ui/copy-text.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { copy } from '../icons.ts'
 import { useWords } from '../words.ts'
@@ -21,18 +22,6 @@ export function CopyButton({ text, label }: { text: string; label?: string }) {
       <span role="status">{isCopied ? say('do.copied') : (label ?? say('do.copy'))}</span>
     </button>
   )
-}
-
-/** Pages without TLS have no clipboard of their own: there a selection is copied. */
-async function copyText(text: string) {
-  if (navigator.clipboard) return navigator.clipboard.writeText(text)
-  const field = document.createElement('textarea')
-  field.value = text
-  const parent = document.querySelector('dialog[open]') ?? document.body
-  parent.append(field)
-  field.select()
-  document.execCommand('copy')
-  field.remove()
 }
 
 /** Something to copy, in letters of one width. */

@@ -10,6 +10,7 @@ const ABOUT: Readonly<Record<string, AdminKey>> = {
   agents: 'tab.people',
   seats: 'tab.people',
   teams: 'tab.teams',
+  'sign-in': 'tab.sign_in',
   rules: 'nav.routing',
   sla: 'nav.sla',
   reports: 'nav.reports',
@@ -28,8 +29,12 @@ const ABOUT: Readonly<Record<string, AdminKey>> = {
   blocklist: 'tab.blocklist',
 }
 
-const keyOf = (target: string): AdminKey | undefined =>
-  target.startsWith('/v1/agents/login') ? 'in.title' : ABOUT[target.split('/')[2]?.split('?')[0] ?? '']
+const SIGN_IN_METHODS = /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|agents\/[^/]+\/second-factors)/
+
+function keyOf(target: string): AdminKey | undefined {
+  if (target.startsWith('/v1/agents/login')) return 'in.title'
+  return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : ABOUT[target.split('/')[2]?.split('?')[0] ?? '']
+}
 
 /** What administrators of the site did. */
 export function Audit() {

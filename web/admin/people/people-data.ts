@@ -32,8 +32,9 @@ export function useNames() {
   return peopleFrom(agents, undefined)
 }
 
-/** Where an invited colleague chooses a password. */
-export const passwordLinkUrl = (site: Site, link: string) => `${site.api.nodes[0]}console/#${link}`
+/** Where an invited colleague chooses a password. The page needs the site's name to offer single sign-on. */
+export const passwordLinkUrl = (site: Site, link: string) =>
+  `${site.api.nodes[0]}console/?site=${encodeURIComponent(site.account.site)}#${link}`
 
 /** Words that somebody wrote with commas, spaces of any kind around them, or lines between them. */
 export const parseList = (text: string): string[] => [

@@ -21,6 +21,7 @@ import { PasswordLink } from './password-link.tsx'
 import { type Desk, rankOf, seatOf } from './people-data.ts'
 import { PersonMenu } from './person-menu.tsx'
 import { PersonSheet } from './person-sheet.tsx'
+import { useAuthWords } from './words.ts'
 
 type OpenSheet =
   { sheet: 'invite' | 'import' } | { sheet: 'edit'; person: AgentView } | { sheet: 'link'; link: string; name: string }
@@ -31,9 +32,12 @@ export const nameOf = ({ display_name, name }: AgentView) => display_name || nam
 
 export function People() {
   const say = useWords()
+  const sayAuth = useAuthWords()
   const site = useSite()
   const known = useResource<SiteResponse<'Agents'>>('agents')
   const desk = useResource<Desk>('desk').value
+  const signIn = useResource<SiteResponse<'SignInSettings'>>('sign-in').value
+  const hasFactor = ({ agent }: AgentView) => signIn?.with_second_factor.includes(agent) ?? false
   const [opened, open] = useState<OpenSheet | null>(null)
   const [query, setQuery] = useState('')
   const { canSend, emails } = useEmails()
@@ -97,9 +101,11 @@ export function People() {
                           </span>
                         </span>
                       </td>
-                      <td class="no-wrap">
-                        {say(`role.${person.role}`)}
+                      <td>
+                        <span class="no-wrap">{say(`role.${person.role}`)}</span>
                         {person.suspended && <span class="tag warn">{say('who.suspended')}</span>}
+                        {hasFactor(person) && <span class="tag">{sayAuth('who.has_factor')}</span>}
+                        {signIn?.with_sso.includes(person.agent) && <span class="tag">{sayAuth('who.has_sso')}</span>}
                       </td>
                       <td class="not-on-phone">{teamsOf(person.agent).join(', ') || <span class="quiet">–</span>}</td>
                       <td class="r num not-on-phone">{roomOf(person)}</td>
@@ -117,6 +123,7 @@ export function People() {
                             <PersonMenu
                               person={person}
                               act={act}
+                              hasFactor={hasFactor(person)}
                               canEmail={canSend && emails.has(person.agent)}
                               onSent={setSentTo}
                               onLink={link => open({ sheet: 'link', link, name: nameOf(person) })}

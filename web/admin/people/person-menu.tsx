@@ -1,7 +1,7 @@
 import type { SiteResponse } from '../../api/schemas.ts'
 import type { AgentView } from '../../api/types.ts'
 import { mail, more, stop, undo } from '../../ui/action-icons.ts'
-import { logout } from '../../ui/console-icons.ts'
+import { logout, shield } from '../../ui/console-icons.ts'
 import { close } from '../../ui/icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
 import { link } from '../icons.ts'
@@ -10,25 +10,29 @@ import { useWords } from '../words.ts'
 import { emailLink } from './emails.ts'
 import { nameOf } from './people.tsx'
 import { rankOf } from './people-data.ts'
+import { useAuthWords } from './words.ts'
 
 interface Props {
   person: AgentView
   act: (work: () => Promise<unknown>) => Promise<boolean>
   /** The teammate has an address, and the site can send email. */
   canEmail: boolean
+  hasFactor: boolean
   onLink: (link: string) => void
   onSent: (address: string) => void
 }
 
 /** What can be done to somebody's account. */
-export function PersonMenu({ person, act, canEmail, onLink, onSent }: Props) {
+export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }: Props) {
   const say = useWords()
+  const sayAuth = useAuthWords()
   const site = useSite()
   const name = nameOf(person)
   const path = `agents/${person.agent}`
   const isMe = person.agent === site.me?.agent
+  const hasLowerRole = rankOf(person.role) < rankOf(site.role)
   // The server creates links only for someone who has a lower role and is not suspended.
-  const canCreateLink = !person.suspended && rankOf(person.role) < rankOf(site.role)
+  const canCreateLink = !person.suspended && hasLowerRole
   const makeLink = async () => {
     const { link: made } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
     onLink(made)
@@ -49,6 +53,13 @@ export function PersonMenu({ person, act, canEmail, onLink, onSent }: Props) {
     ask(say('who.logout_ask', { name }), say('who.logout_why'), say('in.out'), () =>
       site.write('DELETE', `${path}/logins`),
     )
+  const resetFactors = () =>
+    ask(
+      sayAuth('who.reset_factors_ask', { name }),
+      sayAuth('who.reset_factors_why'),
+      sayAuth('who.reset_factors'),
+      () => site.write('DELETE', `${path}/second-factors`, undefined, { changes: ['sign-in'] }),
+    )
   return (
     <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
       {() => (
@@ -64,6 +75,11 @@ export function PersonMenu({ person, act, canEmail, onLink, onSent }: Props) {
           {canCreateLink && (
             <MenuItem icon={link} onPick={() => void act(makeLink)}>
               {say('who.new_link')}
+            </MenuItem>
+          )}
+          {hasFactor && hasLowerRole && (
+            <MenuItem icon={shield} onPick={() => void resetFactors()}>
+              {sayAuth('who.reset_factors')}
             </MenuItem>
           )}
           <MenuItem icon={logout} onPick={() => void endLogins()}>

@@ -28,6 +28,7 @@ const KINDS: Readonly<Record<string, AdminKey>> = {
   'no-email': 'bad.no_email',
   'email-unavailable': 'bad.email_off',
   'email-not-sent': 'bad.email_not_sent',
+  'provider-failed': 'bad.provider',
 }
 /** Here the node names the field that is wrong, or what is in the way. */
 const HAS_DETAIL = new Set([400, 403, 409, 422])
@@ -37,7 +38,7 @@ export async function toProblem(error: unknown): Promise<Problem> {
   const { status } = error
   const { type = '', detail = '' } = HAS_DETAIL.has(status) ? await error.problem() : {}
   const text = KINDS[type.replace('urn:everdesk:problem:', '')]
-  // The mail server's reason is the only detail that adds something to a translated text.
-  if (text) return { status, text, detail: text === 'bad.email_not_sent' ? detail : '' }
+  // Only the reason of a mail server or a provider adds something to a translated text.
+  if (text) return { status, text, detail: text === 'bad.email_not_sent' || text === 'bad.provider' ? detail : '' }
   return { status, text: TEXTS[status] ?? 'bad.later', detail }
 }

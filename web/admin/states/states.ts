@@ -39,6 +39,7 @@ export const states: Record<string, State> = {
     },
   },
   teams: { section: 'teams' },
+  'sign-in': { section: 'sign-in' },
   api: {
     section: 'api',
     async act() {

@@ -149,6 +149,14 @@ export class FakeApi {
       this.#change('agents', 'agents', 'agent', 'PUT', made, { role: 'agent', suspended: false, ...body })
       return { status: 200, body: { agent: made } }
     }
+    if (what === 'second-factors') {
+      const settings = this.resources['sign-in'] as { with_second_factor: string[] }
+      this.resources['sign-in'] = {
+        ...settings,
+        with_second_factor: settings.with_second_factor.filter(id => id !== agent),
+      }
+      return { status: 204 }
+    }
     if (what === 'link')
       return { status: 200, body: { link: 'invite.made-for-you', until_ms: Date.now() + 3 * 86_400_000 } }
     if (what === 'profile') return this.#change('agents', 'agents', 'agent', 'PUT', agent, { display_name: body.name })

@@ -111,6 +111,20 @@ export const initialData = () => ({
     teams: [{ team: 't1', first_response_seconds: 3600, next_response_seconds: null }],
   },
   'agent-emails': { can_send: true, emails: [{ agent: 'a4', email: 'sorrel@pinemoss.example', can_reset: true }] },
+  'sign-in': {
+    require_second_factor: false,
+    sso: {
+      label: 'Okta',
+      issuer: 'https://pinemoss.okta.example',
+      client_id: 'everdesk',
+      public_url: 'https://chat.pinemoss.example',
+      create_agents_for: 'pinemoss.example',
+      required: false,
+    },
+    has_client_secret: false,
+    with_second_factor: ['a1', 'a4'],
+    with_sso: ['a2', 'a4'],
+  },
   'appearance/pages': { pages: [{ url: 'https://shop.pinemoss.example/', at_ms: Date.now() - 4000 }] },
   'openapi.json': { ...sample },
   webhooks: {

@@ -182,6 +182,10 @@ export interface components {
             shards: components["schemas"]["ShardSeen"][];
             started_ms: number;
         };
+        EnableTotp: {
+            code: string;
+            setup: string;
+        };
         EncoderStatus: {
             error?: string | null;
             name?: string | null;
@@ -401,6 +405,10 @@ export interface components {
         Operator: {
             node: string;
             role: components["schemas"]["RoleName"];
+        };
+        OperatorLogin: {
+            recovery_codes: string[];
+            token: string;
         };
         PointView: {
             hash: string;
@@ -630,6 +638,18 @@ export interface components {
             expires_ms?: number | null;
             name: string;
             role: components["schemas"]["RoleName"];
+        };
+        TotpPrepared: {
+            setup: string;
+            totp: components["schemas"]["TotpSetup"];
+        };
+        TotpSetup: {
+            secret: string;
+            uri: string;
+        };
+        TotpStatus: {
+            enabled: boolean;
+            recovery_codes_left: number;
         };
         UpgradeView: {
             next?: number | null;

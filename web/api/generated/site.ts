@@ -318,11 +318,32 @@ export interface components {
             readonly reason?: string;
             readonly seen?: number | null;
         };
+        readonly CodeAccepted: {
+            readonly agent: string;
+            readonly recovery_codes: readonly string[];
+            readonly token: string;
+        };
+        readonly CodeBody: {
+            readonly code: string;
+            readonly ticket: string;
+        };
         readonly ConditionView: {
             readonly contains?: string | null;
             readonly fact: string;
             readonly is?: readonly string[] | null;
             readonly starts_with?: string | null;
+        };
+        readonly Confirmation: {
+            readonly confirmation: string;
+            readonly passkey_challenge: string;
+            readonly passkey_user: string;
+            readonly totp: components["schemas"]["TotpSetup"];
+        };
+        readonly ConfirmBody: {
+            readonly password?: string;
+        };
+        readonly ConfirmedBody: {
+            readonly confirmation: string;
         };
         readonly ConnectorBody: {
             readonly assist?: boolean;
@@ -904,6 +925,11 @@ export interface components {
             readonly name: string;
             readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive")[];
         };
+        readonly NewPasskey: {
+            readonly confirmation: string;
+            readonly name: string;
+            readonly passkey: components["schemas"]["PasskeyRegistration"];
+        };
         readonly NewPerson: {
             readonly name: string;
             readonly password?: string;
@@ -974,6 +1000,33 @@ export interface components {
         readonly PartView: {
             readonly found: boolean;
             readonly text: string;
+        };
+        readonly PasskeyAssertion: {
+            readonly authenticator_data: string;
+            readonly client_data: string;
+            readonly id: string;
+            readonly signature: string;
+            readonly user_handle?: string | null;
+        };
+        readonly PasskeyBody: {
+            readonly passkey: components["schemas"]["PasskeyAssertion"];
+            readonly ticket?: string | null;
+        };
+        readonly PasskeyChallenge: {
+            readonly challenge: string;
+        };
+        readonly PasskeyRegistration: {
+            readonly authenticator_data: string;
+            readonly client_data: string;
+            readonly id: string;
+            readonly public_key: string;
+        };
+        readonly PasskeyView: {
+            readonly created_ms: number;
+            readonly id: string;
+            readonly name: string;
+            readonly origin: string;
+            readonly used_ms?: number | null;
         };
         readonly PasswordBody: {
             readonly new: string;
@@ -1055,9 +1108,16 @@ export interface components {
             readonly seq?: number | null;
             readonly session?: string | null;
         };
+        readonly RecoveryCodes: {
+            readonly recovery_codes: readonly string[];
+        };
         readonly RejectedCustomer: {
             readonly detail: string;
             readonly index: number;
+        };
+        readonly RemoveMethodBody: {
+            readonly confirmation: string;
+            readonly method: string;
         };
         readonly ReopenBody: {
             readonly conversation: number;
@@ -1203,6 +1263,11 @@ export interface components {
             readonly reachable?: boolean;
             readonly state: components["schemas"]["SeatState"];
         };
+        readonly SecondStep: {
+            readonly passkeys: readonly string[];
+            readonly setup?: components["schemas"]["TotpSetup"] | null;
+            readonly totp: boolean;
+        };
         readonly SeenPage: {
             readonly at_ms: number;
             readonly title: string;
@@ -1252,6 +1317,31 @@ export interface components {
             readonly password: string;
             readonly site: string;
         };
+        readonly SignInMethods: {
+            readonly has_password: boolean;
+            readonly passkeys: readonly components["schemas"]["PasskeyView"][];
+            readonly recovery_codes_left: number;
+            readonly second_factor_required: boolean;
+            readonly sso_label?: string | null;
+            readonly sso_linked: boolean;
+            readonly totp: boolean;
+        };
+        readonly SignInOffer: {
+            readonly sso_label?: string | null;
+            readonly sso_required: boolean;
+        };
+        readonly SignInSettings: {
+            readonly has_client_secret: boolean;
+            readonly require_second_factor: boolean;
+            readonly sso?: components["schemas"]["SsoSettings"] | null;
+            readonly with_second_factor: readonly string[];
+            readonly with_sso: readonly string[];
+        };
+        readonly SignInSettingsBody: {
+            readonly client_secret?: string | null;
+            readonly require_second_factor: boolean;
+            readonly sso?: components["schemas"]["SsoSettings"] | null;
+        };
         readonly SimilarPhrasing: {
             readonly entry: string;
             readonly question: string;
@@ -1293,6 +1383,25 @@ export interface components {
         readonly SnoozeBody: {
             readonly conversation: number;
             readonly until: number;
+        };
+        readonly SsoResult: {
+            readonly code: string;
+            readonly flow: string;
+            readonly link?: string | null;
+            readonly site: string;
+            readonly state: string;
+        };
+        readonly SsoSettings: {
+            readonly client_id: string;
+            readonly create_agents_for?: string | null;
+            readonly issuer: string;
+            readonly label: string;
+            readonly public_url: string;
+            readonly required?: boolean;
+        };
+        readonly SsoStarted: {
+            readonly flow: string;
+            readonly url: string;
         };
         readonly Step: "handoff_intent" | "entities" | "sentiment" | "knowledge" | "llm" | "suggestions" | "fallback" | "webhook";
         readonly StorageView: {
@@ -1367,6 +1476,9 @@ export interface components {
             readonly sent: boolean;
             readonly why?: string | null;
         };
+        readonly TicketBody: {
+            readonly ticket: string;
+        };
         readonly TimesView: {
             readonly count: number;
             readonly max?: number | null;
@@ -1377,6 +1489,14 @@ export interface components {
         readonly To: {
             readonly agent?: string | null;
             readonly team?: string | null;
+        };
+        readonly TotpBody: {
+            readonly code: string;
+            readonly confirmation: string;
+        };
+        readonly TotpSetup: {
+            readonly secret: string;
+            readonly uri: string;
         };
         readonly TranscriptBody: {
             readonly conversation?: number;

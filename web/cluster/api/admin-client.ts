@@ -1,5 +1,6 @@
 // The way to the operators' API. Invariant: a password or token goes only to the node that served the page, and to nodes that
 // this one named.
+import type { ProblemBody } from '../../protocol/api.ts'
 import type { FallbackNode } from './fallback-nodes.ts'
 
 /** Longer than a node waits for another one that hangs. */
@@ -14,8 +15,10 @@ export class AdminApiError extends Error {
   readonly status: number
   /** What the node says, in English. */
   readonly detail: string
-  constructor(status: number, detail: string) {
+  readonly problem: ProblemBody
+  constructor(status: number, detail: string, problem: ProblemBody = {}) {
     super(detail)
+    this.problem = problem
     this.status = status
     this.detail = detail
   }
@@ -34,13 +37,15 @@ export const tokenAuthorization = (token: string) => `Bearer ${token}`
 export interface RequestOptions {
   method?: 'GET' | 'PUT' | 'POST' | 'DELETE'
   body?: unknown
+  headers?: Readonly<Record<string, string>>
   /** For what takes its time, such as drills. */
   within_ms?: number
 }
 
 export class AdminClient {
   readonly own: string
-  readonly #authorization: string
+  #authorization: string
+  #replacing: Promise<unknown> | null = null
   #fallbackNodes: readonly FallbackNode[] = []
   #base: string
   #clockOff_ms = 0
@@ -50,6 +55,10 @@ export class AdminClient {
     this.own = own
     this.#base = own
     this.#authorization = authorization
+  }
+
+  get usesPassword(): boolean {
+    return this.#authorization.startsWith('Basic ')
   }
 
   /** Where the last answer came from. */
@@ -68,11 +77,33 @@ export class AdminClient {
   }
 
   /** Asks the node that answered last, and then the others. Rejects with `AdminApiError` or `UnreachableError`. */
-  async request<Answer>(
+  async request<Answer>(path: string, options: RequestOptions = {}): Promise<Answer> {
+    const used = this.#authorization
+    try {
+      return await this.#request(path, options)
+    } catch (error) {
+      if (!(error instanceof AdminApiError && error.status === 401)) throw error
+      await this.#replacing
+      if (this.#authorization === used) throw error
+      return this.#request(path, options)
+    }
+  }
+
+  /** Sends a request that ends the current credential, and continues with the token in its response. Other requests are retried with it. */
+  replaceCredential<Answer extends { token: string }>(path: string, options: RequestOptions): Promise<Answer> {
+    const replacing = this.#request<Answer>(path, options).then(answer => {
+      this.#authorization = tokenAuthorization(answer.token)
+      return answer
+    })
+    this.#replacing = replacing.catch(() => {})
+    return replacing
+  }
+
+  async #request<Answer>(
     path: string,
-    { method = 'GET', body, within_ms = ANSWER_WITHIN_MS }: RequestOptions = {},
+    { method = 'GET', body, headers: more, within_ms = ANSWER_WITHIN_MS }: RequestOptions,
   ): Promise<Answer> {
-    const headers: Record<string, string> = { Authorization: this.#authorization }
+    const headers: Record<string, string> = { ...more, Authorization: this.#authorization }
     if (body !== undefined) headers['Content-Type'] = 'application/json'
     // Another node that is asked to do the same does it once.
     if (method !== 'GET') headers['Idempotency-Key'] = newIdempotencyKey()
@@ -91,7 +122,7 @@ export class AdminClient {
     const { base, answer } = first
     this.#base = base
     this.#syncClock(answer.headers.get('date'))
-    if (!answer.ok) throw new AdminApiError(answer.status, await detailOf(answer))
+    if (!answer.ok) throw await errorOf(answer)
     return (answer.status === 204 ? null : await answer.json()) as Answer
   }
 
@@ -124,9 +155,9 @@ async function firstSuccess<Answer>(
   return Promise.any(asked).catch(() => null)
 }
 
-async function detailOf(answer: Response): Promise<string> {
+async function errorOf(answer: Response): Promise<AdminApiError> {
   const problem = await answer.json().catch(() => null)
-  return problem?.detail ?? problem?.title ?? ''
+  return new AdminApiError(answer.status, problem?.detail ?? problem?.title ?? '', problem ?? {})
 }
 
 /** `randomUUID` is there only over HTTPS and on the loopback address. */

@@ -4,6 +4,10 @@ import { AdminApiError, AdminClient, passwordAuthorization, tokenAuthorization }
 import type { Role } from './types.ts'
 
 const KEY = 'everdesk.cluster.authorization'
+/** A code works only once, so its request waits longer than others for the result. */
+const CODE_TIMEOUT_MS = 10_000
+
+type OperatorLogin = AdminResponse<'OperatorLogin'>
 
 export interface Login {
   operators: AdminClient
@@ -42,11 +46,37 @@ export async function login(own: string, secret: string): Promise<Login> {
   try {
     return await authenticate(own, passwordAuthorization(secret))
   } catch (error) {
-    const isWrong = error instanceof AdminApiError && error.status === 401
+    const isWrong = error instanceof AdminApiError && error.status === 401 && !needsCode(error)
     // A header takes nothing else.
     if (!isWrong || !/^[\x21-\x7e]+$/.test(secret)) throw error
     return authenticate(own, tokenAuthorization(secret))
   }
+}
+
+/** Whether the admin password was correct, but TOTP is on. */
+export const needsCode = (error: unknown) =>
+  error instanceof AdminApiError && error.problem.type === 'urn:everdesk:problem:code-required'
+
+/** Exchanges the admin password and a code for a token, at the page's own node only. Rejects as `AdminClient.request` does. */
+export async function loginWithCode(own: string, password: string, code: string): Promise<Login> {
+  // A header takes only ASCII, and Chinese keyboards can produce full-width digits.
+  const headers = { 'Everdesk-Code': code.normalize('NFKC').replace(/[^a-z\d]/gi, '') }
+  const client = new AdminClient(own, passwordAuthorization(password))
+  const { token } = await client.request<OperatorLogin>('totp/sign-in', {
+    method: 'POST',
+    headers,
+    within_ms: CODE_TIMEOUT_MS,
+  })
+  return authenticate(own, tokenAuthorization(token))
+}
+
+/** Turns TOTP on, and returns the recovery codes. The password alone then stops working, so a token replaces it. */
+export async function enableTotp(operators: AdminClient, setup: string, code: string): Promise<readonly string[]> {
+  const options = { method: 'PUT', body: { setup, code }, within_ms: CODE_TIMEOUT_MS } as const
+  if (!operators.usesPassword) return (await operators.request<OperatorLogin>('totp', options)).recovery_codes
+  const { token, recovery_codes } = await operators.replaceCredential<OperatorLogin>('totp', options)
+  saveCredential(tokenAuthorization(token))
+  return recovery_codes
 }
 
 /** The login of before a reload, if it is still good. */

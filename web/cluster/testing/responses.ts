@@ -93,6 +93,7 @@ export function responsesAt(now: number): Record<string, unknown> {
       ],
     },
     'POST api-tokens': { name: 'deploy', role: 'operator', token: 'op_4fJ2mZqk81' },
+    'GET totp': { enabled: false, recovery_codes_left: 0 },
     'POST join-tokens': { token: 'join.4fJ2mZqk81', expires_in_s: 900 },
     'GET sessions': { sessions: [{ session: 's7f3k', head: 13 }], next: null, missing: [] },
     'GET sessions/s7f3k/messages/13/trace': {

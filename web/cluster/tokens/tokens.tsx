@@ -10,6 +10,7 @@ import { useAction, useResource } from '../components/use-resource.ts'
 import { formatDate } from '../format.ts'
 import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
+import { Totp } from './totp.tsx'
 
 const ROLES: readonly Role[] = ['monitor', 'viewer', 'operator', 'admin']
 const DAY_S = 86_400
@@ -60,6 +61,7 @@ export function Tokens() {
           </ul>
         )}
       </AsyncContent>
+      <Totp />
       {leaving && (
         <PlanDialog planner={revoke(leaving)} onClose={() => setLeaving(null)} onDone={() => void answer.load()} />
       )}

@@ -18,16 +18,21 @@ import {
   notificationStatus,
   renewSubscription,
 } from '../notifications/browser.ts'
+import type { SignInMethods } from '../security/changes.ts'
+import { Security } from '../security/security.tsx'
 import { useDesk, useScreen } from '../use-screen.ts'
 import { deviceName } from './device.ts'
 import { Modal } from './picker.tsx'
 import './account.css'
 
-/** One's own name, picture, password and logins. */
+/** One's own name, picture, sign-in methods and logins. */
 export function AccountDialog() {
   const say = useWords()
   const screen = useScreen()
   const { me } = useDesk()
+  const [methods, setMethods] = useState<SignInMethods | null>(null)
+  const loadMethods = () => screen.desk.api.get<SignInMethods>('me/sign-in').then(setMethods, () => {})
+  useEffect(() => void loadMethods(), [])
   return (
     <Modal label={say('you.title')} class="sheet small-sheet">
       <header class="bar">
@@ -41,7 +46,8 @@ export function AccountDialog() {
         {me.role !== 'viewer' && <Profile />}
         {me.role !== 'viewer' && <BrowserNotifications />}
         <AgentEmail />
-        <Password />
+        {methods?.has_password !== false && <Password />}
+        {methods && <Security methods={methods} onChanged={loadMethods} />}
         <Logins />
       </div>
     </Modal>
@@ -175,7 +181,7 @@ function BrowserNotifications() {
   )
 }
 
-const WHY_NOT: Record<number, ConsoleKey> = { 422: 'you.wrong', 429: 'in.many' }
+const WHY_NOT: Record<number, ConsoleKey> = { 403: 'in.sso_required', 422: 'you.wrong', 429: 'in.many' }
 
 function Password() {
   const say = useWords()

@@ -290,6 +290,15 @@ export class FakeSite {
         this.cut()
         return { agent: 'a1', token: 'at_2' }
       },
+      'me/sign-in': () => ({
+        has_password: true,
+        totp: true,
+        recovery_codes_left: 8,
+        passkeys: [{ id: 'a2V5', name: 'Work laptop', origin: 'https://chat.example', created_ms: 0, used_ms: null }],
+        sso_label: 'Okta',
+        sso_linked: false,
+        second_factor_required: false,
+      }),
       'me/logins': () => ({ logins: this.logins }),
       labels: () => ({ labels: this.labels }),
       desk: () => this.desk,

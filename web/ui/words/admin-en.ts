@@ -36,6 +36,7 @@ export const adminEn = {
   'tab.install': 'Installation',
   'tab.link': 'Chat link',
   'tab.people': 'Teammates',
+  'tab.sign_in': 'Sign-in',
   'tab.teams': 'Teams',
   'tab.triggers': 'Triggers',
   'tab.canned': 'Canned replies',
@@ -73,6 +74,7 @@ export const adminEn = {
   'bad.later': 'The server is busy, so nothing was changed. Try again in a moment.',
   'bad.load': "Couldn't load this content.",
   'bad.newer': 'Load latest version',
+  'bad.provider': "Couldn't use this provider. Check the issuer URL and try again.",
   'bad.email': 'Enter a valid email address.',
   'bad.no_email': 'This teammate has no email address. Add one, then try again.',
   'bad.email_off': "This site can't send email. Check the email settings, or create a link instead.",
@@ -209,6 +211,9 @@ export const adminEn = {
     "This link works only on this computer. To get a link for visitors, open this page at your server's public address.",
   'link.qr': 'QR code',
   'link.download': 'Download {format}',
+
+  'auth.require': 'Require a second factor',
+  'auth.sso': 'Single sign-on',
 
   'who.invite': 'Invite teammate',
   'who.login': 'Username',

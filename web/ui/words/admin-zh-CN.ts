@@ -34,6 +34,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'tab.install': '安装',
   'tab.link': '聊天链接',
   'tab.people': '成员',
+  'tab.sign_in': '登录',
   'tab.teams': '团队',
   'tab.triggers': '触发器',
   'tab.canned': '快捷回复',
@@ -70,6 +71,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'bad.later': '服务器繁忙，更改未生效，请稍后重试',
   'bad.load': '加载失败',
   'bad.newer': '加载最新版本',
+  'bad.provider': '无法使用此身份提供商，请检查 Issuer URL 后重试',
   'bad.email': '请输入有效的邮箱地址',
   'bad.no_email': '该成员没有邮箱，请先添加',
   'bad.email_off': '此站点无法发送邮件，请检查邮件设置，或改为生成链接',
@@ -201,6 +203,9 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'link.local': '此链接只能在本机打开。请通过服务器的公网地址访问本页，以获取供访客使用的链接。',
   'link.qr': '二维码',
   'link.download': '下载 {format}',
+
+  'auth.require': '要求两步验证',
+  'auth.sso': '单点登录',
 
   'who.invite': '邀请成员',
   'who.login': '用户名',

@@ -289,6 +289,17 @@ export const clusterEn = {
   'site.type': 'Type {name} to confirm',
   'site.erasing': 'Erasing {name}. Visitors erased so far: {n}. Keep this page open.',
   'site.erased': { one: 'Erased {name}, including {n} visitor.', other: 'Erased {name}, including {n} visitors.' },
+  'factor.title': 'Two-factor authentication',
+  'factor.about': "Require a code from an authenticator app with the admin password. API tokens don't need a code.",
+  'factor.on': {
+    one: 'Two-factor authentication is on. {n} recovery code is left.',
+    other: 'Two-factor authentication is on. {n} recovery codes are left.',
+  },
+  'factor.turn_on': 'Turn on',
+  'factor.turn_off': 'Turn off',
+  'factor.ask': 'Turn off two-factor authentication?',
+  'factor.ask_why':
+    'The admin password will work without a code. Everyone who signed in with a code will be signed out.',
   'token.title': 'API tokens',
   'token.about':
     'Create a separate token for each tool that monitors or manages the cluster, with only the permissions it needs.',

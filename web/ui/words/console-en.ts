@@ -8,6 +8,7 @@ export const consoleEn = {
   'in.password': 'Password',
   'in.go': 'Sign in',
   'in.wrong': 'Incorrect site, username, or password.',
+  'in.sso_required': 'You need to use single sign-on for this site.',
   'in.many': 'Too many attempts. Try again in a minute.',
   'in.nobody': "Couldn't reach the server. Try again in a moment.",
   'in.out': 'Sign out',

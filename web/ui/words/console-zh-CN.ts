@@ -8,6 +8,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'in.password': '密码',
   'in.go': '登录',
   'in.wrong': '站点、用户名或密码不正确',
+  'in.sso_required': '此站点需要使用单点登录',
   'in.many': '尝试次数过多，请一分钟后重试',
   'in.nobody': '无法连接服务器，请稍后重试',
   'in.out': '退出登录',

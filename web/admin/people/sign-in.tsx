@@ -1,0 +1,133 @@
+import type { SiteResponse } from '../../api/schemas.ts'
+import { Code } from '../components/code.tsx'
+import { Switch, TextField } from '../components/form.tsx'
+import { SaveForm } from '../components/save-form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
+import { useDraft } from '../site/use-draft.ts'
+import { useResource, useSite } from '../site/use-site.ts'
+import { useWords } from '../words.ts'
+import { useAuthWords } from './words.ts'
+
+type Settings = SiteResponse<'SignInSettings'>
+type Provider = SiteResponse<'SsoSettings'>
+
+/** The provider's fields are kept while single sign-on is switched off in the form. */
+interface Draft {
+  requiresSecondFactor: boolean
+  hasSso: boolean
+  provider: Provider
+  /** Empty keeps the stored secret. */
+  secret: string
+}
+
+/** The site's rules for second factors, and its single sign-on provider. */
+export function SignIn() {
+  const say = useWords()
+  const known = useResource<Settings>('sign-in')
+  return (
+    <>
+      <SectionTitle of={say('tab.sign_in')} />
+      <AsyncContent path="sign-in" known={known}>
+        {settings => <Form settings={settings} />}
+      </AsyncContent>
+    </>
+  )
+}
+
+function Form({ settings }: { settings: Settings }) {
+  const say = useAuthWords()
+  const sayAdmin = useWords()
+  const site = useSite()
+  const public_url = site.api.nodes[0]?.replace(/\/$/, '') ?? ''
+  const empty = { label: '', issuer: '', client_id: '', public_url, create_agents_for: null, required: false }
+  const { sso, require_second_factor, has_client_secret } = settings
+  const draft = useDraft<Draft>(
+    { requiresSecondFactor: require_second_factor, hasSso: sso !== null, provider: sso ?? empty, secret: '' },
+    ({ requiresSecondFactor, hasSso, provider, secret }) =>
+      site.write('PUT', 'sign-in', {
+        require_second_factor: requiresSecondFactor,
+        sso: hasSso ? { ...provider, create_agents_for: provider.create_agents_for?.trim() || null } : null,
+        ...(secret && { client_secret: secret }),
+      }),
+  )
+  const { value, change } = draft
+  const fields = (
+    <>
+      <Switch
+        label={sayAdmin('auth.require')}
+        hint={say('auth.require_why')}
+        isOn={value.requiresSecondFactor}
+        onSwitch={requiresSecondFactor => change({ requiresSecondFactor })}
+      />
+      <Switch
+        label={sayAdmin('auth.sso')}
+        hint={say('auth.sso_why')}
+        isOn={value.hasSso}
+        onSwitch={hasSso => change({ hasSso })}
+      />
+      {sso && !has_client_secret && <Warning>{say('auth.secret_missing')}</Warning>}
+      {value.hasSso && <ProviderFields settings={settings} value={value} change={change} />}
+    </>
+  )
+  if (site.role === 'owner') return <SaveForm draft={draft}>{fields}</SaveForm>
+  return (
+    <>
+      <p class="about">{say('auth.only_owners')}</p>
+      <fieldset class="plain-form" disabled>
+        {fields}
+      </fieldset>
+    </>
+  )
+}
+
+interface ProviderFieldsProps {
+  settings: Settings
+  value: Draft
+  change: (next: Partial<Draft>) => void
+}
+
+function ProviderFields({ settings, value: { provider, secret }, change }: ProviderFieldsProps) {
+  const say = useAuthWords()
+  // The name that the agent typed to sign in can differ from the site's own spelling.
+  const siteName = useResource<SiteResponse<'Me'>>('me').value?.site
+  const set = (next: Partial<Provider>) => change({ provider: { ...provider, ...next } })
+  const field = (name: 'label' | 'issuer' | 'client_id' | 'public_url' | 'create_agents_for') => ({
+    label: say(`auth.${name}`),
+    value: provider[name] ?? '',
+    onText: (text: string) => set({ [name]: text }),
+  })
+  const isSameClient = provider.issuer === settings.sso?.issuer && provider.client_id === settings.sso.client_id
+  const base = provider.public_url.trim().replace(/\/+$/, '')
+  return (
+    <>
+      <TextField {...field('public_url')} hint={say('auth.public_url_why')} type="url" required />
+      <div class="field">
+        <span>{say('auth.redirect')}</span>
+        {siteName && (
+          <Code label={say('auth.redirect')} text={`${base}/v1/sites/${encodeURI(siteName)}/sso/callback`} />
+        )}
+        <p class="hint">{say('auth.redirect_why')}</p>
+      </div>
+      <TextField {...field('label')} hint={say('auth.label_why')} required />
+      <TextField {...field('issuer')} type="url" placeholder="https://accounts.google.com" required />
+      <TextField {...field('client_id')} required />
+      <TextField
+        label={say('auth.secret')}
+        hint={isSameClient && settings.has_client_secret && say('auth.secret_kept')}
+        type="password"
+        autocomplete="new-password"
+        required={!isSameClient}
+        value={secret}
+        onText={text => change({ secret: text })}
+      />
+      <TextField {...field('create_agents_for')} hint={say('auth.create_agents_why')} placeholder="example.com" />
+      <Switch
+        label={say('auth.required')}
+        hint={say('auth.required_why')}
+        isOn={provider.required}
+        onSwitch={required => set({ required })}
+      />
+    </>
+  )
+}

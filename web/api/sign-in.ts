@@ -1,0 +1,40 @@
+// The requests that complete a sign-in without a login. All of them reject with `ApiError`.
+import { requestAnyNode } from '../protocol/api.ts'
+import { getPasskey } from './passkeys.ts'
+import type { SiteResponse } from './schemas.ts'
+
+export type SecondStepOptions = SiteResponse<'SecondStep'>
+export type SignInOffer = SiteResponse<'SignInOffer'>
+export type LoggedIn = SiteResponse<'LoggedIn'>
+type Nodes = readonly string[]
+
+export const jsonRequest = (body: object, method = 'POST', headers = {}): RequestInit => ({
+  method,
+  headers: { 'Content-Type': 'application/json', ...headers },
+  body: JSON.stringify(body),
+})
+
+export const fetchOffer = async (nodes: Nodes, site: string): Promise<SignInOffer> =>
+  (await requestAnyNode(nodes, `sites/${encodeURIComponent(site)}/sign-in`)).json()
+
+export const fetchOptions = async (nodes: Nodes, ticket: string): Promise<SecondStepOptions> =>
+  (await requestAnyNode(nodes, 'agents/login/options', jsonRequest({ ticket }))).json()
+
+export const sendCode = (nodes: Nodes, ticket: string, code: string) =>
+  requestOnce<SiteResponse<'CodeAccepted'>>(nodes, 'agents/login/code', jsonRequest({ ticket, code }))
+
+/** Without `second`, the passkey is the whole sign-in. Also rejects as `getPasskey` does. */
+export async function signInWithPasskey(nodes: Nodes, second?: { ticket: string; ids: readonly string[] }) {
+  const { challenge }: SiteResponse<'PasskeyChallenge'> = await (await requestChallenge(nodes)).json()
+  const passkey = await getPasskey(challenge, second?.ids)
+  return requestOnce<LoggedIn>(nodes, 'agents/login/passkey', jsonRequest({ ticket: second?.ticket, passkey }))
+}
+
+/** Sends a proof that works only once to a single node. A retry at another node would report "already used" instead of the result. */
+export async function requestOnce<Body>(nodes: Nodes, path: string, init: RequestInit): Promise<Body> {
+  const reachable = nodes.length > 1 ? (await requestChallenge(nodes)).url : ''
+  const node = nodes.find(base => reachable.startsWith(base))
+  return (await requestAnyNode(node ? [node] : nodes.slice(0, 1), path, init)).json()
+}
+
+const requestChallenge = (nodes: Nodes) => requestAnyNode(nodes, 'agents/login/challenge', jsonRequest({}))

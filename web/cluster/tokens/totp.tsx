@@ -1,0 +1,117 @@
+import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
+import { Alert } from '../../ui/alert.tsx'
+import { CodeField } from '../../ui/sign-in/code-field.tsx'
+import { explainProblem } from '../../ui/sign-in/explain.ts'
+import { RecoveryCodes } from '../../ui/sign-in/recovery-codes.tsx'
+import { TotpSetup } from '../../ui/sign-in/totp-setup.tsx'
+import { useSignInWords } from '../../ui/sign-in/words.ts'
+import type { Planner } from '../actions/plans.ts'
+import { AdminApiError } from '../api/admin-client.ts'
+import { enableTotp } from '../api/credential.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { AsyncContent } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { useClusterSession } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+
+const disable: Planner = (_, say) => ({
+  title: say('factor.ask'),
+  text: say('factor.ask_why'),
+  refusal: null,
+  go: say('factor.turn_off'),
+  isDanger: true,
+  path: 'totp',
+  asked: { method: 'DELETE' },
+})
+
+/** Turns the second factor for the admin password on and off. */
+export function Totp() {
+  const say = useWords()
+  const status = useResource<AdminResponse<'TotpStatus'>>('totp')
+  const [codes, setCodes] = useState<readonly string[]>([])
+  const [isDisabling, setDisabling] = useState(false)
+  const showCodes = (next: readonly string[]) => {
+    setCodes(next)
+    void status.load()
+  }
+  return (
+    <section class="card report totp">
+      <h2>{say('factor.title')}</h2>
+      <p class="about">{say('factor.about')}</p>
+      {codes.length > 0 ? (
+        <NewCodes codes={codes} onSaved={() => showCodes([])} />
+      ) : (
+        <AsyncContent from={status}>
+          {({ enabled, recovery_codes_left }) =>
+            enabled ? (
+              <>
+                <p>{say('factor.on', { n: recovery_codes_left })}</p>
+                <button type="button" class="btn danger start" onClick={() => setDisabling(true)}>
+                  {say('factor.turn_off')}
+                </button>
+              </>
+            ) : (
+              <Enable onEnabled={showCodes} />
+            )
+          }
+        </AsyncContent>
+      )}
+      {isDisabling && (
+        <PlanDialog planner={disable} onClose={() => setDisabling(false)} onDone={() => void status.load()} />
+      )}
+    </section>
+  )
+}
+
+function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) => void }) {
+  const say = useWords()
+  const saySignIn = useSignInWords()
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
+  const [prepared, setPrepared] = useState<AdminResponse<'TotpPrepared'> | null>(null)
+  const submit = async (code: string) => {
+    if (prepared) onEnabled(await enableTotp(operators, prepared.setup, code))
+    else setPrepared(await operators.request('totp/setup', { method: 'POST' }))
+  }
+  return (
+    <form
+      onSubmit={event => {
+        event.preventDefault()
+        const code = String(new FormData(event.currentTarget).get('code'))
+        void act(() => submit(code))
+      }}
+    >
+      {prepared && <TotpSetup {...prepared.totp} />}
+      {prepared && <CodeField />}
+      {problem instanceof AdminApiError && problem.status === 422 ? (
+        <Alert text={explainProblem(saySignIn, problem.problem)} />
+      ) : (
+        <ErrorMessage problem={problem} />
+      )}
+      <p class="button-row">
+        <button type="submit" class="btn" aria-disabled={isBusy}>
+          {prepared ? saySignIn('step.verify') : say('factor.turn_on')}
+        </button>
+        {prepared && (
+          <button type="button" class="btn bare" onClick={() => setPrepared(null)}>
+            {say('cancel')}
+          </button>
+        )}
+      </p>
+    </form>
+  )
+}
+
+function NewCodes({ codes, onSaved }: { codes: readonly string[]; onSaved: () => void }) {
+  const say = useSignInWords()
+  return (
+    <>
+      <RecoveryCodes codes={codes} />
+      <button type="button" class="btn start" onClick={onSaved}>
+        {say('recovery.saved')}
+      </button>
+    </>
+  )
+}

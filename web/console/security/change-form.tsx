@@ -1,0 +1,82 @@
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { CodeField } from '../../ui/sign-in/code-field.tsx'
+import { explain } from '../../ui/sign-in/explain.ts'
+import { TotpSetup } from '../../ui/sign-in/totp-setup.tsx'
+import { useSignInWords } from '../../ui/sign-in/words.ts'
+import { deviceName } from '../dialogs/device.ts'
+import { useScreen } from '../use-screen.ts'
+import { applyChange, type Change, type Confirmation, type SignInMethods } from './changes.ts'
+
+interface ChangeFormProps {
+  change: Change
+  methods: SignInMethods
+  onDone: (recoveryCodes: readonly string[]) => Promise<void>
+  onCancel: () => void
+}
+
+/** Confirms the agent's password and makes one change. An authenticator app takes a second step, for its first code. */
+export function ChangeForm({ change, methods, onDone, onCancel }: ChangeFormProps) {
+  const say = useSignInWords()
+  const { api, account } = useScreen().desk
+  const [setup, setSetup] = useState<Confirmation | null>(null)
+  const [error, setError] = useState('')
+  const [isBusy, setBusy] = useState(false)
+  const form = useRef<HTMLFormElement>(null)
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, button')?.focus(), [])
+  const submit = async (values: Record<string, string>) => {
+    const confirmed =
+      setup ?? (await api.write<Confirmation>('POST', 'me/sign-in/confirm', { password: values.password }))
+    if (change.kind === 'totp' && !setup) setSetup(confirmed)
+    else await onDone(await applyChange(change, { api, account, methods, confirmed, values }))
+  }
+  return (
+    <form
+      ref={form}
+      aria-label={change.title}
+      onSubmit={async event => {
+        event.preventDefault()
+        if (isBusy) return
+        setBusy(true)
+        setError('')
+        const values = Object.fromEntries(new FormData(event.currentTarget)) as Record<string, string>
+        await submit(values).catch(async cause => setError(await explain(say, cause)))
+        setBusy(false)
+      }}
+    >
+      <h4>{change.title}</h4>
+      {change.kind === 'recovery' && <p class="hint">{say('recovery.renew_why')}</p>}
+      {setup && <TotpSetup {...setup.totp} />}
+      {setup && <CodeField />}
+      {change.kind === 'passkey' && (
+        <label class="field">
+          <span>{say('passkey.name')}</span>
+          <input
+            class="in"
+            name="name"
+            defaultValue={deviceName(navigator.userAgent)}
+            maxLength={64}
+            dir="auto"
+            required
+          />
+        </label>
+      )}
+      {methods.has_password && !setup && (
+        <label class="field">
+          <span>{say('own.password')}</span>
+          <input class="in" type="password" name="password" autocomplete="current-password" required />
+        </label>
+      )}
+      <p class="hint bad" role="alert">
+        {error}
+      </p>
+      <p class="button-row">
+        <button type="submit" class="btn main" aria-disabled={isBusy}>
+          {say(setup ? 'step.verify' : change.kind === 'remove' ? 'own.confirm' : 'own.continue')}
+        </button>
+        <button type="button" class="btn" onClick={onCancel}>
+          {say('cancel')}
+        </button>
+      </p>
+    </form>
+  )
+}

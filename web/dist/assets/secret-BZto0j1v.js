@@ -1,1 +1,0 @@
-import{t as e}from"./code-BRmB5dGs.js";import{t}from"./sheet-B_RYenOO.js";import{M as n,U as r}from"./admin-BmBRKale.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

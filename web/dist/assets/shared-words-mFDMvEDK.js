@@ -1,1 +1,0 @@
-import{J as e}from"./admin-BmBRKale.js";var t=()=>e();export{t};

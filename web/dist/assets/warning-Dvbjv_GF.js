@@ -1,1 +1,0 @@
-import{H as e,U as t,j as n}from"./admin-BmBRKale.js";function r({children:r}){return t(`p`,{class:`warning`,children:[t(e,{path:n,size:16}),t(`span`,{children:r})]})}export{r as t};

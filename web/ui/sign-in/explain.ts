@@ -1,0 +1,43 @@
+// Translates the reasons why a sign-in, or a change of the sign-in methods, has failed.
+import { ApiError, type ProblemBody, retryAfterMs } from '../../protocol/api.ts'
+import type { SignInKey, SignInTranslator } from './words.ts'
+
+/** By the end of the problem's `type`. */
+const KINDS: Readonly<Record<string, SignInKey>> = {
+  'wrong-code': 'failed.wrong_code',
+  'used-code': 'failed.used_code',
+  'recovery-code-required': 'failed.restored',
+  'sign-in-expired': 'failed.expired',
+  'confirmation-expired': 'failed.confirmation',
+  'wrong-password': 'you.wrong',
+  'stale-login': 'failed.stale',
+  'last-method': 'failed.last_method',
+  'too-many-passkeys': 'failed.many_passkeys',
+  'invalid-passkey': 'failed.passkey',
+  'sso-required': 'in.sso_required',
+  'no-account': 'failed.no_account',
+  'provider-failed': 'failed.provider',
+}
+/** The node's English reason adds something to these texts. */
+const HAS_DETAIL: readonly SignInKey[] = ['failed.passkey', 'failed.provider', 'failed.other']
+
+/** By the name of the `DOMException` from the WebAuthn API. */
+const BROWSER_ERRORS: Readonly<Record<string, SignInKey>> = {
+  NotAllowedError: 'failed.passkey_canceled',
+  InvalidStateError: 'failed.passkey_exists',
+}
+
+export async function explain(say: SignInTranslator, error: unknown): Promise<string> {
+  if (error instanceof DOMException) return say(BROWSER_ERRORS[error.name] ?? 'failed.browser')
+  if (!(error instanceof ApiError) || error.status === 0 || error.status >= 500) return say('in.nobody')
+  return explainProblem(say, await error.problem())
+}
+
+export function explainProblem(say: SignInTranslator, problem: ProblemBody): string {
+  const waitMs = retryAfterMs(problem)
+  if (waitMs) return say('failed.blocked', { n: Math.ceil(waitMs / 60_000) })
+  // The meta group's refusals have no type.
+  if (problem.detail?.includes('already linked')) return say('failed.identity_taken')
+  const key = KINDS[problem.type?.replace('urn:everdesk:problem:', '') ?? ''] ?? 'failed.other'
+  return HAS_DETAIL.includes(key) && problem.detail ? `${say(key)} (${problem.detail})` : say(key)
+}

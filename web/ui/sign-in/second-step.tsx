@@ -1,0 +1,71 @@
+import { useEffect, useState } from 'preact/hooks'
+import { type Account, saveLogin } from '../../api/account.ts'
+import { canUsePasskeys } from '../../api/passkeys.ts'
+import type { SiteResponse } from '../../api/schemas.ts'
+import { fetchOptions, type SecondStepOptions, sendCode, signInWithPasskey } from '../../api/sign-in.ts'
+import { LoginForm } from '../login-form.tsx'
+import { explain } from './explain.ts'
+import { Notice } from './notice.tsx'
+import { RecoveryCodes } from './recovery-codes.tsx'
+import { SignInButton } from './sign-in-button.tsx'
+import { TotpSetup } from './totp-setup.tsx'
+import { useSignInWords } from './words.ts'
+
+interface SecondStepProps {
+  nodes: readonly string[]
+  /** Proves the first step. */
+  ticket: string
+  onLogin: (account: Account) => void
+  onBack: () => void
+}
+
+/** Asks for the second factor, or sets one up if the site requires one and the account has none. */
+export function SecondStep({ nodes, ticket, onLogin, onBack }: SecondStepProps) {
+  const say = useSignInWords()
+  const [options, setOptions] = useState<SecondStepOptions | null>(null)
+  const [failure, setFailure] = useState('')
+  const [enrolled, setEnrolled] = useState<SiteResponse<'CodeAccepted'> | null>(null)
+  useEffect(() => {
+    fetchOptions(nodes, ticket).then(setOptions, async error => setFailure(await explain(say, error)))
+  }, [ticket])
+  const enter = async ({ token }: { token: string }) => onLogin(await saveLogin(nodes, token))
+  if (failure) return <Notice title={say('failed.title')} text={failure} button={say('reset.back')} onClick={onBack} />
+  if (!options) return null
+  if (enrolled) {
+    return (
+      <LoginForm
+        key="codes"
+        title={say('recovery.save')}
+        fields={[]}
+        submitLabel={say('recovery.saved')}
+        onSubmit={() => enter(enrolled)}
+        explain={async error => ({ text: await explain(say, error) })}
+      >
+        <RecoveryCodes codes={enrolled.recovery_codes} />
+      </LoginForm>
+    )
+  }
+  const { setup, totp, passkeys } = options
+  const label = say(setup ? 'totp.code' : totp ? 'step.code' : 'step.recovery_code')
+  const sendPasskey = () => signInWithPasskey(nodes, { ticket, ids: passkeys }).then(enter)
+  return (
+    <LoginForm
+      title={say(setup ? 'step.setup' : 'step.title')}
+      fields={[{ name: 'code', label, autocomplete: 'one-time-code', hasFocus: true }]}
+      submitLabel={say('step.verify')}
+      onSubmit={async ({ code = '' }) => {
+        const accepted = await sendCode(nodes, ticket, code)
+        if (accepted.recovery_codes.length > 0) setEnrolled(accepted)
+        else await enter(accepted)
+      }}
+      explain={async error => ({ text: await explain(say, error), fields: ['code'] })}
+      alternatives={
+        passkeys.length > 0 && canUsePasskeys() && <SignInButton label={say('passkey.use')} onClick={sendPasskey} />
+      }
+      link={{ label: say('reset.back'), onClick: onBack }}
+    >
+      <p>{say(setup ? 'step.setup_why' : totp ? 'step.code_why' : 'step.passkey_why')}</p>
+      {setup && <TotpSetup {...setup} />}
+    </LoginForm>
+  )
+}

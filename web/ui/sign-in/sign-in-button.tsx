@@ -1,0 +1,29 @@
+import { useRef, useState } from 'preact/hooks'
+import { explain } from './explain.ts'
+import { useSignInWords } from './words.ts'
+
+/** A button for another way to sign in, with the reason why it failed. */
+export function SignInButton({ label, onClick }: { label: string; onClick: () => Promise<unknown> }) {
+  const say = useSignInWords()
+  const [error, setError] = useState('')
+  const isBusy = useRef(false)
+  const run = async () => {
+    if (isBusy.current) return
+    isBusy.current = true
+    setError('')
+    await onClick().catch(async cause => setError(await explain(say, cause)))
+    isBusy.current = false
+  }
+  return (
+    <>
+      <button type="button" class="btn" onClick={() => void run()}>
+        <span class="cut">{label}</span>
+      </button>
+      {error && (
+        <p class="hint bad" role="alert">
+          {error}
+        </p>
+      )}
+    </>
+  )
+}
