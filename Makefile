@@ -265,7 +265,7 @@ docs: setup-build ## build the API documentation of the crates and check the lin
 
 ##@ packages
 
-deb dist docker-test: COMPILE_ROCKSDB := yes
+deb dist dist-test docker-test: COMPILE_ROCKSDB := yes
 
 .PHONY: test-packages
 test-packages: ## render and check the Helm chart, and check the systemd unit
@@ -284,6 +284,10 @@ deb: build ## make the .deb of this machine's architecture (built with PGO, unle
 .PHONY: dist
 dist: build ## make a tarball with a stripped binary for other machines, the systemd unit and the example configuration (built with PGO, unless PGO=0)
 	@bash docker/dist.sh '$(EVERDESK_BIN)' '$(CARGO_TARGET_DIR)/dist'
+
+.PHONY: dist-test
+dist-test: dist deb ## install the tarball and the .deb on a clean Debian 12, and use them over HTTPS with curl and h2load (root)
+	@bash docker/dist-test.sh '$(CARGO_TARGET_DIR)'/dist/*.tar.gz '$(CARGO_TARGET_DIR)'/debian/*.deb
 
 .PHONY: cross
 cross: ## build the binary for aarch64 and run it under qemu-user (RocksDB: half an hour on two cores)

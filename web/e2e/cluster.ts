@@ -20,7 +20,7 @@ export async function until<T>(what: string, within_ms: number, look: () => Prom
   }
 }
 
-async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer())
   await Promise.all(servers.map(server => new Promise<void>(done => server.listen(0, '127.0.0.1', done))))
   const ports = servers.map(server => (server.address() as AddressInfo).port)
