@@ -36,17 +36,17 @@ for file in "$@"; do
   root=$work/root
   rm -rf "$root"
   cp -a "$base" "$root"
-  cp "$work"/{cert,key}.pem "$root/root/"
+  cp "$work"/{cert,key}.pem "$root/srv/"
   case $file in
-    *.deb) cp "$file" "$root/root/everdesk.deb" ;;
-    *.tar.gz) tar -C "$root/root" --strip-components 1 -xzf "$file" ;;
-    *) cp "$file" "$repository"/docker/{everdesk.toml,systemd/everdesk.service,systemd/https.conf} "$root/root/" ;;
+    *.deb) cp "$file" "$root/srv/everdesk.deb" ;;
+    *.tar.gz) tar -C "$root/srv" --strip-components 1 -xzf "$file" ;;
+    *) cp "$file" "$repository"/docker/{everdesk.toml,systemd/everdesk.service,systemd/https.conf} "$root/srv/" ;;
   esac
   systemd-nspawn --directory "$root" --boot --private-network --register=no --keep-unit --console=passive --quiet >/dev/null 2>&1 &
   container=$!
   wait_until inside systemctl is-active multi-user.target
   inside sh -e <<'INSTALL'
-cd /root
+cd /srv
 if [ -e everdesk.deb ]; then
   dpkg -i everdesk.deb >/dev/null
   cp /usr/share/everdesk/https.conf .
