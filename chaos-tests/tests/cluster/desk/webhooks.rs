@@ -4,7 +4,7 @@ use super::*;
 use base64ct::{Base64, Encoding};
 use chaos_tests::receiver::{Answer, Delivery, Receiver};
 use ring::hmac;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// Allows the nodes to call receivers on this machine.
@@ -178,6 +178,8 @@ async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> a
 
     // A webhook that is off keeps its events, and delivers them when it is on again.
     set(&cluster, "crm", &receiver.url(), &["--kinds", "message", "--on", "false"]).await?;
+    // The node stops delivering at its next check of the settings, and reports nothing that a test could wait for.
+    tokio::time::sleep(Duration::from_secs(2)).await;
     visitor.client.send(new.session, "while it was off").await?;
     visitor.client.send(new.session, "and more").await?;
     let seen = receiver.deliveries().len();
@@ -185,7 +187,9 @@ async fn a_dead_letter_is_told_and_delivered_after_all_and_secrets_rotate() -> a
     ensure!(again["secret"].is_null(), "a secret is told once: {again}");
     let all = async || (texts().ends_with(&["while it was off".into(), "and more".into()])).then_some(());
     wait::until("what happened meanwhile is delivered", wait_within(), all).await?;
-    ensure!(receiver.deliveries().len() == seen + 2);
+    // A delivery that the switch interrupted is repeated with the same ID.
+    let ids: BTreeSet<_> = receiver.deliveries().into_iter().skip(seen).map(|delivery| delivery.id).collect();
+    ensure!(ids.len() == 2, "{ids:?}");
     admin_done(&cluster, &["webhooks", "remove", SITE, "crm"]).await?;
     visitor.client.send(new.session, "nobody hears").await?;
     let refused = show(&cluster, "crm").await;
