@@ -95,6 +95,12 @@ fn config_check_hides_secrets_from_every_source() -> anyhow::Result<()> {
 }
 
 #[test]
+fn config_check_reads_the_certificate_files() -> anyhow::Result<()> {
+    let checked = run("tls-cert = 'desk.toml'\ntls-key = 'desk.toml'", "config check --config desk.toml", &[])?;
+    checked.expect(1, &["error: --tls-cert desk.toml"])
+}
+
+#[test]
 fn config_errors_stop_both_check_and_start() -> anyhow::Result<()> {
     for command in ["config check", "start"] {
         let args = format!("{command} --config desk.toml");

@@ -66,6 +66,12 @@ impl HttpsSettings {
         Ok(())
     }
 
+    /// # Errors
+    /// A node would not start with the files of `--tls-cert` and `--tls-key`.
+    pub fn check_files(&self) -> Result<(), String> {
+        self.files().map_or(Ok(()), |files| files.load().map(drop))
+    }
+
     /// The address of the HTTPS listener. `None` if HTTPS is off.
     pub fn address(&self) -> Option<SocketAddr> {
         let is_on = self.tls_cert.is_some() || !self.domain.is_empty();
