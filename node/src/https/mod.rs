@@ -45,7 +45,7 @@ enum Source {
     Acme(Acme),
 }
 
-/// `https://` with the first `--domain`.
+/// `https://` with the first name of the certificate that is not a wildcard.
 static ORIGIN: OnceLock<String> = OnceLock::new();
 
 /// The start of links to this node for people, if the node knows its public name.
@@ -68,14 +68,16 @@ impl Https {
                 .ok(),
             None => None,
         };
-        let source = match settings.files() {
+        let (source, names) = match settings.files() {
             Some(files) => {
-                served::replace(files.load().map_err(anyhow::Error::msg)?);
-                Source::Files(files)
+                let certificate = files.load().map_err(anyhow::Error::msg)?;
+                let names = certificate.names.clone();
+                served::replace(certificate);
+                (Source::Files(files), names)
             }
-            None => Source::Acme(Acme::new(settings, redirect.is_some())?),
+            None => (Source::Acme(Acme::new(settings, redirect.is_some())?), settings.domain.clone()),
         };
-        if let Some(domain) = settings.domain.first() {
+        if let Some(domain) = names.iter().find(|name| !name.contains('*')) {
             let port = listener.local_addr()?.port();
             ORIGIN.get_or_init(|| format!("https://{domain}{}", port_suffix(port)));
         }

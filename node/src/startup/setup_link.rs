@@ -43,7 +43,7 @@ impl SetupLink {
     }
 
     /// The address to open. Browsers send nothing behind `#`, so the token is in no log of a proxy.
-    /// `client`: the `host:port` of a node for clients, which is used unless the node has a `--domain`.
+    /// `client`: the `host:port` of a node for clients, which is used unless its HTTPS certificate names a domain.
     pub fn address(&self, client: &str) -> String {
         let origin = crate::https::origin().map_or_else(|| format!("http://{client}"), str::to_owned);
         format!("{origin}/admin/#start={}", self.token.expose())

@@ -50,6 +50,14 @@ async fn a_running_node_keeps_its_certificate_when_files_are_bad() -> anyhow::Re
 }
 
 #[tokio::test]
+async fn the_setup_link_uses_the_name_of_the_certificate() -> anyhow::Result<()> {
+    let (_authority, cluster, _server) = start_node(&[]).await?;
+    let link = std::fs::read_to_string(cluster.node(1).data_dir.join("setup-link"))?;
+    ensure!(link.starts_with("https://chat.example:"), "the setup link does not use the domain");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_node_does_not_start_with_an_expired_certificate() -> anyhow::Result<()> {
     let authority = Authority::new()?;
     authority.issue(2021)?;
