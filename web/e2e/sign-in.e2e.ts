@@ -253,6 +253,8 @@ describe('single sign-on', () => {
     await page.getByLabel('Site').fill('demo')
     await click(page, 'Sign in with Acme')
     await openProfile(page, 'dana@example.com')
+    const { entries } = await site.api<{ entries: unknown[] }>('GET', 'audit?limit=1000')
+    expect(entries).toContainEqual(expect.objectContaining({ route: '/v1/agents/login/sso', role: 'agent' }))
     expect(await page.getByLabel('Current password').count()).toBe(0)
     await click(page, 'Add an authenticator app')
     await click(page, 'Continue')

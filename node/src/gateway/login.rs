@@ -112,7 +112,7 @@ fn with_error_code(denied: Denied) -> Denied {
     Denied::Error(ErrorInfo::new(code, problem.detail))
 }
 
-/// Records the login of an admin or owner in the site's audit log. Without that record they get no token.
+/// Records a sign-in in the site's audit log.
 /// # Errors
 /// The audit log cannot be written now.
 pub async fn audit_login(
@@ -121,9 +121,6 @@ pub async fn audit_login(
     address: String,
     path: &'static str,
 ) -> Result<(), ErrorInfo<'static>> {
-    if role < AgentRole::Admin {
-        return Ok(());
-    }
     let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let told = AuditAct {
         act,

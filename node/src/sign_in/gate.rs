@@ -13,7 +13,7 @@ use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use cluster::meta::AgentRow;
 use cluster::shard::now_ms;
 use proto::client::{ErrorCode, ErrorInfo};
-use proto::ids::AgentId;
+use proto::ids::{AgentId, SiteId};
 use proto::log::command::AgentRole;
 use serde::{Deserialize, Serialize};
 use signin::seal::Sealed;
@@ -100,11 +100,30 @@ pub async fn admit(
     let login = NewLogin { agent, site, name: row.name, generation, device: device_of(request) };
     let created = app.on_raft(async move {
         tracing::info!(%site, %agent, %address, "logged in");
-        audit_login(&cluster, (agent, site, role), address, path).await?;
+        if role >= AgentRole::Admin {
+            audit_login(&cluster, (agent, site, role), address, path).await?;
+        }
         new_token(&cluster, login).await
     });
-    let fault = || ErrorInfo::new(ErrorCode::Internal, "internal server error");
     created.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
+}
+
+/// Records the sign-in that created an agent. The later sign-ins of agents are not recorded.
+pub(super) async fn audit_new_agent(
+    app: &App,
+    request: &HttpRequest,
+    (agent, site): (AgentId, SiteId),
+    path: &'static str,
+) -> Result<(), Denied> {
+    let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
+    let cluster = app.cluster.clone();
+    let written =
+        app.on_raft(async move { audit_login(&cluster, (agent, site, AgentRole::Agent), address, path).await });
+    written.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
+}
+
+fn fault() -> ErrorInfo<'static> {
+    ErrorInfo::new(ErrorCode::Internal, "internal server error")
 }
 
 /// # Errors

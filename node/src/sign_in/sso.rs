@@ -2,7 +2,7 @@
 //! Invariant: an identity is linked to an account by an invitation or by its signed-in owner, never by an email address.
 
 use super::expired;
-use super::gate::{Denied, Proof, admit};
+use super::gate::{Denied, Proof, admit, audit_new_agent};
 use super::own::{ConfirmedBody, check_confirmation};
 use super::provider::{self, failed};
 use super::site::{SsoSettings, redirect_uri};
@@ -204,7 +204,11 @@ pub async fn finish(app: Data<App>, request: HttpRequest, body: Json<SsoResult>)
             agent
         }
         (None, Some(agent)) => agent,
-        (None, None) => sso.create_agent(&app, identity).await?,
+        (None, None) => {
+            let agent = sso.create_agent(&app, identity).await?;
+            audit_new_agent(&app, &request, (agent, sso.site), FINISH_PATH).await?;
+            agent
+        }
     };
     let generation = read_meta(&app, |state| state.active_agent(agent).map(|_| state.generation(agent)))?;
     let generation = generation.ok_or_else(|| Problem::refused("your account is suspended").of_kind("no-account"))?;

@@ -88,7 +88,8 @@ export const signInEn = {
   'failed.browser': "Your browser doesn't allow this. Check its settings, or use another browser.",
   'failed.no_account':
     "You don't have an active account on this site. Ask an admin for an invitation, or sign in with your password and link your account in your profile.",
-  'failed.identity_taken': 'This account at the provider is already linked to another teammate.',
+  'failed.identity_taken':
+    'This account at the provider is already linked to another teammate. Ask an admin to remove the duplicate teammate.',
   'failed.provider': 'Single sign-on failed. Try again, or contact a site owner.',
   'failed.denied': 'The provider canceled or denied the sign-in. Go back to try again.',
   'failed.no_flow':

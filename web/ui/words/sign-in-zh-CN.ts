@@ -83,7 +83,7 @@ export const signInZhCN: Readonly<Record<keyof typeof signInEn, Word>> = {
   'failed.passkey_exists': '此设备上已有你的通行密钥',
   'failed.browser': '浏览器不允许此操作，请检查浏览器设置或更换浏览器',
   'failed.no_account': '你在此站点没有可用的账号。请联系管理员获取邀请，或用密码登录后在个人资料中关联账号',
-  'failed.identity_taken': '此身份提供商账号已关联其他成员',
+  'failed.identity_taken': '此身份提供商账号已关联其他成员，请联系管理员移除重复的成员',
   'failed.provider': '单点登录失败，请重试或联系站点所有者',
   'failed.denied': '身份提供商已取消或拒绝此次登录，请返回重试',
   'failed.no_flow': '此次登录不是在当前标签页发起的，或已经结束。请返回后重新登录',
