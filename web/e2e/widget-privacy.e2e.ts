@@ -54,6 +54,19 @@ test.each([
   await page.context().close()
 })
 
+test('a logout stays pending while the browser cannot open its database', async () => {
+  const page = await startChat('Before the database failed')
+  await page.addInitScript(() => {
+    if (top?.location.search === '?no-database') indexedDB.open = () => new EventTarget() as IDBOpenDBRequest
+  })
+  await page.goto(`${node.front.origin}/?no-database`)
+  await page.evaluate(() => window.$everdesk?.push(['shutdown'], ['boot', { site: 'demo' }]))
+  await write(page, 'While the database failed')
+  await page.goto(node.front.origin)
+  await (await openWidget(page)).getByRole('log').getByText('While the database failed').waitFor()
+  await page.context().close()
+})
+
 test('shutdown emits an event, and a boot right after it starts anew', async () => {
   const page = await startChat('First user')
   await page.evaluate(() => {

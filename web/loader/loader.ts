@@ -193,7 +193,7 @@ function handleMessage(message: ToLoader) {
     stored(kind, detail)
     syncView()
   } else if (kind === 'logged out' || kind === 'gone') {
-    stored('logout', null)
+    if (!detail) stored('logout', null)
     if (kind === 'gone') remove()
   } else if (kind === 'open' || kind === 'close') show(kind === 'open' ? kind : 'closed', 'visitor')
   render()

@@ -38,7 +38,7 @@ export type ToLoader =
   | ['look', Look]
   /** The visitor has written. A string replaces the host page's copy of their account, and null deletes it. */
   | ['visitor', account?: string | null]
-  /** The panel has finished a logout that an earlier page began. */
-  | ['logged out']
+  /** The panel has handled a logout that an earlier page began. `isUnfinished`: the next page must repeat it. */
+  | ['logged out', isUnfinished?: boolean]
   /** The visitor is forgotten: the panel may go. */
-  | ['gone']
+  | ['gone', isUnfinished?: boolean]

@@ -77,6 +77,8 @@ const BLANK = {
 export class Chat extends Observable<ChatState> implements ChatActions {
   /** Hears of what happens in the session from now on, once each. */
   onLive: (event: SessionEvent) => void = () => {}
+  /** The device's store did not open, so a logout cannot delete what it holds. */
+  isStoreUnavailable = false
   #options: ChatOptions
   #nodes: readonly string[]
   #store: Store
@@ -104,7 +106,10 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     const { base, site, nodes = [], storage, store, locale, onLogoutFinished } = options
     this.#options = options
     this.#nodes = [base, ...nodes]
-    const device = store ?? (storage === 'memory' ? memoryStore() : deferredStore(openStore()))
+    const onFallback = () => {
+      this.isStoreUnavailable = true
+    }
+    const device = store ?? (storage === 'memory' ? memoryStore() : deferredStore(openStore(onFallback)))
     const forgetting =
       onLogoutFinished &&
       loadOnline()

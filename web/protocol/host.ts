@@ -95,7 +95,7 @@ function startChat(
 ): { chat: Chat; host: Host } {
   const { nodes, storage, proactive, facts, team, identity } = options
   const site = siteFromUrl()
-  const onLogoutFinished = hasPendingLogout ? () => host.post('logged out') : undefined
+  const onLogoutFinished = hasPendingLogout ? () => host.post('logged out', chat.isStoreUnavailable) : undefined
   const locale = options.locale || navigator.language
   const base = new URL('..', location.href).href
   const isEphemeral = storage === 'memory'
@@ -103,7 +103,7 @@ function startChat(
     storedVisitor === undefined || isEphemeral
       ? undefined
       : { saved: storedVisitor, save: (account?: string | null) => host.post('visitor', account) }
-  const chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished, backup })
+  const chat: Chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished, backup })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
   // Transcripts and emails use the visitor's clock.
   chat.about({ timezone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...facts })
@@ -202,7 +202,7 @@ class Host extends Observable<HostState> implements HostActions {
     },
     shutdown: () => {
       // This device has forgotten the visitor in any case, also when no node is there to hear it.
-      const done = () => this.post('gone')
+      const done = () => this.post('gone', this.#chat.isStoreUnavailable)
       this.#chat.logout().then(done, done)
     },
   }

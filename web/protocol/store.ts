@@ -53,10 +53,11 @@ function openDatabase(): Promise<IDBDatabase> {
 }
 
 /** The device's store, or one in memory when there is none or it does not answer. */
-export async function openStore(): Promise<Store> {
+export async function openStore(onFallback?: () => void): Promise<Store> {
   try {
     return new DeviceStore(await openDatabase())
   } catch {
+    onFallback?.()
     return memoryStore()
   }
 }

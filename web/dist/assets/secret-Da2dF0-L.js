@@ -1,1 +1,0 @@
-import{t as e}from"./code-v9cqhG5g.js";import{t}from"./sheet-Brs14ie7.js";import{N as n,W as r}from"./admin-BPRvZWs3.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

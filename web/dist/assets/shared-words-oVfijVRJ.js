@@ -1,0 +1,1 @@
+import{Y as e}from"./admin-2Olv9AVR.js";var t=()=>e();export{t};

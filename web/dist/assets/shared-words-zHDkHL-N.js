@@ -1,1 +1,0 @@
-import{Y as e}from"./admin-BPRvZWs3.js";var t=()=>e();export{t};
