@@ -51,6 +51,7 @@ for version in 1.1 2; do
   wait_for "$from_bot" poll
 
   new_visitor
+  : >"$work/events"
   curl --silent --no-buffer --max-time 60 "--http$version" "$url/v1/sse" >"$work/events" &
   stream=$!
   wait_for '"connection"' cat "$work/events"
