@@ -1,1 +1,0 @@
-import{t as e}from"./code-hbSu_bST.js";import{t}from"./sheet-B3hjHOoO.js";import{N as n,W as r}from"./admin-2Olv9AVR.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

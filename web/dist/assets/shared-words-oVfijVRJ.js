@@ -1,1 +1,0 @@
-import{Y as e}from"./admin-2Olv9AVR.js";var t=()=>e();export{t};

@@ -1,1 +1,0 @@
-import{M as e,U as t,W as n}from"./admin-2Olv9AVR.js";function r({children:r}){return n(`p`,{class:`warning`,children:[n(t,{path:e,size:16}),n(`span`,{children:r})]})}export{r as t};
