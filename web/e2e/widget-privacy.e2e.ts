@@ -56,6 +56,9 @@ test.each([
 
 test('a logout stays pending while the browser cannot open its database', async () => {
   const page = await startChat('Before the database failed')
+  // A page that is left at once may not have written the visitor to the database.
+  await page.reload()
+  await (await openWidget(page)).getByRole('log').getByText('Before the database failed').waitFor()
   await page.addInitScript(() => {
     if (top?.location.search === '?no-database') indexedDB.open = () => new EventTarget() as IDBOpenDBRequest
   })
