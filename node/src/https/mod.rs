@@ -28,6 +28,7 @@ use files::Files;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 const HTTP_PORT: u16 = 80;
 const HTTPS_PORT: u16 = 443;
@@ -47,6 +48,7 @@ enum Source {
 
 /// `https://` with the first name of the certificate that is not a wildcard.
 static ORIGIN: OnceLock<String> = OnceLock::new();
+static USES_ACME: AtomicBool = AtomicBool::new(false);
 
 /// The start of links to this node for people, if the node knows its public name.
 pub fn origin() -> Option<&'static str> {
@@ -77,6 +79,7 @@ impl Https {
             }
             None => (Source::Acme(Acme::new(settings, redirect.is_some())?), settings.domain.clone()),
         };
+        USES_ACME.store(matches!(source, Source::Acme(_)), Ordering::Relaxed);
         if let Some(domain) = names.iter().find(|name| !name.contains('*')) {
             let port = listener.local_addr()?.port();
             ORIGIN.get_or_init(|| format!("https://{domain}{}", port_suffix(port)));

@@ -1,10 +1,11 @@
 //! Reports this node's HTTPS certificate to operators, and warns before it expires.
 //! Invariant: a warning comes after renewal should have happened, so a healthy cluster has none.
 
-use super::{origin, served};
+use super::{USES_ACME, served};
 use crate::telemetry::warnings::{self, Warning};
 use cluster::shard::now_ms;
 use serde::{Deserialize, Serialize};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use utoipa::ToSchema;
 
@@ -25,7 +26,7 @@ pub struct HttpsStatus {
 
 /// `None` if HTTPS is off on this node.
 pub fn status() -> Option<HttpsStatus> {
-    let (served, acme) = (served::current(), origin().is_some());
+    let (served, acme) = (served::current(), USES_ACME.load(Ordering::Relaxed));
     (acme || served.is_some()).then(|| HttpsStatus {
         domains: served.as_ref().map(|served| served.names.clone()).unwrap_or_default(),
         expires_ms: served.map(|served| served.expires_ms),

@@ -40,7 +40,9 @@ async fn a_running_node_keeps_its_certificate_when_files_are_bad() -> anyhow::Re
         "{status}"
     );
     ensure!(
-        status.contains("HTTPS on n1: the certificate for chat.example expires on 2200-01-01 00:00 UTC"),
+        status.contains(
+            "HTTPS on n1: the certificate for chat.example expires on 2200-01-01 00:00 UTC (from --tls-cert)"
+        ),
         "{status}"
     );
     let repaired = authority.issue(2200)?;
