@@ -16,11 +16,14 @@ test("the panel's first screen has at most 20 KB of scripts, with its words", ()
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(20 * 1024)
 })
 
-test.each(['console', 'admin'])('the page %s loads at most 120 KB first, with its styles and words', name => {
+test.each([
+  ['console', 'console|composer'],
+  ['admin', 'console|composer|admin|admin-systems|admin-bots|import|shared'],
+])('the page %s loads at most 120 KB first, with its styles and words', (name, dictionaries) => {
   const page = dist(`${name}/index.html`).toString()
   const named = Array.from(page.matchAll(/"\.\.\/(assets\/[^"]+\.(?:js|css))"/g), match => match[1] ?? '')
   const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).filter(file =>
-    /^(console-|admin-|admin-systems-)?(en|zh-CN)-.*\.js$/.test(file),
+    new RegExp(`^((${dictionaries})-)?(en|zh-CN)-.*\\.js$`).test(file),
   )
   const sizes = [...named, ...words.map(name => `assets/${name}`)].map(path => {
     const packed = `${path}.gz`
