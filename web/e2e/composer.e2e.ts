@@ -2,6 +2,7 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentAtWork } from './agent.ts'
+import { PASSWORD } from './cluster.ts'
 import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const node = new SingleNode()
@@ -213,4 +214,39 @@ test('the palette transfers only after the verb', async () => {
   } finally {
     colleague.stop()
   }
+})
+
+test('a reply is kept when a supervisor takes over, and does not become a note', async () => {
+  const jo = await open('Jo')
+  const supervisor = new AgentAtWork([node.base], await node.cluster.agent('sue', 'supervisor'))
+  try {
+    await field().pressSequentially('Your number is ')
+    const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
+    await supervisor.do('transfer', { agent: agents.find(({ name }) => name === 'sue')?.agent }, jo.session)
+    await page.getByRole('button', { name: 'Take over' }).waitFor()
+    await send('R-1234')
+    await expectDraft('Your number is R-1234')
+    await click('Take over')
+    await page.locator('.strip.watched').waitFor({ state: 'detached' })
+    await field().press('Enter')
+    await expectSent(jo, ['message: Your number is R-1234'])
+  } finally {
+    supervisor.stop()
+  }
+})
+
+// This test ends the token that the others use, so it comes last.
+test('a draft is shown after a forced sign-in, and typing continues it', async () => {
+  const kim = await open('Kim')
+  await field().fill('Before the break')
+  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('Before the break')
+  await node.api('DELETE', 'agents/a1/logins')
+  await page.getByLabel('Username').fill('fern')
+  await page.getByLabel('Password').fill(PASSWORD)
+  await page.keyboard.press('Enter')
+  await page.getByRole('main', { name: `Conversation with ${kim.name}` }).waitFor()
+  await expectDraft('Before the break')
+  await field().press('End')
+  await page.keyboard.type('!')
+  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('Before the break!')
 })

@@ -1,4 +1,5 @@
 // The widget shows a visitor their own messages, all of them, and nobody else's.
+import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentAtWork } from './agent.ts'
@@ -7,12 +8,14 @@ import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.
 
 const node = new SingleNode()
 let agent: AgentAtWork
+let identityKey: Buffer
 
 beforeAll(async () => {
   await node.start()
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   await node.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: { page: ['*/welcome'] } })
   node.addShopPage('/welcome')
+  identityKey = Buffer.from((await node.api<{ secret: string }>('PUT', 'identity-keys/page')).secret, 'base64url')
   agent = new AgentAtWork([node.base], node.token)
 })
 afterAll(async () => {
@@ -37,20 +40,29 @@ async function write(page: Page, text: string): Promise<string> {
 const sessionOf = (text: string) =>
   until(`the agent has "${text}"`, WITHIN_MS, () => agent.heard.find(event => event.text === text)?.session)
 
+const SHUTDOWN_LINK = `<a href="/" onclick="$everdesk.push(['shutdown'])">Log out</a>`
+const LOGOUT_PAGE_LINK = '<a href="/logout">Log out</a>'
+
 test.each([
-  ['a link that calls shutdown', `<a href="/" onclick="$everdesk.push(['shutdown'])">Log out</a>`],
-  ['a page that calls shutdown and redirects', '<a href="/logout">Log out</a>'],
-])('the next visitor gets a new chat after %s', async (name, link) => {
-  node.addShopPage('/account', link)
+  ['a link that calls shutdown', SHUTDOWN_LINK, ''],
+  ['a page that calls shutdown and redirects', LOGOUT_PAGE_LINK, ''],
+  ['an identified user follows that link', SHUTDOWN_LINK, 'user-ann'],
+  ['an identified user opens that page', LOGOUT_PAGE_LINK, 'user-bob'],
+])('the next visitor gets a new chat after %s', async (name, link, user) => {
+  const hash = createHmac('sha256', identityKey).update(user).digest('hex')
+  node.addShopPage('/account', link, user && JSON.stringify(['identify', { hmac: { user, hash } }]))
   node.addShopPage('/logout', `<script>onload = () => location.replace('/')</script>`, '["shutdown"]')
   const page = await startChat(`Before ${name}`, '/account')
+  const before = await sessionOf(`Before ${name}`)
+  if (user) expect(JSON.stringify(await node.api('GET', `conversations/${before}`))).toContain(user)
   await page.getByRole('link', { name: 'Log out' }).click()
   await page.waitForURL(`${node.front.origin}/`)
   const session = await write(page, `After ${name}`)
-  expect(session).not.toBe(await sessionOf(`Before ${name}`))
+  expect(session).not.toBe(before)
   // The logout is finished, so it does not also end the new visitor's chat.
   await page.reload()
   await (await openWidget(page)).getByRole('log').getByText(`After ${name}`).waitFor()
+  expect(await page.frameLocator('iframe').getByText(`Before ${name}`).count()).toBe(0)
   await page.context().close()
 })
 
