@@ -6,6 +6,7 @@ use std::collections::HashMap;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::sort;
 use crate::text::{self, Role, Unit};
 
 /// The most features in a model. Beyond it, the rarest are dropped.
@@ -46,9 +47,9 @@ impl Vocabulary {
             }
         }
         let mut counts: Vec<_> = counts.into_iter().collect();
-        counts.sort_unstable_by_key(|&(hash, count)| (std::cmp::Reverse(count), hash));
+        sort::unstable(&mut counts, |a, b| b.1.cmp(&a.1).then(a.0.cmp(&b.0)));
         counts.truncate(FEATURES_MAX);
-        counts.sort_unstable();
+        sort::unstable(&mut counts, Ord::cmp);
         let idf = |count: u32| one_plus_ln(f64::from(1 + texts) / f64::from(1 + count));
         Self {
             hashes: counts.iter().map(|&(hash, _)| hash).collect(),
@@ -165,7 +166,7 @@ fn extract(units: &[Unit<'_>], function_weight: f32) -> Vec<(u32, f32)> {
             found.extend(runs.map(|run| (hash(Kind::Letters, run), weight)));
         }
     }
-    found.sort_unstable_by(|a, b| a.0.cmp(&b.0).then(b.1.total_cmp(&a.1)));
+    sort::unstable(&mut found, |a, b| a.0.cmp(&b.0).then(b.1.total_cmp(&a.1)));
     let merge = |same: &[(u32, f32)]| {
         let (hash, heaviest) = same[0];
         let count = same.iter().map(|(_, weight)| weight / heaviest).sum::<f32>();

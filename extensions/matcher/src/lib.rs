@@ -3,6 +3,10 @@
 //! A [`Model`] has one linear classifier over words and, if it was trained with an encoder, a second one over the
 //! encoder's vectors. The same classes and vectors always produce the same model. Everything runs on the calling thread.
 
+#[cfg(not(target_arch = "wasm32"))]
+mod unicode;
+
+mod sort;
 mod text;
 
 mod features;
@@ -15,18 +19,32 @@ mod vector_head;
 mod word_head;
 
 mod model;
+mod suggest;
 
 mod file;
+#[cfg(not(target_arch = "wasm32"))]
 mod vector_cache;
 
+#[cfg(not(target_arch = "wasm32"))]
 mod evaluation;
 
+#[cfg(not(target_arch = "wasm32"))]
 pub mod cli;
 
+// Clippy checks this module on every target.
+#[cfg(any(target_arch = "wasm32", clippy))]
+#[cfg_attr(clippy, allow(dead_code))]
+mod browser;
+#[cfg(target_arch = "wasm32")]
+use browser as unicode;
+
+#[cfg(not(target_arch = "wasm32"))]
 pub use evaluation::{Confusion, Question, Report, ThresholdRow, cross_validate, evaluate};
 pub use file::MODEL_BYTES_MAX;
 pub use model::{DEFAULT_THRESHOLD, Match, Model, Ranking};
+pub use suggest::{Suggester, Suggestion};
 pub use text::normalize;
+#[cfg(not(target_arch = "wasm32"))]
 pub use vector_cache::VectorCache;
 
 /// An entry and the ways to ask for it. A class without phrasings never matches.
@@ -45,6 +63,7 @@ pub trait Embed {
     fn encode(&self, text: &str) -> Result<Vec<f32>, Error>;
 }
 
+#[cfg(not(target_arch = "wasm32"))]
 impl Embed for encoder::Encoder {
     fn hash(&self) -> &str {
         self.hash()

@@ -2,14 +2,14 @@
 
 use crate::vector_head::VectorHead;
 use crate::word_head::WordHead;
-use crate::{Embed, text};
+use crate::{Embed, sort, text};
 
 pub const DEFAULT_THRESHOLD: f32 = 0.3;
 
 /// The encoder runs only if the words are unsure, so its score counts a little more.
 const ENCODER_SHARE: f32 = 0.6;
 const MATCHES_MAX: usize = 10;
-const SUGGESTIONS_MAX: usize = 3;
+pub(crate) const SUGGESTIONS_MAX: usize = 3;
 /// A suggestion needs this score, and this share of the best score.
 const SUGGESTION_SCORE_MIN: f32 = 0.15;
 const SUGGESTION_SHARE_MIN: f32 = 0.3;
@@ -98,11 +98,8 @@ impl Model {
     fn ranking(&self, scores: &[f32], used_encoder: bool) -> Ranking {
         let mut best: Vec<_> = scores.iter().copied().enumerate().filter(|&(_, score)| score > 0.0).collect();
         let order = |a: &(usize, f32), b: &(usize, f32)| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0));
-        if best.len() > MATCHES_MAX {
-            best.select_nth_unstable_by(MATCHES_MAX, order);
-            best.truncate(MATCHES_MAX);
-        }
-        best.sort_unstable_by(order);
+        sort::keep_first(&mut best, MATCHES_MAX, order);
+        sort::unstable(&mut best, order);
         let score = |place: usize| best.get(place).map_or(0.0, |&(_, score)| score);
         // `best - second / 2` on an SVM's usual scale of -1 to 1.
         let confidence = (2.0 * score(0) - score(1).min(1.0) - 0.5).clamp(0.0, 1.0);

@@ -6,6 +6,7 @@
 use std::ops::Range;
 
 use crate::features::Sparse;
+use crate::sort;
 
 /// Up to this product of classes and phrasings, every class is trained against everything.
 const EXHAUSTIVE_MAX: usize = 1_000_000;
@@ -14,16 +15,15 @@ const NEAREST_MIN: usize = 200;
 /// How many index entries the search may read for each phrasing that it returns.
 const POSTINGS_PER_RESULT: usize = 100;
 
-pub(crate) struct Negatives<'a> {
-    rows: &'a [Sparse],
+pub(crate) struct Negatives {
     /// For each feature, the rows that have it and its value there. Empty for a small knowledge base.
     postings: Vec<Sparse>,
     /// Scratch space, all zeros between calls.
     scores: Vec<f32>,
 }
 
-impl<'a> Negatives<'a> {
-    pub fn new(rows: &'a [Sparse], features: usize, classes: usize) -> Self {
+impl Negatives {
+    pub fn new(rows: &[Sparse], features: usize, classes: usize) -> Self {
         let mut postings = Vec::new();
         if rows.len() * classes > EXHAUSTIVE_MAX {
             postings.resize(features, Sparse::new());
@@ -33,27 +33,28 @@ impl<'a> Negatives<'a> {
                 }
             }
         }
-        Self { rows, postings, scores: vec![0.0; rows.len()] }
+        Self { postings, scores: vec![0.0; rows.len()] }
     }
 
-    /// Returns rows outside `own`, in ascending order.
-    pub fn choose(&mut self, own: &Range<usize>) -> Vec<usize> {
+    /// Returns rows outside `own`, in ascending order. `rows` must be those that were passed to `new`.
+    pub fn choose(&mut self, rows: &[Sparse], own: &Range<usize>) -> Vec<usize> {
         let count = NEAREST_MIN.max(NEAREST_PER_PHRASING * own.len());
-        if self.postings.is_empty() || 2 * count + own.len() >= self.rows.len() {
-            return (0..own.start).chain(own.end..self.rows.len()).collect();
+        if self.postings.is_empty() || 2 * count + own.len() >= rows.len() {
+            return (0..own.start).chain(own.end..rows.len()).collect();
         }
-        let mut chosen = self.nearest(own, count);
+        let mut chosen = self.nearest(rows, own, count);
         let mut random = fastrand::Rng::with_seed(own.start as u64);
-        chosen.extend((0..count).map(|_| random.usize(..self.rows.len())).filter(|row| !own.contains(row)));
-        chosen.sort_unstable();
+        chosen.extend((0..count).map(|_| random.u64(..rows.len() as u64) as usize).filter(|row| !own.contains(row)));
+        sort::unstable(&mut chosen, Ord::cmp);
         chosen.dedup();
         chosen
     }
 
     /// Searches by the rarest features first, because they say the most and cost the least.
-    fn nearest(&mut self, own: &Range<usize>, count: usize) -> Vec<usize> {
-        let mut features = self.rows[own.clone()].concat();
-        features.sort_by_key(|&(feature, _)| (self.postings[feature as usize].len(), feature));
+    fn nearest(&mut self, rows: &[Sparse], own: &Range<usize>, count: usize) -> Vec<usize> {
+        let mut features = rows[own.clone()].concat();
+        let rarity = |feature: u32| (self.postings[feature as usize].len(), feature);
+        sort::stable(&mut features, |a, b| rarity(a.0).cmp(&rarity(b.0)));
         let mut budget = count * POSTINGS_PER_RESULT;
         let mut found = Vec::new();
         for same in features.chunk_by(|a, b| a.0 == b.0) {
@@ -70,9 +71,7 @@ impl<'a> Negatives<'a> {
         }
         let mut scored: Vec<_> = found.into_iter().map(|row| (std::mem::take(&mut self.scores[row]), row)).collect();
         scored.retain(|(_, row)| !own.contains(row));
-        if scored.len() > count {
-            scored.select_nth_unstable_by(count, |a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
-        }
-        scored.into_iter().take(count).map(|(_, row)| row).collect()
+        sort::keep_first(&mut scored, count, |a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)));
+        scored.into_iter().map(|(_, row)| row).collect()
     }
 }

@@ -26,7 +26,10 @@ pub(crate) fn fit<R: Row>(examples: &[Example<'_, R>], weights: &mut [f32]) {
     let mut order: Vec<usize> = (0..examples.len()).collect();
     let mut random = fastrand::Rng::with_seed(0);
     for _ in 0..PASSES {
-        random.shuffle(&mut order);
+        // `Rng::shuffle` gives another order on 32-bit targets, such as the browser.
+        for last in 1..order.len() {
+            order.swap(last, random.u64(..=last as u64) as usize);
+        }
         for &index in &order {
             let Example { row, is_own, cost } = examples[index];
             let (sign, target) = if is_own { (1.0, 1.0) } else { (-1.0, 0.0) };

@@ -3,9 +3,7 @@
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-use icu_normalizer::ComposingNormalizerBorrowed;
-use icu_properties::CodePointMapData;
-use icu_properties::props::{GeneralCategory, GeneralCategoryGroup};
+use crate::unicode;
 
 /// Only this many characters of a question or phrasing are matched.
 const TEXT_CHARS_MAX: usize = 1000;
@@ -25,15 +23,13 @@ static LISTED: LazyLock<HashMap<&str, Role>> = LazyLock::new(|| {
 /// Apostrophes, invisible characters and spaces next to Han characters are dropped.
 /// Texts with the same result count as the same question.
 pub fn normalize(text: &str) -> String {
-    let categories = CodePointMapData::<GeneralCategory>::new();
     let mut normalized = String::with_capacity(text.len());
     let mut gap = false;
-    for c in ComposingNormalizerBorrowed::new_nfkc().normalize_iter(text.chars()).flat_map(char::to_lowercase) {
-        let category = categories.get(c);
-        if matches!(c, '\'' | '’' | '\u{fe00}'..='\u{fe0f}') || category == GeneralCategory::Format {
+    for c in unicode::fold(text) {
+        if matches!(c, '\'' | '’' | '\u{fe00}'..='\u{fe0f}') || unicode::is_invisible(c) {
             continue;
         }
-        if !c.is_alphanumeric() && !GeneralCategoryGroup::Mark.contains(category) && !is_single(c) {
+        if !unicode::is_in_word(c) && !is_single(c) {
             gap = true;
             continue;
         }

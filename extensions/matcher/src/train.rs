@@ -12,7 +12,7 @@ use crate::negatives::Negatives;
 use crate::svm::{self, Example};
 use crate::vector_head::VectorHead;
 use crate::word_head::{self, WordHead};
-use crate::{Class, Embed, Error, MODEL_BYTES_MAX, text};
+use crate::{Class, Embed, Error, MODEL_BYTES_MAX, sort, text};
 
 pub(crate) const CLASSES_MAX: usize = 20_000;
 const PHRASINGS_MAX: usize = 500_000;
@@ -30,42 +30,69 @@ const ON_TOPIC_VECTOR_SIMILARITY: f32 = 0.6;
 impl Model {
     /// Trains a model. With `embed`, every phrasing is encoded once; pass a [`crate::VectorCache`] to reuse vectors.
     pub fn train(classes: &[Class], embed: Option<&dyn Embed>) -> Result<Self, Error> {
-        let texts = Texts::collect(classes)?;
-        let vocabulary = Vocabulary::build(texts.keys.iter().map(String::as_str));
-        let rows: Vec<Sparse> = texts.keys.iter().map(|key| vocabulary.vectorize(key)).collect();
-        let mut vectors =
-            embed.map(|embed| VectorHead::prepare(embed, &texts.originals, texts.phrasings)).transpose()?;
-
-        let mut negatives = Negatives::new(&rows[..texts.phrasings], vocabulary.hashes.len(), classes.len());
-        let mut scratch = vec![0.0; vocabulary.hashes.len()];
-        let mut word_weights = Vec::with_capacity(classes.len());
-        for own in &texts.ranges {
-            let others = if own.is_empty() { Vec::new() } else { negatives.choose(own) };
-            let examples =
-                texts.examples(&rows, own, &others, |a, b| features::similarity(a, b) >= ON_TOPIC_WORD_SIMILARITY);
-            svm::fit(&examples, &mut scratch);
-            // Half of the weights are shared equally, and half by the number of phrasings.
-            let limit = WEIGHTS_MAX / 2 / classes.len() + WEIGHTS_MAX / 2 * own.len() / texts.phrasings.max(1);
-            word_weights.push(word_head::take_weights(&mut scratch, &examples, limit));
-
-            if let Some((head, rows)) = &mut vectors {
-                let examples = texts.examples(rows, own, &others, |a, b| svm::dot(a, b) >= ON_TOPIC_VECTOR_SIMILARITY);
-                let mut weights = vec![0.0; head.center.len()];
-                svm::fit(&examples, &mut weights);
-                head.push(&weights);
-            }
-        }
-        let model = Self {
-            classes: classes.iter().map(|class| class.name.clone()).collect(),
-            threshold: DEFAULT_THRESHOLD,
-            exact: texts.exact_matches(),
-            words: WordHead::new(vocabulary, &word_weights),
-            vectors: vectors.map(|(head, _)| head),
-        };
+        let model = Training::new(classes, embed)?.finish();
         if model.to_bytes().len() > MODEL_BYTES_MAX {
             return Err(Error::ModelTooLarge);
         }
         Ok(model)
+    }
+}
+
+/// Trains one class at a time, so that a browser can handle input in between.
+pub(crate) struct Training<'a> {
+    pub classes: &'a [Class],
+    texts: Texts<'a>,
+    vocabulary: Vocabulary,
+    rows: Vec<Sparse>,
+    vectors: Option<(VectorHead, Vec<Vec<f32>>)>,
+    negatives: Negatives,
+    scratch: Vec<f32>,
+    /// One item for each class that is trained.
+    word_weights: Vec<Vec<(u32, i16)>>,
+}
+
+impl<'a> Training<'a> {
+    pub fn new(classes: &'a [Class], embed: Option<&dyn Embed>) -> Result<Self, Error> {
+        let texts = Texts::collect(classes)?;
+        let vocabulary = Vocabulary::build(texts.keys.iter().map(String::as_str));
+        let rows: Vec<Sparse> = texts.keys.iter().map(|key| vocabulary.vectorize(key)).collect();
+        let vectors = embed.map(|embed| VectorHead::prepare(embed, &texts.originals, texts.phrasings)).transpose()?;
+        let negatives = Negatives::new(&rows[..texts.phrasings], vocabulary.hashes.len(), classes.len());
+        let scratch = vec![0.0; vocabulary.hashes.len()];
+        Ok(Self { classes, texts, vocabulary, rows, vectors, negatives, scratch, word_weights: Vec::new() })
+    }
+
+    /// Trains the next class. Returns `false` if none is left.
+    pub fn step(&mut self) -> bool {
+        let Self { classes, texts, rows, vectors, negatives, scratch, word_weights, .. } = self;
+        let Some(own) = texts.ranges.get(word_weights.len()) else { return false };
+        let others = if own.is_empty() { Vec::new() } else { negatives.choose(&rows[..texts.phrasings], own) };
+        let examples =
+            texts.examples(rows, own, &others, |a, b| features::similarity(a, b) >= ON_TOPIC_WORD_SIMILARITY);
+        svm::fit(&examples, scratch);
+        // Half of the weights are shared equally, and half by the number of phrasings.
+        let limit = WEIGHTS_MAX / 2 / classes.len() + WEIGHTS_MAX / 2 * own.len() / texts.phrasings.max(1);
+        word_weights.push(word_head::take_weights(scratch, &examples, limit));
+
+        if let Some((head, rows)) = vectors {
+            let examples = texts.examples(rows, own, &others, |a, b| svm::dot(a, b) >= ON_TOPIC_VECTOR_SIMILARITY);
+            let mut weights = vec![0.0; head.center.len()];
+            svm::fit(&examples, &mut weights);
+            head.push(&weights);
+        }
+        true
+    }
+
+    /// Trains the remaining classes.
+    pub fn finish(mut self) -> Model {
+        while self.step() {}
+        Model {
+            classes: self.classes.iter().map(|class| class.name.clone()).collect(),
+            threshold: DEFAULT_THRESHOLD,
+            exact: self.texts.exact_matches(),
+            words: WordHead::new(self.vocabulary, &self.word_weights),
+            vectors: self.vectors.map(|(head, _)| head),
+        }
     }
 }
 
@@ -125,7 +152,7 @@ impl<'a> Texts<'a> {
         for (class, range) in self.ranges.iter().enumerate() {
             exact.extend(self.keys[range.clone()].iter().map(|key| (exact_hash(key), class as u16)));
         }
-        exact.sort_unstable();
+        sort::unstable(&mut exact, Ord::cmp);
         exact
     }
 }

@@ -1,6 +1,7 @@
 //! The classifier over words. Weights are stored by feature, so a question reads only those of its own features.
 
 use crate::features::{Sparse, Vocabulary};
+use crate::sort;
 use crate::svm::Example;
 
 /// Weights are stored as multiples of this.
@@ -59,7 +60,7 @@ pub(crate) fn take_weights(scratch: &mut [f32], examples: &[Example<'_, Sparse>]
             weights.push((feature, (weight / WEIGHT_STEP).round() as i16));
         }
     }
-    weights.sort_unstable_by_key(|&(feature, weight)| (std::cmp::Reverse(weight.unsigned_abs()), feature));
+    sort::unstable(&mut weights, |a, b| b.1.unsigned_abs().cmp(&a.1.unsigned_abs()).then(a.0.cmp(&b.0)));
     weights.truncate(limit);
     weights.shrink_to_fit();
     weights

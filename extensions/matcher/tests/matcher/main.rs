@@ -4,6 +4,7 @@ mod commands;
 mod encoder;
 mod files;
 mod ranking;
+mod suggestions;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
