@@ -7,6 +7,7 @@ info:
   description: >-
     Visitor and agent clients exchange JSON text frames with any node. A request has an id and exactly one verb.
     Its response has the same id, and a push has no id.
+    For the same frames in Protobuf, see proto/schema/everdesk/v1/chat.proto.
     To get a token, call POST /v1/sites/{site}/visitors or POST /v1/agents/login.
   license:
     name: Apache-2.0
@@ -23,12 +24,18 @@ channels:
     bindings:
       ws:
         method: GET
+        query:
+          type: object
+          properties:
+            compress:
+              type: string
+              description: Accept history pages compressed with zstd, gzip or both, separated by a comma.
         headers:
           type: object
           required: [Sec-WebSocket-Protocol]
           properties:
             Sec-WebSocket-Protocol:
-              const: everdesk.v1.json
+              enum: [everdesk.v1.json, everdesk.v1.protobuf, everdesk.v1]
     messages:
       client_hello:
         $ref: '#/components/messages/client_hello'
@@ -657,6 +664,7 @@ components:
       x-golden:
         - ../proto/golden/client/server-ack.json
         - ../proto/golden/client/server-ack-dup.json
+        - ../proto/golden/client/server-ack-text.json
     server_history:
       name: history
       payload:
@@ -1254,6 +1262,9 @@ components:
           $ref: '#/components/schemas/ts'
         dup:
           const: true
+        text:
+          type: string
+          description: The stored text, if a message filter changed it.
     say_history:
       type: object
       required: [session, events, head]

@@ -7,8 +7,8 @@ use anyhow::{Context, bail, ensure};
 use chaos_tests::cluster::SITE;
 use chaos_tests::http::Connection;
 use proto::client::http::VisitorCreated;
-use proto::client::limits::SUBPROTOCOL;
-use proto::client::{ErrorCode, Reply, ServerFrame};
+use proto::client::limits::{SUBPROTOCOL, SUBPROTOCOL_PROTOBUF};
+use proto::client::{ClientFrame, Content, Encoded, ErrorCode, Format, Hello, Reply, Send, SessionSeq, Verb};
 use proto::ids::SessionId;
 
 use crate::Load;
@@ -52,8 +52,9 @@ pub async fn open_level(target: &Target, load: &Load, in_flight: usize) -> anyho
     for number in 0..sockets {
         let addr = &clients[number % clients.len()];
         let visitor = create_visitors(addr, 1).await?.pop().context("no visitor")?;
-        let line = connect(&addresses[number % addresses.len()], &visitor).await?;
-        lanes.push(Lane::new(line, EverdeskWire::new(visitor.session, texts.fork())));
+        let line = connect_with(&addresses[number % addresses.len()], &visitor, load.format(), "").await?;
+        let wire = EverdeskWire { format: load.format(), ..EverdeskWire::new(visitor.session, texts.fork()) };
+        lanes.push(Lane::new(line, wire));
     }
     Ok(ClosedLoop::new(in_flight, lanes))
 }
@@ -80,11 +81,19 @@ pub async fn create_visitors(addr: &str, count: usize) -> anyhow::Result<Vec<Vis
 /// # Errors
 /// The node refuses.
 pub async fn connect(addr: &str, visitor: &VisitorCreated) -> anyhow::Result<Line> {
+    connect_with(addr, visitor, Format::Json, "").await
+}
+
+/// Like [`connect`], with a format and a query that starts with `?`.
+/// # Errors
+/// The node refuses.
+pub async fn connect_with(addr: &str, visitor: &VisitorCreated, format: Format, query: &str) -> anyhow::Result<Line> {
+    let subprotocol = if format == Format::Json { SUBPROTOCOL } else { SUBPROTOCOL_PROTOBUF };
     let mut line = Line::connect(addr).await?;
     let host = addr.trim_start_matches(crate::tls::SCHEME);
     let upgrade = format!(
-        "GET /v1/ws HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
-         Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: {SUBPROTOCOL}\r\n\r\n"
+        "GET /v1/ws{query} HTTP/1.1\r\nHost: {host}\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Version: 13\r\n\
+         Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Protocol: {subprotocol}\r\n\r\n"
     );
     line.out.extend_from_slice(upgrade.as_bytes());
     line.flush().await?;
@@ -97,22 +106,20 @@ pub async fn connect(addr: &str, visitor: &VisitorCreated) -> anyhow::Result<Lin
     let status = String::from_utf8_lossy(&line.unread()[..head]).lines().next().unwrap_or_default().to_owned();
     ensure!(status.contains(" 101 "), "no upgrade: {status}");
     line.advance(head);
-    let hello = format!(
-        r#"{{"id":0,"hello":{{"token":"{}","device":"bench","resume":[{{"session":"{}","seq":0}}]}}}}"#,
-        visitor.token, visitor.session
-    );
-    put_frame(hello.as_bytes(), &mut line.out);
+    let resume = vec![SessionSeq { session: visitor.session, seq: 0, watch: false }];
+    let hello = Hello { token: visitor.token.as_str().into(), device: "bench".into(), resume };
+    put_request(&ClientFrame { id: 0, verb: Verb::Hello(hello) }, format, &mut line.out);
     line.flush().await?;
-    let answer = next_text(&mut line).await?;
-    let answer = String::from_utf8_lossy(&answer);
-    ensure!(answer.contains("\"welcome\""), "no welcome: {answer}");
+    let answer = next_message(&mut line).await?;
+    let answer = format.parse_reply(&answer).map_err(anyhow::Error::msg)?;
+    ensure!(matches!(answer.body, Reply::Welcome(_)), "no welcome: {}", answer.to_json());
     Ok(line)
 }
 
-/// Waits for the next text frame, and answers pings meanwhile.
+/// Waits for the next text or binary message, and answers pings meanwhile.
 /// # Errors
 /// The node closed the socket, or violated the protocol.
-pub async fn next_text(line: &mut Line) -> anyhow::Result<Vec<u8>> {
+pub async fn next_message(line: &mut Line) -> anyhow::Result<Vec<u8>> {
     loop {
         let Some(Frame { opcode, head, end }) = frame(line.unread())? else {
             line.read().await?;
@@ -121,7 +128,7 @@ pub async fn next_text(line: &mut Line) -> anyhow::Result<Vec<u8>> {
         let body = line.unread()[head..end].to_vec();
         line.advance(end);
         match opcode {
-            1 => return Ok(body),
+            1 | 2 => return Ok(body),
             8 => bail!("the node closed: {}", String::from_utf8_lossy(body.get(2..).unwrap_or_default())),
             9 => {
                 line.out.extend_from_slice(&PONG);
@@ -137,6 +144,8 @@ const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
 
 /// One visitor's session on one socket.
 pub struct EverdeskWire {
+    format: Format,
+    session: SessionId,
     /// `,"send":{"session":"...","text":"`, the same for every message.
     before_text: Vec<u8>,
     texts: Texts,
@@ -146,13 +155,13 @@ pub struct EverdeskWire {
 impl EverdeskWire {
     pub fn new(session: SessionId, texts: Texts) -> Self {
         let before_text = format!(r#","send":{{"session":"{session}","text":""#).into_bytes();
-        EverdeskWire { before_text, texts, seq_last: 0 }
+        EverdeskWire { format: Format::Json, session, before_text, texts, seq_last: 0 }
     }
 
-    /// Parses a frame as JSON. Only plain acks take the shortcut of `quick_ack`.
+    /// Parses a whole frame. Only plain JSON acks take the shortcut of `quick_ack`.
     fn read_slowly(&mut self, text: &[u8]) -> anyhow::Result<Option<Answer>> {
         let shown = || String::from_utf8_lossy(text).into_owned();
-        let frame: ServerFrame<'_> = serde_json::from_slice(text).with_context(shown)?;
+        let frame = self.format.parse_reply(text).map_err(anyhow::Error::msg).with_context(shown)?;
         match (frame.body, frame.id) {
             (Reply::Ack(ack), Some(n)) => self.acked(n, ack.seq).map(Some),
             (Reply::Event(event), _) => {
@@ -179,6 +188,12 @@ impl EverdeskWire {
 
 impl Wire for EverdeskWire {
     fn put(&mut self, n: u64, out: &mut Vec<u8>) {
+        if self.format == Format::Protobuf {
+            let text = std::str::from_utf8(self.texts.draw()).expect("texts are UTF-8").into();
+            let content = Content::Text { text, reply_to: None, attachments: Vec::new() };
+            let send = Send { session: self.session, cid: format!("c{n}").into(), content, n: Some(n) };
+            return put_request(&ClientFrame { id: n, verb: Verb::Send(send) }, self.format, out);
+        }
         // Frame head with a 16-bit length, then a mask of zeros, which leaves the payload unchanged.
         let start = out.len();
         out.extend_from_slice(&[0x81, 0x80 | 126, 0, 0, 0, 0, 0, 0]);
@@ -199,7 +214,7 @@ impl Wire for EverdeskWire {
         let Some(frame) = frame(input)? else { return Ok(None) };
         let body = &input[frame.head..frame.end];
         let answer = match frame.opcode {
-            1 => match quick_ack(body) {
+            1 | 2 => match quick_ack(body) {
                 Some((n, seq)) => Some(self.acked(n, seq)?),
                 None => self.read_slowly(body)?,
             },
@@ -249,7 +264,19 @@ fn frame(input: &[u8]) -> anyhow::Result<Option<Frame>> {
 
 /// Appends one text frame of a client, masked with zeros.
 pub fn put_frame(body: &[u8], out: &mut Vec<u8>) {
-    out.push(0x81);
+    put_message(1, body, out);
+}
+
+/// Appends a request as a text or binary message.
+pub fn put_request(request: &ClientFrame<'_>, format: Format, out: &mut Vec<u8>) {
+    match request.encode(format) {
+        Encoded::Text(text) => put_message(1, text.as_bytes(), out),
+        Encoded::Binary(bytes) => put_message(2, &bytes, out),
+    }
+}
+
+fn put_message(opcode: u8, body: &[u8], out: &mut Vec<u8>) {
+    out.push(0x80 | opcode);
     match u8::try_from(body.len()) {
         Ok(short) if short < 126 => out.push(0x80 | short),
         _ => {
@@ -271,7 +298,7 @@ mod tests {
     fn acks_are_read_as_the_node_writes_them() {
         let session = SessionId(7);
         let mut out = Vec::new();
-        let ack = Ack { session, cid: "c41".into(), seq: 42, ts: 1_763_700_000_000, dup: false };
+        let ack = Ack { session, cid: "c41".into(), seq: 42, ts: 1_763_700_000_000, dup: false, text: None };
         proto::client::encode::encode_ack(41, &ack, &mut out);
         assert_eq!(quick_ack(&out), Some((41, 42)));
         out.clear();

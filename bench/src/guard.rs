@@ -52,7 +52,7 @@ pub async fn run(args: &GuardArgs) -> anyhow::Result<()> {
         let (ours, theirs) = (start(binary()?, &node_args), start(args.against.clone(), &args.against_args));
         let (ours, theirs) = tokio::try_join!(Box::pin(ours), Box::pin(theirs))?;
         for (in_flight, rounds) in levels.iter().zip(&mut rounds) {
-            rounds.push(measure_in_turns(&ours, &theirs, &args.load, *in_flight).await?);
+            rounds.push(measure_in_turns((&ours, &args.load), (&theirs, &args.load), *in_flight).await?);
         }
     }
     let mut slow = Vec::new();
@@ -71,8 +71,15 @@ async fn start(build: PathBuf, flags: &[String]) -> anyhow::Result<Target> {
     Ok(Target::Own(Box::new(Cluster::start_build(build, 3, &flags).await?)))
 }
 
-async fn measure_in_turns(ours: &Target, theirs: &Target, load: &Load, in_flight: usize) -> anyhow::Result<Pair> {
-    let mut loops = [open_level(ours, load, in_flight).await?, open_level(theirs, load, in_flight).await?];
+/// Gives two clusters their load in turns. The first load sets the duration.
+/// # Errors
+/// A node violated the protocol.
+pub async fn measure_in_turns(
+    (ours, load): (&Target, &Load),
+    (theirs, their_load): (&Target, &Load),
+    in_flight: usize,
+) -> anyhow::Result<Pair> {
+    let mut loops = [open_level(ours, load, in_flight).await?, open_level(theirs, their_load, in_flight).await?];
     let mut take_turns = async |time: Duration, is_measured: bool| {
         for _ in 0..time.as_millis() / TURN.as_millis() {
             for closed_loop in &mut loops {

@@ -12,6 +12,7 @@ mod closed_loop;
 
 mod figures;
 mod flood;
+mod formats;
 mod growth;
 mod guard;
 mod ratios;
@@ -47,6 +48,7 @@ mod train;
 use std::time::Duration;
 
 use clap::Parser;
+use proto::client::Format;
 
 use crate::texts::{TextKind, Texts};
 
@@ -98,6 +100,8 @@ enum Other {
     Bots(bots::BotsArgs),
     /// Measure the callbacks of a messaging platform, alone and while another platform stalls.
     Channels(channels::ChannelsArgs),
+    /// Compare the bytes and CPU time of JSON and Protobuf, and measure the compression of history and transcripts.
+    Formats(formats::FormatsArgs),
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -135,6 +139,9 @@ pub struct Load {
     /// What the messages of the closed loop say.
     #[arg(long, value_enum, default_value_t = TextKind::Letter)]
     text: TextKind,
+    /// Use Protobuf frames in the closed loop.
+    #[arg(long)]
+    protobuf: bool,
     /// Print one JSON object per level, each on a line of its own.
     #[arg(long)]
     json: bool,
@@ -159,6 +166,10 @@ impl Load {
 
     pub fn sockets(&self, in_flight: usize) -> usize {
         self.sockets.unwrap_or_else(|| in_flight.clamp(SOCKETS_MIN, SOCKETS_MAX)).max(1)
+    }
+
+    pub fn format(&self) -> Format {
+        if self.protobuf { Format::Protobuf } else { Format::Json }
     }
 
     pub fn texts(&self) -> Texts {
@@ -212,6 +223,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(Other::Flood { only }) => flood::run(&only).await,
         Some(Other::Bots(args)) => bots::run(&args).await,
         Some(Other::Channels(args)) => channels::run(args).await,
+        Some(Other::Formats(args)) => formats::run(&args).await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,

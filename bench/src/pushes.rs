@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use crate::Load;
-use crate::everdesk::{connect, create_visitors, next_text, put_frame};
+use crate::everdesk::{connect, create_visitors, next_message, put_frame};
 use crate::figures::round;
 use crate::target::{Target, TargetArgs};
 use crate::wire::{Line, find, take_number};
@@ -134,7 +134,7 @@ async fn listen(plan: Plan, number: u32, mut line: Line, took_us: Rc<RefCell<His
     const TEXT: &[u8] = b"\"text\":\"";
     let mut expected = 0;
     while expected < plan.count {
-        let frame = next_text(&mut line).await?;
+        let frame = next_message(&mut line).await?;
         let Some(at) = find(&frame, TEXT) else { continue };
         let (nth, _) = take_number(&frame[at + TEXT.len()..]).context("a text that nobody sent")?;
         ensure!(nth == u64::from(expected), "message {nth} came where {expected} was due");

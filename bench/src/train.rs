@@ -28,6 +28,7 @@ pub async fn run() -> anyhow::Result<()> {
         sockets: None,
         size: 200,
         text: TextKind::Words,
+        protobuf: false,
         json: false,
     };
     let mut cluster = Cluster::start(3).await?;

@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use proto::client::{
-    Ack, ClientFrame, Content, ErrorCode, Event, EventKind, Hello, InboxWatch, Ping, Reply, Send, ServerFrame, Verb,
-    Visit, Watch, Welcome,
+    Ack, ClientFrame, Content, Encoded, ErrorCode, Event, EventKind, Format, Hello, InboxWatch, Ping, Reply, Send,
+    Verb, Visit, Watch, Welcome,
 };
 use proto::ids::SessionId;
 use tokio::sync::{mpsc, oneshot};
@@ -19,6 +19,7 @@ use super::cursors::{Cursors, SeqCheck, Violation};
 use super::handle::{ClientError, Config, Item, Stats};
 use super::link::Link;
 use super::outbox::{AckReply, Acked, Outbox, borrowed, validation_error};
+use super::own_event;
 
 const BACKOFF_MIN: Duration = Duration::from_millis(20);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
@@ -66,7 +67,9 @@ pub(super) struct Driver {
     id_next: u64,
     cid_next: u64,
     cid_prefix: String,
-    out: Vec<String>,
+    /// The format of the current connection.
+    format: Format,
+    out: Vec<Encoded>,
     sockets: u64,
     /// The page on which our visitor was last reported.
     visit: Option<Visit<'static>>,
@@ -104,6 +107,7 @@ impl Driver {
             id_next: 1,
             cid_next: 1,
             cid_prefix: format!("{:08x}", random() as u32),
+            format: Format::Json,
             out: Vec::new(),
             sockets: 0,
             visit: None,
@@ -145,6 +149,7 @@ impl Driver {
 
     async fn connect(&mut self, addr: &str) -> Result<Link, Left> {
         let mut link = Link::open(addr, self.config.via, self.config.answer_within).await.map_err(Left::Broken)?;
+        self.format = link.format();
         let resume = self.cursors.resume_list();
         let hello = Hello {
             token: Cow::Borrowed(&self.config.token),
@@ -153,16 +158,13 @@ impl Driver {
         };
         let id = self.id_next;
         self.id_next += 1;
-        let hello = ClientFrame { id, verb: Verb::Hello(hello) }.to_json();
+        let hello = ClientFrame { id, verb: Verb::Hello(hello) }.encode(self.format);
         link.write(&mut vec![hello]).await.map_err(Left::Broken)?;
         let answer = tokio::time::timeout(self.config.answer_within, link.read()).await;
-        let text =
+        let bytes =
             answer.map_err(|_| Left::Broken("timed out waiting for welcome".to_owned()))?.map_err(Left::Broken)?;
-        self.emit_raw(&text).await;
-        let frame: ServerFrame<'_> = match serde_json::from_str(&text) {
-            Ok(frame) => frame,
-            Err(error) => return Err(Left::Broken(error.to_string())),
-        };
+        self.emit_raw(&bytes).await;
+        let frame = self.format.parse_reply(&bytes).map_err(Left::Broken)?;
         match frame.body {
             Reply::Welcome(welcome) => self.on_welcome(welcome, &resume, addr).await,
             Reply::Error(error) if error.code == ErrorCode::Unauthorized => {
@@ -232,16 +234,16 @@ impl Driver {
             let room = self.outbox.len() + self.asks.len() < WAITING_LEN_MAX;
             let wake = self.wake_at(ping_at);
             let step = tokio::select! {
-                text = link.read() => Step::Frame(text),
+                bytes = link.read() => Step::Frame(bytes),
                 command = self.commands.recv(), if room => Step::Command(command),
                 () = tokio::time::sleep_until(wake.into()) => Step::Clock,
             };
             let left = match step {
                 Step::Frame(Err(reason)) => Some(Left::Broken(reason)),
-                Step::Frame(Ok(text)) => {
+                Step::Frame(Ok(bytes)) => {
                     heard_at = Instant::now();
-                    self.emit_raw(&text).await;
-                    self.on_frame(&text).await
+                    self.emit_raw(&bytes).await;
+                    self.on_frame(&bytes).await
                 }
                 Step::Command(None) => Some(Left::Finished),
                 Step::Command(Some(command)) => self.on_command(command),
@@ -262,13 +264,13 @@ impl Driver {
             for _ in 0..=usize::from(twice) {
                 let (cid, content) = (Cow::Borrowed(send.cid), borrowed(send.content));
                 let verb = Verb::Send(Send { session: send.session, cid, content, n: send.n });
-                out.push(ClientFrame { id: *id_next, verb }.to_json());
+                out.push(ClientFrame { id: *id_next, verb }.encode(self.format));
                 frames.push(*id_next);
                 *id_next += 1;
             }
             frames
         });
-        self.asks.send_ready(now, |frame| out.push(frame.to_json()));
+        self.asks.send_ready(now, |frame| out.push(frame.encode(self.format)));
     }
 
     fn wake_at(&self, ping_at: Instant) -> Instant {
@@ -293,7 +295,7 @@ impl Driver {
         }
         *ping_at = now + self.ping_every;
         let verb = Verb::Ping(Ping { heads: self.cursors.heads() });
-        self.out.push(ClientFrame { id: self.id_next, verb }.to_json());
+        self.out.push(ClientFrame { id: self.id_next, verb }.encode(self.format));
         self.id_next += 1;
         None
     }
@@ -336,11 +338,11 @@ impl Driver {
         None
     }
 
-    async fn on_frame(&mut self, text: &str) -> Option<Left> {
-        let frame: ServerFrame<'_> = match serde_json::from_str(text) {
+    async fn on_frame(&mut self, bytes: &[u8]) -> Option<Left> {
+        let frame = match self.format.parse_reply(bytes) {
             Ok(frame) => frame,
-            Err(error) => {
-                self.violation(Violation::NotAFrame { reason: error.to_string() }).await;
+            Err(reason) => {
+                self.violation(Violation::NotAFrame { reason }).await;
                 return None;
             }
         };
@@ -401,8 +403,7 @@ impl Driver {
         let acked = self.outbox.on_own_event(event.session, cid, event.seq)?;
         Stats::add(&self.stats.acked);
         Stats::add(&self.stats.dups);
-        let cid = Cow::Owned(acked.cid);
-        Some((acked.reply, Ack { session: event.session, cid, seq: event.seq, ts: event.ts, dup: true }))
+        Some((acked.reply, own_event::to_ack(event, acked.cid, &acked.content)))
     }
 
     async fn on_ack(&mut self, id: u64, ack: Ack<'_>) {
@@ -423,24 +424,9 @@ impl Driver {
         if ack.dup {
             Stats::add(&self.stats.dups);
         }
-        let (from, own) = (self.config.me, Some(Cow::Owned(cid.clone())));
-        let kind = match content {
-            // The names and addresses of attached files are only in the history.
-            Content::Text { text, reply_to, .. } => {
-                EventKind::Message { from, text, attachments: Vec::new(), reply_to, cid: own }
-            }
-            Content::Act(act) => EventKind::Act { from, act, cid: own },
-        };
-        let event = Event {
-            session: ack.session,
-            seq: ack.seq,
-            ts: ack.ts,
-            kind,
-            bot: None,
-            note_files: Vec::new(),
-            delivery: None,
-        };
-        let ack = Ack { session: ack.session, cid: Cow::Owned(cid), seq: ack.seq, ts: ack.ts, dup: ack.dup };
+        let Ack { session, seq, ts, dup, text, .. } = ack;
+        let ack = Ack { session, cid: Cow::Owned(cid), seq, ts, dup, text };
+        let event = own_event::from_ack(&ack, self.config.me, content);
         // Deliver the event before the ack, because the caller may look for it then. A caller that stopped waiting misses only the ack.
         self.deliver_event(verdict, event).await;
         let _ = reply.send(Ok(ack));
@@ -465,9 +451,13 @@ impl Driver {
         self.emit(Item::ProtocolViolation(violation)).await;
     }
 
-    async fn emit_raw(&mut self, text: &str) {
+    async fn emit_raw(&mut self, bytes: &[u8]) {
         if self.config.raw {
-            self.emit(Item::Raw(text.to_owned())).await;
+            let text = match self.format {
+                Format::Json => String::from_utf8_lossy(bytes).into_owned(),
+                Format::Protobuf => self.format.parse_reply(bytes).map(|frame| frame.to_json()).unwrap_or_default(),
+            };
+            self.emit(Item::Raw(text)).await;
         }
     }
 
@@ -478,7 +468,7 @@ impl Driver {
 }
 
 enum Step {
-    Frame(Result<tokio_tungstenite::tungstenite::Utf8Bytes, String>),
+    Frame(Result<tokio_tungstenite::tungstenite::Bytes, String>),
     Command(Option<Command>),
     Clock,
 }

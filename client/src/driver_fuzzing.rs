@@ -2,6 +2,7 @@
 
 use super::*;
 use futures_util::FutureExt;
+use proto::client::ServerFrame;
 
 /// Most frames that one client gets. Also determines the room for its items.
 const FRAMES_MAX: usize = 64;
@@ -29,7 +30,7 @@ pub fn hear(frames: &str) {
             let _ = (Instant::now() + driver.ping_every, driver.ping_every * SILENT_PINGS_MAX);
             continue;
         }
-        match driver.on_frame(frame).now_or_never().expect("items have room") {
+        match driver.on_frame(frame.as_bytes()).now_or_never().expect("items have room") {
             Some(Left::Drained(pause)) => drop(Instant::now() + jittered(pause)),
             Some(Left::Broken(_)) => {
                 driver.outbox.on_disconnect();

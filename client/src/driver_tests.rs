@@ -17,7 +17,7 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::handshake::server::{Request, Response};
 use tokio_tungstenite::tungstenite::http::HeaderValue;
 
-use super::{ChatClient, Config, Item};
+use super::{ChatClient, Config, Item, Via};
 
 const S: SessionId = SessionId(7);
 const ME: Party = Party::Visitor(VisitorId(1));
@@ -77,7 +77,7 @@ impl Log {
             return Told::Broken;
         }
         let seq = self.seqs[&*send.cid];
-        let ack = Ack { session: S, cid: send.cid.clone().into_owned().into(), seq, ts: seq, dup };
+        let ack = Ack { session: S, cid: send.cid.clone().into_owned().into(), seq, ts: seq, dup, text: None };
         Told::Frame(ServerFrame { id: Some(id), body: Reply::Ack(ack) })
     }
 
@@ -206,4 +206,11 @@ async fn a_gap_after_a_resume_is_reported() {
         }
     });
     assert!(found.await.expect("within the deadline").to_string().contains("expected seq 2, got 3"));
+}
+
+/// Like a released node, the fake cluster selects the JSON subprotocol and drops a socket that sends a binary frame.
+#[tokio::test]
+async fn an_old_node_answers_in_json() {
+    let (events, _, stored) = talk(Log::default(), |config| config.via = Via::Protobuf, 5).await;
+    assert_eq!((events.len(), stored), (5, 5));
 }

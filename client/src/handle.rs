@@ -33,6 +33,8 @@ pub enum Via {
     Sse,
     /// Long-polling.
     Poll,
+    /// One WebSocket with Protobuf frames and compressed history. Falls back to JSON on an older node.
+    Protobuf,
 }
 
 /// How to connect, and as whom.
@@ -117,7 +119,7 @@ pub enum Item {
     Disconnected { reason: String },
     /// The node broke a rule of the protocol.
     ProtocolViolation(Violation),
-    /// A received frame, unchanged. Only with `Config::raw`.
+    /// A received frame, unchanged, or as JSON if it came as Protobuf. Only with `Config::raw`.
     Raw(String),
     /// The token is invalid, and the client has stopped.
     Stopped(ErrorInfo<'static>),

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use proto::client::Encoded;
 use proto::client::limits::{PING_EVERY, SILENT_PINGS_MAX};
 use reqwest::{Client, Response};
 use serde::Deserialize;
@@ -87,8 +88,8 @@ impl HttpLink {
         Ok(HttpLink { client, address, sent: 0, frames, _reader: reader })
     }
 
-    pub async fn write(&mut self, frames: &mut Vec<String>) -> Result<(), String> {
-        let body = frames.join("\n");
+    pub async fn write(&mut self, frames: &mut Vec<Encoded>) -> Result<(), String> {
+        let body = frames.iter().map(|frame| &frame[..]).collect::<Vec<_>>().join(&b'\n');
         frames.clear();
         self.sent += 1;
         let address = format!("{}?n={}", self.address, self.sent);

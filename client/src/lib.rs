@@ -9,6 +9,7 @@ pub mod http;
 mod http_link;
 mod link;
 mod outbox;
+mod own_event;
 mod socket;
 
 pub use cursors::Violation;

@@ -1,19 +1,25 @@
-//! Exchanges text frames with one node, over a WebSocket or plain HTTP. Invariant: a WebSocket sends frames only after the subprotocol was agreed.
+//! Exchanges frames with one node, over a WebSocket or plain HTTP. Invariant: a WebSocket sends frames only after the subprotocol was agreed.
 
 use std::time::Duration;
 
 use futures_util::stream::{SplitSink, SplitStream};
 use futures_util::{SinkExt, StreamExt};
-use proto::client::limits::SUBPROTOCOL;
+use proto::client::limits::{SUBPROTOCOL, SUBPROTOCOL_PROTOBUF};
+use proto::client::{Encoded, Format};
 use tokio_tungstenite::WebSocketStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 use tokio_tungstenite::tungstenite::http::HeaderValue;
 use tokio_tungstenite::tungstenite::protocol::Message;
-use tokio_tungstenite::tungstenite::{Error, Utf8Bytes};
+use tokio_tungstenite::tungstenite::{Bytes, Error};
 
 use super::handle::Via;
 use super::http_link::HttpLink;
 use super::socket::{self, Socket};
+
+/// The start of a compressed frame. Source: RFC 8878, section 3.1.1.
+const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+/// Far above the largest history page.
+const DECOMPRESSED_BYTES_MAX: u64 = 4 << 20;
 
 pub(super) enum Link {
     WebSocket(Box<WebSocket>),
@@ -27,7 +33,9 @@ impl Link {
     pub async fn open(addr: &str, via: Via, within: Duration) -> Result<Link, String> {
         let connecting = async {
             match via {
-                Via::Ws => WebSocket::open(addr).await.map(|socket| Link::WebSocket(Box::new(socket))),
+                Via::Ws | Via::Protobuf => {
+                    WebSocket::open(addr, via).await.map(|socket| Link::WebSocket(Box::new(socket)))
+                }
                 Via::Sse | Via::Poll => HttpLink::open(addr, via).await.map(|link| Link::Http(Box::new(link))),
             }
         };
@@ -36,54 +44,79 @@ impl Link {
             .unwrap_or_else(|_| Err("the connection attempt timed out".to_owned()))
     }
 
+    /// The format that the node agreed to.
+    pub fn format(&self) -> Format {
+        match self {
+            Link::WebSocket(socket) => socket.format,
+            Link::Http(_) => Format::Json,
+        }
+    }
+
     /// Writes frames and flushes once.
-    pub async fn write(&mut self, frames: &mut Vec<String>) -> Result<(), String> {
+    pub async fn write(&mut self, frames: &mut Vec<Encoded>) -> Result<(), String> {
         match self {
             Link::WebSocket(socket) => socket.write(frames).await,
             Link::Http(link) => link.write(frames).await,
         }
     }
 
-    /// Reads the next text frame.
+    /// Reads the next frame.
     /// # Cancel safety
     /// Can be dropped at any time without losing a frame.
     /// # Errors
     /// The connection is closed; the text says why.
-    pub async fn read(&mut self) -> Result<Utf8Bytes, String> {
+    pub async fn read(&mut self) -> Result<Bytes, String> {
         match self {
             Link::WebSocket(socket) => socket.read().await,
-            Link::Http(link) => link.read().await.map(Utf8Bytes::from),
+            Link::Http(link) => link.read().await.map(Bytes::from),
         }
     }
 }
 
 pub(super) struct WebSocket {
+    format: Format,
     sink: SplitSink<WebSocketStream<Box<dyn Socket>>, Message>,
     stream: SplitStream<WebSocketStream<Box<dyn Socket>>>,
 }
 
 impl WebSocket {
-    async fn open(addr: &str) -> Result<WebSocket, String> {
+    async fn open(addr: &str, via: Via) -> Result<WebSocket, String> {
         let stream = socket::connect(addr).await.map_err(|error| error.to_string())?;
-        let url = format!("ws://{addr}/v1/ws");
+        let (query, offer) = match via {
+            Via::Protobuf => ("?compress=zstd", format!("{SUBPROTOCOL_PROTOBUF}, {SUBPROTOCOL}")),
+            _ => ("", SUBPROTOCOL.to_owned()),
+        };
+        let offer = HeaderValue::from_str(&offer).expect("subprotocol names are ASCII");
+        let url = format!("ws://{addr}/v1/ws{query}");
         let mut request = url.into_client_request().map_err(|error| error.to_string())?;
-        request.headers_mut().insert("sec-websocket-protocol", HeaderValue::from_static(SUBPROTOCOL));
-        let (socket, _) = tokio_tungstenite::client_async(request, stream).await.map_err(|error| error.to_string())?;
+        request.headers_mut().insert("sec-websocket-protocol", offer);
+        let (socket, response) =
+            tokio_tungstenite::client_async(request, stream).await.map_err(|error| error.to_string())?;
         let (sink, stream) = socket.split();
-        Ok(WebSocket { sink, stream })
+        let format = match response.headers().get("sec-websocket-protocol") {
+            Some(name) if name == SUBPROTOCOL_PROTOBUF => Format::Protobuf,
+            _ => Format::Json,
+        };
+        Ok(WebSocket { format, sink, stream })
     }
 
-    async fn write(&mut self, frames: &mut Vec<String>) -> Result<(), String> {
+    async fn write(&mut self, frames: &mut Vec<Encoded>) -> Result<(), String> {
         for frame in frames.drain(..) {
-            self.sink.feed(Message::text(frame)).await.map_err(|error| error.to_string())?;
+            let message = match frame {
+                Encoded::Text(text) => Message::text(text),
+                Encoded::Binary(bytes) => Message::binary(bytes),
+            };
+            self.sink.feed(message).await.map_err(|error| error.to_string())?;
         }
         self.sink.flush().await.map_err(|error| error.to_string())
     }
 
-    async fn read(&mut self) -> Result<Utf8Bytes, String> {
+    async fn read(&mut self) -> Result<Bytes, String> {
         loop {
             match self.stream.next().await {
-                Some(Ok(Message::Text(text))) => return Ok(text),
+                Some(Ok(Message::Text(text))) => return Ok(text.into()),
+                Some(Ok(Message::Binary(bytes))) if bytes.starts_with(&ZSTD_MAGIC) => return decompress(&bytes),
+                Some(Ok(Message::Binary(bytes))) => return Ok(bytes),
                 Some(Ok(Message::Close(Some(close)))) => return Err(format!("closed with {}", close.code)),
                 Some(Ok(Message::Close(None))) | None => return Err("closed".to_owned()),
                 Some(Ok(_)) => {}
@@ -92,4 +125,11 @@ impl WebSocket {
             }
         }
     }
+}
+
+fn decompress(packed: &[u8]) -> Result<Bytes, String> {
+    let len = zstd_safe::get_frame_content_size(packed).ok().flatten().filter(|len| *len <= DECOMPRESSED_BYTES_MAX);
+    let mut plain = vec![0; len.ok_or("a compressed frame has an invalid size")? as usize];
+    zstd_safe::decompress(&mut plain[..], packed).map_err(|_| "a compressed frame is corrupt")?;
+    Ok(plain.into())
 }

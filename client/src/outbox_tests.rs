@@ -29,7 +29,7 @@ fn sent(outbox: &mut Outbox, id: u64, now: Instant) -> Vec<u64> {
 }
 
 fn ack(cid: &str, seq: u64) -> Ack<'_> {
-    Ack { session: S, cid: Cow::Borrowed(cid), seq, ts: 1, dup: false }
+    Ack { session: S, cid: Cow::Borrowed(cid), seq, ts: 1, dup: false, text: None }
 }
 
 #[test]

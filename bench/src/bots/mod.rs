@@ -67,8 +67,17 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
     }
     let Some(encoder) = &args.encoder else { return Ok(()) };
     let (levels, text) = (LEVELS.to_vec(), TextKind::Letter);
-    let load =
-        Load { levels, in_flight: None, secs: args.secs, warmup: 1, sockets: None, size: 200, text, json: false };
+    let load = Load {
+        levels,
+        in_flight: None,
+        secs: args.secs,
+        warmup: 1,
+        sockets: None,
+        size: 200,
+        text,
+        protobuf: false,
+        json: false,
+    };
     beside_encoder(&target, cluster, &token, encoder, &load).await
 }
 

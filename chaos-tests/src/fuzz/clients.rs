@@ -23,7 +23,7 @@ pub fn client_frame(bytes: &[u8]) {
     }
 }
 
-fn check_limits(frame: &ClientFrame<'_>) {
+pub(super) fn check_limits(frame: &ClientFrame<'_>) {
     match &frame.verb {
         Verb::Hello(hello) => {
             assert!((1..=TOKEN_BYTES_MAX).contains(&hello.token.len()));

@@ -10,6 +10,7 @@ mod seeds;
 mod clients;
 mod links;
 mod nodes;
+mod protobuf;
 mod state;
 mod stored;
 
@@ -41,6 +42,7 @@ const fn target(name: &'static str, body: fn(&[u8]), seeds: fn() -> Vec<Vec<u8>>
 pub const TARGETS: &[Target] = &[
     target("client_frame", clients::client_frame, seeds::client_frames),
     target("server_frame", clients::server_frame, seeds::server_frames),
+    target("protobuf_frame", protobuf::frame, seeds::protobuf_frames),
     target("rust_client", clients::rust_client, seeds::heard),
     target("websocket_heads", nodes::websocket_heads, seeds::websocket_frames),
     target("token", nodes::token, seeds::tokens),

@@ -6,6 +6,7 @@ pub use crate::calls::sessions::Conversation;
 use crate::calls::sessions::{SessionState, SessionView, known, of};
 use crate::calls::shards::call_shard;
 use crate::connection::{client_event, with_names};
+use crate::http::compression::{compressed, has_secrets};
 use crate::http::extractors::Answer;
 use crate::http::names::agent_filter;
 use crate::http::paging::{id_of, limit};
@@ -13,6 +14,7 @@ use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, Query};
+use actix_web::{HttpRequest, HttpResponse};
 use proto::client;
 use proto::client::limits::{HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
@@ -134,7 +136,8 @@ pub async fn events(
     Tenant(site): Tenant,
     path: Path<SessionPath>,
     query: Query<HistoryQuery>,
-) -> Answer<HistoryView> {
+    request: HttpRequest,
+) -> Result<HttpResponse, Problem> {
     let limit = query.limit.unwrap_or(HISTORY_LIMIT_DEFAULT);
     if !(1..=HISTORY_LIMIT_MAX).contains(&limit) {
         return Err(Problem::bad_request("limit must be 1 to 200"));
@@ -150,7 +153,9 @@ pub async fn events(
     match call_session(&app, session, call).await? {
         ShardReply::History { events, head } => {
             let event = |event| with_names(&app.hub, client_event(session, visitor, event, true)).into_owned();
-            Ok(Json(HistoryView { events: events.iter().map(event).collect(), head }))
+            let page = HistoryView { events: events.iter().map(event).collect(), head };
+            let response = HttpResponse::Ok().json(&page);
+            Ok(if has_secrets(&page.events) { response } else { compressed(&request, response).await })
         }
         _ => Err(crate::calls::meta::unexpected()),
     }

@@ -12,11 +12,12 @@ use crate::app::App;
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::SessionView;
 use crate::email::site_of;
+use crate::http::compression::compressed;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::site::site_clock::SiteClock;
-use actix_web::HttpResponse;
 use actix_web::web::{Data, Path, Query};
+use actix_web::{HttpRequest, HttpResponse};
 use jiff::Timestamp;
 use knowledge::markdown::{Backslash, to_html_with, to_plain_with};
 use proto::client::limits::HISTORY_LIMIT_MAX;
@@ -204,6 +205,7 @@ pub async fn transcript(
     Tenant(site): Tenant,
     path: Path<SessionPath>,
     query: Query<TranscriptQuery>,
+    request: HttpRequest,
 ) -> Result<HttpResponse, Problem> {
     let view = own(&app, site, &path.session).await?;
     let (events, cut) = newest(&app, &view).await?;
@@ -221,7 +223,7 @@ pub async fn transcript(
     names.apply(&mut lines, visitor_name(&view).unwrap_or(reader.texts.visitor));
     let name = names.site.unwrap_or_else(|| site.clone());
     let transcript = Transcript { site, name, session: view.session, cut, lines };
-    Ok(answer(&app, &transcript, (&reader, &clock), query.format).await)
+    Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
 }
 
 /// The response in the format that was asked for.

@@ -4,7 +4,7 @@
 use super::socket::Socket;
 use crate::app::App;
 use crate::connection::frame_limit::Checked;
-use crate::connection::requests;
+use crate::connection::{negotiation, requests};
 use crate::health::tcp_watch;
 use crate::util::tcp_connection::Ends;
 use actix::{Actor, ActorContext, ActorFuture, AsyncContext, StreamHandler};
@@ -14,8 +14,8 @@ use actix_web::web::{Bytes, Data, Payload};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use actix_web_actors::ws::{self, CloseReason, Message, ProtocolError, WebsocketContext};
 use futures_util::Stream;
-use proto::client::limits::{FRAME_BYTES_MAX, HELLO_WITHIN, PING_EVERY, SILENT_PINGS_MAX, SUBPROTOCOL};
-use proto::client::{CloseCode, ErrorCode, ErrorInfo};
+use proto::client::limits::{FRAME_BYTES_MAX, HELLO_WITHIN, PING_EVERY, SILENT_PINGS_MAX};
+use proto::client::{CloseCode, Encoded, ErrorCode, ErrorInfo, Format};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -35,14 +35,13 @@ const USER_AGENT_CHARS_MAX: usize = 256;
 /// # Errors
 /// 400 without the subprotocol or a proper handshake, 503 when the node is full or is shutting down.
 pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> Result<HttpResponse, actix_web::Error> {
-    let offered = request.headers().get_all("sec-websocket-protocol").filter_map(|value| value.to_str().ok());
-    if !offered.flat_map(|list| list.split(',')).any(|name| name.trim() == SUBPROTOCOL) {
+    let Some((subprotocol, format)) = negotiation::subprotocol(&request) else {
         return Ok(crate::gateway::refuse(
             ErrorCode::BadRequest,
             "the client must request the WebSocket subprotocol everdesk.v1.json",
         ));
-    }
-    let mut response = match ws::handshake_with_protocols(&request, &[SUBPROTOCOL]) {
+    };
+    let mut response = match ws::handshake_with_protocols(&request, &[subprotocol]) {
         Ok(response) => response,
         Err(error) => {
             let message = format!("invalid WebSocket handshake: {error}");
@@ -52,10 +51,12 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
             return Ok(refusal);
         }
     };
-    let socket = match admit(&request, &app) {
+    let socket = match admit(&request, &app, format) {
         Ok(socket) => socket,
         Err(refused) => return Ok(crate::gateway::refuse_with(refused)),
     };
+    let compression = negotiation::compression(&request);
+    socket.with(|state| state.compression = compression);
     if let Some(ends) = request.extensions().get::<Ends>() {
         tcp_watch::opened(*ends, &socket);
     }
@@ -69,7 +70,11 @@ pub async fn upgrade(request: HttpRequest, payload: Payload, app: Data<App>) -> 
 /// Creates a socket for the client of this request and registers it with the hub.
 /// # Errors
 /// 503 when the node is full or is shutting down.
-pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket>, ErrorInfo<'static>> {
+pub(super) fn admit(
+    request: &HttpRequest,
+    app: &Data<App>,
+    format: Option<Format>,
+) -> Result<Arc<Socket>, ErrorInfo<'static>> {
     if app.draining.load(Ordering::Acquire) {
         return Err(ErrorInfo::new(ErrorCode::Unavailable, "this node is draining: connect to another node"));
     }
@@ -77,6 +82,9 @@ pub(super) fn admit(request: &HttpRequest, app: &Data<App>) -> Result<Arc<Socket
     let user_agent = header.map(|text| text.chars().take(USER_AGENT_CHARS_MAX).collect());
     let address = crate::util::client_address::of(request, &app.trusted_proxies);
     let socket = Socket::new(app.hub.clone(), address, user_agent, app.geo.place(address));
+    if let Some(format) = format {
+        socket.choose_format(format);
+    }
     let page = crate::gateway::ForeignPage::of(app, request);
     socket.with(|state| state.page = page);
     if !app.hub.opened(&socket) {
@@ -89,7 +97,7 @@ struct Connection {
     socket: Arc<Socket>,
     /// Bytes handed to the HTTP layer that it has not taken yet.
     credit: Arc<AtomicUsize>,
-    /// The fragments received so far of a text message.
+    /// The fragments received so far of a message.
     fragments: Option<Vec<u8>>,
     heard: Instant,
 }
@@ -138,9 +146,12 @@ impl ActorFuture<Connection> for Pump {
     ) -> Poll<()> {
         actor.socket.waker.register(task.waker());
         while actor.credit.load(Ordering::Relaxed) < CREDIT_BYTES {
-            let Some(frame) = actor.socket.with(|state| state.frames.pop()) else { break };
+            let Some(frame) = actor.socket.with(|state| state.frames.pop_encoded()) else { break };
             actor.credit.fetch_add(bytes_of_frame(frame.len()), Ordering::Relaxed);
-            ctx.text(frame);
+            match frame {
+                Encoded::Text(text) => ctx.text(text),
+                Encoded::Binary(bytes) => ctx.binary(bytes),
+            }
         }
         let (closing, ping) = actor.socket.with(|state| {
             let emptied = state.frames.is_empty() || state.close == Some(CloseCode::TryAgain);
@@ -160,21 +171,32 @@ impl ActorFuture<Connection> for Pump {
 }
 
 impl Connection {
-    fn text(&mut self, bytes: &[u8]) {
-        requests::take(&self.socket, bytes, self.heard);
+    fn message(&self, format: Format, bytes: &[u8]) {
+        if self.accepts(format) {
+            requests::take(&self.socket, bytes, self.heard);
+        }
+    }
+
+    /// The first message chooses the format, unless the handshake did. A message in another format closes the socket.
+    fn accepts(&self, format: Format) -> bool {
+        let matches = self.socket.choose_format(format);
+        if !matches {
+            self.socket.close(CloseCode::Unsupported);
+        }
+        matches
     }
 
     fn fragment(&mut self, item: actix_http::ws::Item) {
         use actix_http::ws::Item;
         match item {
-            Item::FirstText(bytes) => self.fragments = Some(bytes.to_vec()),
-            Item::FirstBinary(_) => self.socket.close(CloseCode::Unsupported),
+            Item::FirstText(bytes) => self.fragments = self.accepts(Format::Json).then(|| bytes.to_vec()),
+            Item::FirstBinary(bytes) => self.fragments = self.accepts(Format::Protobuf).then(|| bytes.to_vec()),
             Item::Continue(bytes) | Item::Last(bytes) if self.fragments.is_none() => drop(bytes),
             Item::Continue(bytes) => self.gather(&bytes),
             Item::Last(bytes) => {
                 self.gather(&bytes);
                 if let Some(whole) = self.fragments.take() {
-                    self.whole_text(&whole);
+                    self.reassembled(&whole);
                 }
             }
         }
@@ -190,11 +212,11 @@ impl Connection {
         }
     }
 
-    fn whole_text(&mut self, whole: &[u8]) {
-        if std::str::from_utf8(whole).is_err() {
+    fn reassembled(&mut self, whole: &[u8]) {
+        if self.socket.format() == Format::Json && std::str::from_utf8(whole).is_err() {
             self.socket.close(CloseCode::NotUtf8);
         } else {
-            self.text(whole);
+            requests::take(&self.socket, whole, self.heard);
         }
     }
 
@@ -221,8 +243,8 @@ impl StreamHandler<Result<Message, ProtocolError>> for Connection {
     fn handle(&mut self, message: Result<Message, ProtocolError>, ctx: &mut Self::Context) {
         self.heard = Instant::now();
         match message {
-            Ok(Message::Text(text)) => self.text(text.as_bytes()),
-            Ok(Message::Binary(_)) => self.socket.close(CloseCode::Unsupported),
+            Ok(Message::Text(text)) => self.message(Format::Json, text.as_bytes()),
+            Ok(Message::Binary(bytes)) => self.message(Format::Protobuf, &bytes),
             Ok(Message::Ping(bytes)) => self.pong(&bytes, ctx),
             Ok(Message::Pong(_) | Message::Nop) => {}
             Ok(Message::Continuation(item)) => self.fragment(item),

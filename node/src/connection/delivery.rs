@@ -2,6 +2,7 @@
 //! Invariant: `cursor` moves by one with every event or own ack that is written, and never back.
 
 use crate::connection::read_marks::ReadMarks;
+use proto::client::Encoded;
 use proto::ids::{AgentId, SessionId, VisitorId};
 use proto::log::command::EventBody;
 use proto::model::action::Act;
@@ -17,7 +18,7 @@ const REORDER_BYTES_MAX: usize = 256 << 10;
 /// Frames for one socket, oldest first.
 #[derive(Default)]
 pub struct Frames {
-    waiting: VecDeque<String>,
+    waiting: VecDeque<Encoded>,
     bytes: usize,
 }
 
@@ -32,13 +33,21 @@ impl Frames {
     }
 
     /// False when more than [`WAITING_BYTES_MAX`] wait: the client reads too slowly.
-    pub fn push(&mut self, frame: String) -> bool {
+    pub fn push(&mut self, frame: Encoded) -> bool {
         self.bytes += frame.len();
         self.waiting.push_back(frame);
         self.bytes <= WAITING_BYTES_MAX
     }
 
+    /// The next frame for a transport that carries only text.
     pub fn pop(&mut self) -> Option<String> {
+        match self.pop_encoded()? {
+            Encoded::Text(text) => Some(text),
+            Encoded::Binary(_) => unreachable!("only the WebSocket actor negotiates binary frames"),
+        }
+    }
+
+    pub fn pop_encoded(&mut self) -> Option<Encoded> {
         let frame = self.waiting.pop_front()?;
         self.bytes -= frame.len();
         if self.waiting.is_empty() && self.waiting.capacity() > 64 {
@@ -56,9 +65,9 @@ impl Frames {
 /// An event or ack that waits for its turn in a session.
 pub enum Item {
     /// `own`: the key of the send that created this event, while that send waits for its ack.
-    Event { frame: String, own: Option<u64>, ends: bool },
+    Event { frame: Encoded, own: Option<u64>, ends: bool },
     /// `again`: answers to repetitions of the same send, which must not overtake the first answer.
-    Ack { frame: String, again: Vec<String> },
+    Ack { frame: Encoded, again: Vec<Encoded> },
 }
 
 impl Item {
@@ -334,10 +343,10 @@ mod tests {
     use super::*;
 
     fn event(text: &str) -> Item {
-        Item::Event { frame: text.into(), own: None, ends: false }
+        Item::Event { frame: Encoded::Text(text.into()), own: None, ends: false }
     }
     fn ack(text: &str) -> Item {
-        Item::Ack { frame: text.into(), again: Vec::new() }
+        Item::Ack { frame: Encoded::Text(text.into()), again: Vec::new() }
     }
     fn written(frames: &mut Frames) -> Vec<String> {
         std::iter::from_fn(|| frames.pop()).collect()
@@ -429,7 +438,7 @@ mod tests {
     #[test]
     fn an_own_event_waits_for_its_ack_while_one_can_come() {
         let (mut session, mut frames) = attached(0);
-        session.put(1, Item::Event { frame: "1".into(), own: Some(7), ends: false }, &mut frames);
+        session.put(1, Item::Event { frame: Encoded::Text("1".into()), own: Some(7), ends: false }, &mut frames);
         assert_eq!(session.pump(&mut frames, |key| key == 7), Pumped::default());
         assert!(frames.is_empty());
         session.pump(&mut frames, |_| false);

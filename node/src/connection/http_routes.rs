@@ -14,7 +14,7 @@ use actix_web::web::{self, Bytes, Data, Path, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use futures_util::Stream;
 use proto::client::limits::{FRAME_BYTES_MAX, PING_EVERY};
-use proto::client::{ErrorCode, ErrorInfo};
+use proto::client::{ErrorCode, ErrorInfo, Format};
 use serde::Deserialize;
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -68,7 +68,7 @@ fn opened(
     way: Transport,
 ) -> Result<(String, Arc<HttpConnection>), ErrorInfo<'static>> {
     let name = new_name(&app.cluster).map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
-    let socket = admit(request, app)?;
+    let socket = admit(request, app, Some(Format::Json))?;
     let connection = app.hub.http_connections.open(name.clone(), socket, way);
     Ok((name, connection))
 }

@@ -9,6 +9,7 @@ pub(crate) mod frame_limit;
 mod http_connection;
 mod http_routes;
 mod moderation;
+mod negotiation;
 mod page_visit;
 mod read_marks;
 mod requests;

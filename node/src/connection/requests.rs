@@ -31,9 +31,9 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Handles one text frame, or answers with what is wrong with it. `now` is passed on, because each reading of the clock shows in the cost of a message.
-pub fn take(socket: &Arc<Socket>, text: &[u8], now: Instant) {
-    let parsed = proto::client::parse(text);
+/// Handles one frame, or answers with what is wrong with it. `now` is passed on, because each reading of the clock shows in the cost of a message.
+pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
+    let parsed = socket.format().parse(bytes);
     let parsed_at = Instant::now();
     socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
     match parsed {
@@ -288,7 +288,7 @@ fn answer_admitted(
         let answer = answer.await;
         socket.with(|state| state.asking -= 1);
         match answer {
-            Ok(body) => socket.write(&ServerFrame { id: Some(id), body }),
+            Ok(body) => socket.respond(ServerFrame { id: Some(id), body }).await,
             Err(error) => socket.error(Some(id), error),
         }
     });

@@ -6,6 +6,7 @@ use crate::connection::delivery::{Frames, Item, Pumped, Subscription, WAITING_BY
 use crate::connection::page_visit::Visited;
 use crate::connection::sent::Sent;
 use crate::gateway::ForeignPage;
+use crate::http::compression::{Compression, has_secrets};
 use crate::push::Hub;
 use crate::site::site_lists::Hold;
 use crate::telemetry::message_trace::Step;
@@ -15,9 +16,10 @@ use crate::util::secrets::IdentityKey;
 use cluster::router::{Pending, ReplySink};
 use futures_util::task::AtomicWaker;
 use parking_lot::Mutex;
-use proto::client::encode::{encode_ack, encode_event};
 use proto::client::limits::FRAME_BYTES_MAX;
-use proto::client::{Ack, CloseCode, CursorState, ErrorCode, ErrorInfo, Reply, ServerFrame, TypingNotice};
+use proto::client::{
+    Ack, CloseCode, CursorState, Encoded, ErrorCode, ErrorInfo, Format, Reply, ServerFrame, TypingNotice,
+};
 use proto::ids::{AgentId, SessionId, SiteId, VisitorId};
 use proto::log::command::{Event, EventBody, Party, TokenHash};
 use proto::peer::{Refused, SessionState, ShardReply};
@@ -25,7 +27,7 @@ use proto::testing::failpoints::FailPoint;
 use proto::text::Text;
 use std::borrow::Cow;
 use std::net::IpAddr;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::{Duration, SystemTime};
 
 /// Requests of one socket that may be under way. Further ones are answered with `overloaded`.
@@ -64,6 +66,8 @@ pub struct State {
     /// The agent under whom the hub lists this socket.
     pub listed: Option<AgentId>,
     pub device: Text,
+    /// The compression that the client accepts for history pages.
+    pub compression: Option<Compression>,
     pub sessions: Vec<Subscription>,
     pub frames: Frames,
     pub close: Option<CloseCode>,
@@ -94,6 +98,7 @@ pub struct Socket {
     pub user_agent: Option<Box<str>>,
     pub place: Place,
     pub waker: AtomicWaker,
+    format: OnceLock<Format>,
     state: Mutex<State>,
     me: Weak<Socket>,
 }
@@ -109,6 +114,7 @@ impl Socket {
             user_agent,
             place,
             waker,
+            format: OnceLock::new(),
             state: Mutex::default(),
             me: me.clone(),
         })
@@ -122,13 +128,38 @@ impl Socket {
         self.me.upgrade()
     }
 
+    /// The format of the socket's frames. It is JSON until one is chosen.
+    pub fn format(&self) -> Format {
+        self.format.get().copied().unwrap_or_default()
+    }
+
+    /// Sets the format. Returns false if another one was chosen before.
+    pub fn choose_format(&self, format: Format) -> bool {
+        *self.format.get_or_init(|| format) == format
+    }
+
     /// Queues one frame.
     pub fn write(&self, frame: &ServerFrame<'_>) {
         if let Reply::Error(error) = &frame.body {
             metrics::counter!("chat_errors_sent_total", "code" => error.code.as_str()).increment(1);
         }
-        let text = frame.to_json();
-        let fits = self.with(|state| state.write(text));
+        self.write_encoded(frame.encode(self.format()));
+    }
+
+    /// Queues the response to a request. A history page is compressed if the client asked for that.
+    pub async fn respond(&self, frame: ServerFrame<'_>) {
+        if matches!(&frame.body, Reply::History(page) if !has_secrets(&page.events))
+            && let Some(compression) = self.with(|state| state.compression)
+        {
+            let plain = frame.encode(self.format());
+            let packed = compression.compress(&plain).await;
+            return self.write_encoded(packed.map_or(plain, Encoded::Binary));
+        }
+        self.write(&frame);
+    }
+
+    pub fn write_encoded(&self, frame: Encoded) {
+        let fits = self.with(|state| state.write(frame));
         self.written(fits);
     }
 
@@ -214,7 +245,7 @@ impl Socket {
             let visitor = sub.visitor?;
             let body = frame(sub, client_party(party, visitor))?;
             // Written under the same lock, so that a newer frame of another thread cannot overtake it.
-            Some(state.write(ServerFrame { id: None, body }.to_json()))
+            Some(state.write(ServerFrame { id: None, body }.encode(self.format())))
         });
         told.into_iter().for_each(|fits| self.written(fits));
     }
@@ -268,10 +299,9 @@ impl Socket {
             }
             let ends = !sub.watching && ends_for(who, &event.body);
             sub.on_event(event.seq, &event.body);
-            let mut frame = Vec::with_capacity(256);
             let for_agents = matches!(who, Some(Who::Agent { .. }));
-            encode_event(&with_names(&self.hub, client_event(session, visitor, event, for_agents)), &mut frame);
-            let frame = String::from_utf8(frame).expect("our JSON is UTF-8");
+            let body = Reply::Event(with_names(&self.hub, client_event(session, visitor, event, for_agents)));
+            let frame = ServerFrame { id: None, body }.encode(self.format());
             Some(state.put(index, event.seq, Item::Event { frame, own, ends }))
         });
         self.after(session, pumped.unwrap_or_default());
@@ -297,15 +327,15 @@ impl Socket {
         }
     }
 
-    fn acked(&self, key: u64, seq: u64, ts: u64, dup: bool) {
+    /// `text` is the stored text, if a message filter changed it.
+    fn acked(&self, key: u64, seq: u64, ts: u64, dup: bool, text: Option<String>) {
+        let is_stored_as_sent = !dup && text.is_none();
         FailPoint::BeforeAck.pass();
         // Remove the send and queue its ack under one lock: in between, the event would not be recognized as the socket's own.
         let acked = self.with(|state| {
             let sent = state.sends.remove(key)?;
-            let mut frame = Vec::with_capacity(192);
-            let ack = Ack { session: sent.session, cid: Cow::Borrowed(sent.cid()), seq, ts, dup };
-            encode_ack(sent.id, &ack, &mut frame);
-            let frame = String::from_utf8(frame).expect("our JSON is UTF-8");
+            let ack = Ack { session: sent.session, cid: Cow::Borrowed(sent.cid()), seq, ts, dup, text };
+            let frame = ServerFrame { id: Some(sent.id), body: Reply::Ack(ack) }.encode(self.format());
             let index = state.sessions.iter().position(|sub| sub.session == sent.session);
             let pumped = match index {
                 Some(index) => {
@@ -332,11 +362,11 @@ impl Socket {
         if others.is_empty() {
             return;
         }
-        match sent.body().filter(|_| !dup).map(|body| Event { seq, ts_ms: ts, body }) {
+        match sent.body().filter(|_| is_stored_as_sent).map(|body| Event { seq, ts_ms: ts, body }) {
             // The leader does not push to this node, so its other sockets get the message from here.
             Some(event) => others.iter().for_each(|socket| socket.deliver(session, &event)),
             // For a repeated send, the first answer may have been lost, and with it the event for the others. Or only the history has the
-            // whole event. So the other sockets read the history.
+            // whole event, or its filtered text. So the other sockets read the history.
             None => self.hub.catch_up_others(self, session, seq),
         }
     }
@@ -345,7 +375,8 @@ impl Socket {
 impl ReplySink for Socket {
     fn reply(&self, key: u64, reply: ShardReply) {
         match reply {
-            ShardReply::Sent { seq, ts_ms, dup } => self.acked(key, seq, ts_ms, dup),
+            ShardReply::Sent { seq, ts_ms, dup } => self.acked(key, seq, ts_ms, dup, None),
+            ShardReply::Rewritten { seq, ts_ms, dup, text } => self.acked(key, seq, ts_ms, dup, Some(text)),
             other => {
                 let Some(sent) = self.with(|state| state.sends.remove(key)) else { return };
                 let session = sent.session;
@@ -366,7 +397,7 @@ impl State {
 
     /// False when the client reads too slowly; see [`Socket::written`].
     #[must_use]
-    pub fn write(&mut self, frame: String) -> bool {
+    pub fn write(&mut self, frame: Encoded) -> bool {
         // A socket over its limit is being closed. It gets one more frame that says why, and nothing after that.
         let is_over = self.frames.bytes() > WAITING_BYTES_MAX;
         is_over && self.close.is_some() || self.frames.push(frame)

@@ -167,7 +167,7 @@ fn unreadable(error: BodyError) -> ErrorInfo<'static> {
 }
 
 /// Reads a body that may be left out: it is empty or a JSON object. Unknown fields are accepted, as clients of later versions may send more.
-fn read_body<T: Default + serde::de::DeserializeOwned>(
+pub(crate) fn read_body<T: Default + serde::de::DeserializeOwned>(
     request: &HttpRequest,
     body: Result<web::Bytes, actix_web::Error>,
 ) -> Result<T, ErrorInfo<'static>> {

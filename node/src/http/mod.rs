@@ -3,6 +3,7 @@
 pub(crate) mod body;
 pub(crate) mod body_budget;
 pub(crate) mod clients_server;
+pub(crate) mod compression;
 pub(crate) mod extractors;
 pub(crate) mod idempotency;
 pub(crate) mod json_errors;

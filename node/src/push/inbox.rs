@@ -6,7 +6,7 @@ use crate::calls::ask::{Ask, ask_node, members};
 use crate::connection::{Socket, Who};
 use crate::shard_calls::inbox::{Changes, ChangesRequest, LINES_MAX};
 use parking_lot::Mutex;
-use proto::client::{Inbox, Reply, ServerFrame};
+use proto::client::{Format, Inbox, Reply, ServerFrame};
 use proto::ids::{ShardId, SiteId};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -109,10 +109,12 @@ fn send_changes(sockets: &[Arc<Socket>], Inbox { lines, mut gone }: Inbox) {
         None => {}
     }
     for part in parts {
-        let frame = ServerFrame { id: None, body: Reply::Inbox(part) }.to_json();
+        let frame = ServerFrame { id: None, body: Reply::Inbox(part) };
+        let (mut json, mut protobuf) = (None, None);
         for socket in sockets {
-            let fits = socket.with(|state| state.write(frame.clone()));
-            socket.written(fits);
+            let format = socket.format();
+            let encoded = if format == Format::Json { &mut json } else { &mut protobuf };
+            socket.write_encoded(encoded.get_or_insert_with(|| frame.encode(format)).clone());
         }
     }
 }

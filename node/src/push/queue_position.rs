@@ -102,7 +102,7 @@ fn send_position(socket: &Socket, QueuedPosition { session, position, wait_ms, o
             return None;
         }
         let body = Reply::Place(Place { session, position, wait_ms, opens });
-        Some(state.write(ServerFrame { id: None, body }.to_json()))
+        Some(state.write(ServerFrame { id: None, body }.encode(socket.format())))
     });
     told.into_iter().for_each(|fits| socket.written(fits));
 }

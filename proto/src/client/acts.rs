@@ -1,13 +1,12 @@
 //! Reads and writes the JSON of acts, in a client's send and in events. The rules in `chat` decide who may do them.
-//! Invariant: every act that is read is within the limits, and equal acts are equal bytes.
+//! Invariant: equal acts are equal bytes.
 
 use serde::Serialize;
 use serde::ser::{SerializeMap, SerializeStruct};
 use std::borrow::Cow;
 
 use super::code::ErrorCode;
-use super::limits::*;
-use super::parse::{has_control, need, once};
+use super::parse::{need, once};
 use super::reader::{Fault, Reader};
 use crate::ids::{AgentId, AttachmentId};
 use crate::model::action::{Act, Whose};
@@ -197,42 +196,35 @@ pub(super) struct AnyAct<'a> {
     pub trigger: Option<Cow<'a, str>>,
 }
 
-/// Checks the text of a message, a note or an edit.
-pub(super) fn text<'a>(text: Cow<'a, str>, field: &'static str) -> Result<Cow<'a, str>, Fault> {
-    match text.len() {
-        0 => Err(Fault::bad(format!("{field}: must not be empty"))),
-        len if len > TEXT_BYTES_MAX => {
-            let message = Cow::Owned(format!("{field}: is larger than 16384 bytes"));
-            Err(Fault { code: ErrorCode::TooLarge, message })
-        }
-        _ => Ok(text),
-    }
-}
-
 /// Reads the act that a send holds in the field `name`.
 pub(super) fn parse(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, Fault> {
-    read(reader, name).map_err(|fault| match fault.code {
+    read(reader, name).map_err(|fault| fault_in(name, fault))
+}
+
+/// Adds the act's name to a fault in one of its fields.
+pub(super) fn fault_in(name: &str, fault: Fault) -> Fault {
+    match fault.code {
         ErrorCode::Malformed => fault,
         code => Fault { code, message: Cow::Owned(format!("send.{name}: {}", fault.message)) },
-    })
+    }
 }
 
 fn read(reader: &mut Reader<'_>, name: &'static str) -> Result<Act, Fault> {
     let mut any = AnyAct::default();
     reader.object(name, |reader, key| match key {
         "of" => once(&mut any.of, "of", reader.u64("of")?),
-        "text" => once(&mut any.text, "text", text(reader.string("text")?, "text")?),
+        "text" => once(&mut any.text, "text", reader.string("text")?),
         "mentions" => {
             let agents = mentions(reader)?;
             once(&mut any.mentions, "mentions", agents)
         }
-        "emoji" => once(&mut any.emoji, "emoji", short(reader, "emoji", EMOJI_BYTES_MAX)?),
-        "label" => once(&mut any.label, "label", short(reader, "label", LABEL_BYTES_MAX)?),
+        "emoji" => once(&mut any.emoji, "emoji", reader.string("emoji")?),
+        "label" => once(&mut any.label, "label", reader.string("label")?),
         "on" => once(&mut any.on, "on", reader.bool("on")?),
         "conversation" => once(&mut any.conversation, "conversation", reader.u64("conversation")?),
         "until" => once(&mut any.until, "until", reader.u64("until")?),
-        "score" => once(&mut any.score, "score", score(reader)?),
-        "comment" => once(&mut any.comment, "comment", comment(reader)?),
+        "score" => once(&mut any.score, "score", reader.u64("score")?.try_into().unwrap_or(u8::MAX)),
+        "comment" => once(&mut any.comment, "comment", reader.string("comment")?),
         _ => Ok(false),
     })?;
     any.act(name)
@@ -299,45 +291,18 @@ impl AnyAct<'_> {
 fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, Fault> {
     let mut agents = Vec::new();
     reader.array("mentions", |reader| {
-        if agents.len() == MENTIONS_MAX {
-            return Err(Fault::bad("mentions: has more than 16 entries"));
-        }
         agents.push(reader.parsed("mentions", "an agent id, e.g. a17")?);
         Ok(())
     })?;
     Ok(agents)
 }
 
-fn score(reader: &mut Reader<'_>) -> Result<u8, Fault> {
-    let score = u8::try_from(reader.u64("score")?).ok().filter(|score| (1..=SCORE_MAX).contains(score));
-    score.ok_or_else(|| Fault::bad("score: must be 1 to 5"))
-}
-
-fn comment<'a>(reader: &mut Reader<'a>) -> Result<Cow<'a, str>, Fault> {
-    let text = reader.string("comment")?;
-    if text.len() > COMMENT_BYTES_MAX {
-        return Err(Fault::bad(format!("comment: is larger than {COMMENT_BYTES_MAX} bytes")));
-    }
-    Ok(text)
-}
-
 /// Reads the ids of the uploads that a message names.
 pub(super) fn attachments(reader: &mut Reader<'_>) -> Result<Vec<AttachmentId>, Fault> {
     let mut ids = Vec::new();
     reader.array("send.attachments", |reader| {
-        if ids.len() == ATTACHMENTS_PER_MESSAGE_MAX {
-            return Err(Fault::bad("send.attachments: has more than 8 entries"));
-        }
         ids.push(reader.parsed("send.attachments", "an attachment id of 32 lower-case hex digits")?);
         Ok(())
     })?;
     Ok(ids)
-}
-
-fn short<'a>(reader: &mut Reader<'a>, field: &'static str, bytes_max: usize) -> Result<Cow<'a, str>, Fault> {
-    let text = reader.string(field)?;
-    if text.is_empty() || text.len() > bytes_max || has_control(&text) {
-        return Err(Fault::bad(format!("{field}: must have 1 to {bytes_max} bytes and no control characters")));
-    }
-    Ok(text)
 }

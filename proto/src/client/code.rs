@@ -41,7 +41,7 @@ enum Disposition {
 }
 
 codes! {
-    /// Not JSON, not UTF-8, nested too deep, or followed by more text.
+    /// Not JSON or Protobuf, not UTF-8, nested too deep, or followed by more text.
     Malformed = "malformed", 400, Refused;
     /// The frame's verb is not in protocol v1.
     UnknownVerb = "unknown_verb", 404, Refused;
@@ -138,7 +138,7 @@ pub enum CloseCode {
     GoingAway = 1001,
     /// The bytes violate RFC 6455.
     Protocol = 1002,
-    /// A binary frame.
+    /// A binary frame on a JSON socket, or a text frame on a Protobuf socket.
     Unsupported = 1003,
     /// A text frame that is not UTF-8.
     NotUtf8 = 1007,

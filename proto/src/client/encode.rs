@@ -40,7 +40,14 @@ pub fn encode_ack(id: u64, ack: &Ack<'_>, out: &mut Vec<u8>) {
     push_u64(ack.seq, out);
     out.extend_from_slice(b",\"ts\":");
     push_u64(ack.ts, out);
-    out.extend_from_slice(if ack.dup { b",\"dup\":true}}" } else { b"}}" });
+    if ack.dup {
+        out.extend_from_slice(b",\"dup\":true");
+    }
+    if let Some(text) = &ack.text {
+        out.extend_from_slice(b",\"text\":");
+        push_string(text, out);
+    }
+    out.extend_from_slice(b"}}");
 }
 
 /// Appends `{"event":{..}}`, the push of one event.

@@ -139,6 +139,14 @@ impl EventKind<'_> {
 }
 
 impl Event<'_> {
+    /// The files of a message or a note.
+    pub fn attachments(&self) -> &[Attachment<'_>] {
+        match &self.kind {
+            EventKind::Message { attachments, .. } => attachments,
+            _ => &self.note_files,
+        }
+    }
+
     /// A copy that no longer borrows from the frame.
     pub fn into_owned(self) -> Event<'static> {
         let kind = match self.kind {

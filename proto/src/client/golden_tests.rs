@@ -11,7 +11,7 @@ fn folder() -> PathBuf {
 }
 
 /// Maps each file's name without `.json` to its text without the final line break.
-fn goldens() -> BTreeMap<String, String> {
+pub(super) fn goldens() -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     for entry in std::fs::read_dir(folder()).unwrap() {
         let path = entry.unwrap().path();

@@ -3,8 +3,12 @@
 
 use std::time::Duration;
 
-/// The WebSocket subprotocol that a client offers and the node selects.
+/// The WebSocket subprotocol for JSON frames. Every release supports it.
 pub const SUBPROTOCOL: &str = "everdesk.v1.json";
+/// The WebSocket subprotocol for Protobuf frames.
+pub const SUBPROTOCOL_PROTOBUF: &str = "everdesk.v1.protobuf";
+/// The WebSocket subprotocol with which the client's first frame chooses the format.
+pub const SUBPROTOCOL_DETECT: &str = "everdesk.v1";
 /// The largest frame from a client, in bytes. A longer one is answered with `frame_too_large`, and closes the socket.
 pub const FRAME_BYTES_MAX: usize = 64 * 1024;
 /// The text of one message, in bytes of UTF-8 after unescaping.

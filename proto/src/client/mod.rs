@@ -1,16 +1,19 @@
-//! The client protocol v1: the frames of `everdesk.v1.json`, their limits and their error codes.
+//! The client protocol v1: its frames in JSON and Protobuf, their limits and their error codes.
 //! Invariant: every frame that `parse` returns is within all limits.
 
 pub mod acts;
 pub mod attachment;
+mod check;
 pub mod code;
 pub mod encode;
 pub mod event;
+mod format;
 pub mod http;
 pub mod inbox;
 pub mod limits;
 pub mod parse;
 pub mod party;
+pub mod protobuf;
 mod reader;
 pub mod reply;
 pub mod request;
@@ -24,6 +27,7 @@ pub use acts::Content;
 pub use attachment::Attachment;
 pub use code::{CloseCode, ErrorCode};
 pub use event::{Bot, EVENT_KINDS, Event, EventKind};
+pub use format::{Encoded, Format};
 pub use inbox::{Inbox, InboxLine, InboxWatch};
 pub use parse::{FrameError, parse};
 pub use party::{Party, SessionHead, SessionSeq};

@@ -5,16 +5,17 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::acts::{self, ACTS, Content};
+use super::check;
 use super::code::ErrorCode;
 use super::inbox::InboxWatch;
-use super::limits::*;
+use super::limits::FACTS_MAX;
 use super::party::SessionSeq;
 use super::reader::{Fault, Reader};
 use super::reply::{ErrorInfo, Reply, ServerFrame};
 use super::request::*;
 use super::visit;
 use crate::ids::{AttachmentId, SessionId};
-use crate::model::desk::{Channel, SeatState};
+use crate::model::desk::SeatState;
 
 /// A frame that was refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -39,15 +40,12 @@ impl FrameError {
 /// # Errors
 /// `FrameError`: answer with [`FrameError::into_reply`], and close the socket if its code says so.
 pub fn parse(bytes: &[u8]) -> Result<ClientFrame<'_>, FrameError> {
-    if bytes.len() > FRAME_BYTES_MAX {
-        let message = Cow::Borrowed("the frame is larger than 65536 bytes");
-        return Err(FrameError { id: None, code: ErrorCode::FrameTooLarge, message });
-    }
+    check::frame_size(bytes)?;
     let Ok(text) = simdutf8::basic::from_utf8(bytes) else {
         let message = Cow::Borrowed("the frame is not UTF-8");
         return Err(FrameError { id: None, code: ErrorCode::Malformed, message });
     };
-    frame(text).map_err(|fault| FrameError { id: find_id(text), code: fault.code, message: fault.message })
+    frame(text).map_err(|fault| fault.with_id(find_id(text)))
 }
 
 fn frame(text: &str) -> Result<ClientFrame<'_>, Fault> {
@@ -64,7 +62,8 @@ fn frame(text: &str) -> Result<ClientFrame<'_>, Fault> {
             Some((first, _)) => return Err(Fault::bad(format!("more than one verb: {first} and {name}"))),
             None => {}
         }
-        verb = Some((name, body(reader, name)?));
+        let (_, body) = verb.insert((name, body(reader, name)?));
+        check::verb(body)?;
         Ok(true)
     })?;
     reader.end()?;
@@ -104,19 +103,13 @@ fn hello<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "token" => once(&mut token, "hello.token", reader.string("hello.token")?),
         "device" => once(&mut device, "hello.device", reader.string("hello.device")?),
         "resume" => {
-            let list = session_seqs(reader, "hello.resume", RESUME_SESSIONS_MAX)?;
+            let list = session_seqs(reader, "hello.resume")?;
             once(&mut resume, "hello.resume", list)
         }
         _ => Ok(false),
     })?;
     let token = need(token, "hello.token")?;
     let device = need(device, "hello.device")?;
-    if token.is_empty() || token.len() > TOKEN_BYTES_MAX {
-        return Err(Fault::bad("hello.token: must have 1 to 256 bytes"));
-    }
-    if device.is_empty() || device.len() > DEVICE_BYTES_MAX || has_control(&device) {
-        return Err(Fault::bad("hello.device: must have 1 to 64 bytes and no control characters"));
-    }
     Ok(Verb::Hello(Hello { token, device, resume: resume.unwrap_or_default() }))
 }
 
@@ -141,10 +134,6 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     })?;
     let session = need(session, "send.session")?;
     let cid = need(cid, "send.cid")?;
-    if cid.is_empty() || cid.len() > CID_BYTES_MAX || has_control(&cid) {
-        let message = Cow::Borrowed("send.cid: must have 1 to 64 bytes and no control characters");
-        return Err(Fault { code: ErrorCode::BadCid, message });
-    }
     let content = match act {
         Some(_) if text.is_some() || reply_to.is_some() || files.is_some() => {
             return Err(Fault::bad("send: must contain only one message or action"));
@@ -152,9 +141,6 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         Some(act) => Content::Act(act),
         None => message(text, reply_to, files.unwrap_or_default())?,
     };
-    if n == Some(0) {
-        return Err(Fault::bad("send.n: must be at least 1"));
-    }
     Ok(Verb::Send(Send { session, cid, content, n }))
 }
 
@@ -163,11 +149,7 @@ fn message<'a>(
     reply_to: Option<u64>,
     attachments: Vec<AttachmentId>,
 ) -> Result<Content<'a>, Fault> {
-    let may_be_empty = !attachments.is_empty() && text.as_ref().is_none_or(|text| text.is_empty());
-    let text = match may_be_empty {
-        true => Cow::Borrowed(""),
-        false => acts::text(need(text, "send.text")?, "send.text")?,
-    };
+    let text = if attachments.is_empty() { need(text, "send.text")? } else { text.unwrap_or_default() };
     Ok(Content::Text { text, reply_to, attachments })
 }
 
@@ -187,9 +169,6 @@ fn history<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         (None, Some(seq)) => HistoryFrom::Before(seq),
         (None, None) => HistoryFrom::Latest,
     };
-    if limit.is_some_and(|limit| !(1..=HISTORY_LIMIT_MAX).contains(&limit)) {
-        return Err(Fault::bad("history.limit: must be 1 to 200"));
-    }
     Ok(Verb::History(History { session, from, limit }))
 }
 
@@ -202,9 +181,6 @@ fn cursor<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         _ => Ok(false),
     })?;
     let session = need(session, "cursor.session")?;
-    if received.is_none() && read.is_none() {
-        return Err(Fault::bad("cursor: received or read is required"));
-    }
     Ok(Verb::Cursor(Cursor { session, received, read }))
 }
 
@@ -216,9 +192,6 @@ fn typing<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "draft" => once(&mut draft, "typing.draft", reader.string("typing.draft")?),
         _ => Ok(false),
     })?;
-    if draft.as_ref().is_some_and(|draft| draft.len() > DRAFT_BYTES_MAX) {
-        return Err(Fault::bad("typing.draft: is larger than 1024 bytes"));
-    }
     Ok(Verb::Typing(Typing { session: need(session, "typing.session")?, on: on.unwrap_or(true), draft }))
 }
 
@@ -230,16 +203,13 @@ fn close<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "reason" => once(&mut reason, "close.reason", reader.string("close.reason")?),
         _ => Ok(false),
     })?;
-    if reason.as_ref().is_some_and(|reason| reason.len() > REASON_BYTES_MAX || has_control(reason)) {
-        return Err(Fault::bad("close.reason: must have at most 256 bytes and no control characters"));
-    }
     Ok(Verb::Close(Close { session: need(session, "close.session")?, seen, reason }))
 }
 
 fn ping<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     let mut heads = None;
     reader.object("ping", |reader, key| match key {
-        "heads" => once(&mut heads, "ping.heads", session_seqs(reader, "ping.heads", HEADS_MAX)?),
+        "heads" => once(&mut heads, "ping.heads", session_seqs(reader, "ping.heads")?),
         _ => Ok(false),
     })?;
     Ok(Verb::Ping(Ping { heads: heads.unwrap_or_default() }))
@@ -276,7 +246,7 @@ fn seat<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "online" => SeatState::Online,
         "busy" => SeatState::Busy,
         "away" => SeatState::Away,
-        _ => return Err(Fault::bad("seat.state: must be online, busy or away")),
+        _ => return Err(Fault::bad(check::BAD_SEAT_STATE)),
     };
     Ok(Verb::Seat(SeatSaid { state }))
 }
@@ -287,9 +257,6 @@ fn queue<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "limit" => once(&mut limit, "queue.limit", reader.u64("queue.limit")?),
         _ => Ok(false),
     })?;
-    if limit.is_some_and(|limit| !(1..=QUEUE_LIMIT_MAX).contains(&limit)) {
-        return Err(Fault::bad("queue.limit: must be 1 to 200"));
-    }
     Ok(Verb::Queue(QueueAsk { limit }))
 }
 
@@ -320,17 +287,11 @@ fn about<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
             let known = self::facts(reader)?;
             once(&mut facts, "about.facts", known)
         }
-        "channel" => once(&mut channel, "about.channel", own_channel(reader)?),
+        "channel" => once(&mut channel, "about.channel", reader.parsed("about.channel", "web or app")?),
         _ => Ok(false),
     })?;
     let session = need(session, "about.session")?;
     Ok(Verb::About(About { session, team, facts: facts.unwrap_or_default(), channel: channel.unwrap_or_default() }))
-}
-
-fn own_channel(reader: &mut Reader<'_>) -> Result<Channel, Fault> {
-    let (field, what) = ("about.channel", "web or app");
-    let channel: Channel = reader.parsed(field, what)?;
-    if channel.is_visitor_selectable() { Ok(channel) } else { Err(Fault::wanted(field, what)) }
 }
 
 fn dismiss<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
@@ -375,16 +336,9 @@ fn inbox<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
 fn facts<'a>(reader: &mut Reader<'a>) -> Result<BTreeMap<Cow<'a, str>, Cow<'a, str>>, Fault> {
     let mut facts = BTreeMap::new();
     reader.object("about.facts", |reader, key| {
-        if facts.len() == FACTS_MAX {
-            return Err(Fault::bad("about.facts: has more than 32 entries"));
-        }
-        if key.is_empty() || key.len() > FACT_NAME_BYTES_MAX || has_control(key) {
-            return Err(Fault::bad("about.facts: a name must have 1 to 64 bytes and no control characters"));
-        }
+        // Stops early, because each entry costs an allocation.
+        check::entries(facts.len() + 1, "about.facts", FACTS_MAX)?;
         let value = reader.string("about.facts")?;
-        if value.len() > FACT_BYTES_MAX || has_control(&value) {
-            return Err(Fault::bad("about.facts: a value must have at most 1024 bytes and no control characters"));
-        }
         if facts.insert(Cow::Owned(key.to_owned()), value).is_some() {
             return Err(Fault::bad("about.facts: a name is given twice"));
         }
@@ -393,12 +347,9 @@ fn facts<'a>(reader: &mut Reader<'a>) -> Result<BTreeMap<Cow<'a, str>, Cow<'a, s
     Ok(facts)
 }
 
-fn session_seqs(reader: &mut Reader<'_>, field: &'static str, items_max: usize) -> Result<Vec<SessionSeq>, Fault> {
+fn session_seqs(reader: &mut Reader<'_>, field: &'static str) -> Result<Vec<SessionSeq>, Fault> {
     let mut list = Vec::new();
     reader.array(field, |reader| {
-        if list.len() == items_max {
-            return Err(Fault::bad(format!("{field}: has more than {items_max} entries")));
-        }
         let (mut session, mut seq, mut watch) = (None, None, None);
         reader.object(field, |reader, key| match key {
             "session" => once(&mut session, field, session_id(reader, field)?),
@@ -423,10 +374,6 @@ pub(super) fn once<T>(slot: &mut Option<T>, field: &'static str, value: T) -> Re
 
 pub(super) fn need<T>(slot: Option<T>, field: &'static str) -> Result<T, Fault> {
     slot.ok_or_else(|| Fault::bad(format!("{field}: missing")))
-}
-
-pub(super) fn has_control(text: &str) -> bool {
-    text.bytes().any(|byte| byte < 0x20 || byte == 0x7f)
 }
 
 fn unknown_verb(key: &str) -> Fault {

@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use super::code::ErrorCode;
 use super::limits::DEPTH_MAX;
+use super::parse::FrameError;
 use super::scan::next_special;
 
 /// Why a frame was refused.
@@ -21,6 +22,9 @@ impl Fault {
     }
     pub fn bad(message: impl Into<Cow<'static, str>>) -> Self {
         Fault { code: ErrorCode::BadRequest, message: message.into() }
+    }
+    pub fn with_id(self, id: Option<u64>) -> FrameError {
+        FrameError { id, code: self.code, message: self.message }
     }
     pub(super) fn wanted(field: &str, what: &str) -> Self {
         Fault::bad(format!("{field}: expected {what}"))

@@ -95,6 +95,9 @@ pub struct Ack<'a> {
     /// True when this send repeats one that was already stored. On the wire only when true.
     #[serde(default, skip_serializing_if = "is_false")]
     pub dup: bool,
+    /// The text that was stored, if a message filter changed it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
 }
 
 /// See [`Reply::History`].

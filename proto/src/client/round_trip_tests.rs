@@ -231,10 +231,12 @@ fn verb() -> impl Strategy<Value = Verb<'static>> {
 }
 
 fn reply() -> impl Strategy<Value = ServerFrame<'static>> {
-    let ack =
-        (any::<u64>(), session(), text(), any::<u64>(), any::<bool>()).prop_map(|(id, session, cid, seq, dup)| {
-            ServerFrame { id: Some(id), body: Reply::Ack(Ack { session, cid, seq, ts: seq, dup }) }
-        });
+    let ack = (any::<u64>(), session(), text(), any::<u64>(), any::<(bool, Option<String>)>()).prop_map(
+        |(id, session, cid, seq, (dup, text))| ServerFrame {
+            id: Some(id),
+            body: Reply::Ack(Ack { session, cid, seq, ts: seq, dup, text }),
+        },
+    );
     let history =
         (any::<u64>(), session(), proptest::collection::vec(event(), 0..4)).prop_map(|(id, session, events)| {
             ServerFrame { id: Some(id), body: Reply::History(HistoryPage { session, events, head: id }) }
@@ -284,6 +286,7 @@ proptest! {
     fn a_client_frame_reads_back(id in any::<u64>(), verb in verb()) {
         let frame = ClientFrame { id, verb };
         let json = frame.to_json();
+        prop_assert_eq!(protobuf::parse(&frame.to_protobuf()), Ok(frame.clone()));
         prop_assert_eq!(parse(json.as_bytes()), Ok(frame));
     }
 
@@ -292,6 +295,7 @@ proptest! {
         let json = frame.to_json();
         prop_assert_eq!(&json, &serde_json::to_string(&frame).unwrap());
         let back: ServerFrame<'_> = serde_json::from_str(&json).unwrap();
+        prop_assert_eq!(protobuf::parse_reply(&frame.to_protobuf()), Ok(frame.clone()));
         prop_assert_eq!(back, frame);
     }
 

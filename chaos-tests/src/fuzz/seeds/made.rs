@@ -35,6 +35,11 @@ pub fn server_frames() -> Seeds {
     client_files(&["server-", "http-"])
 }
 
+pub fn protobuf_frames() -> Seeds {
+    let lines = golden_lines(include_bytes!("../../../../proto/golden/protobuf.txt"));
+    lines.into_iter().map(|(_, bytes)| bytes).collect()
+}
+
 /// Each golden frame alone, and all of them together after a welcome.
 pub fn heard() -> Seeds {
     let mut seeds: Seeds = client_files(&["server-"]);
