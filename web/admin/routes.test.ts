@@ -48,6 +48,11 @@ const PAGES: Record<string, readonly string[]> = {
     ...['POST /v1/webhooks/{name}/secret', 'GET /v1/webhooks/{name}/dead', 'POST /v1/webhooks/{name}/replay'],
     ...['DELETE /v1/webhooks/{name}/dead/{letter}', 'GET /v1/webhooks/{name}/deliveries'],
   ],
+  plugins: [
+    ...['GET /v1/plugins', 'GET /v1/plugins/{name}', 'PUT /v1/plugins/{name}', 'DELETE /v1/plugins/{name}'],
+    ...['PUT /v1/plugins/{name}/module', 'GET /v1/plugins/{name}/dead', 'POST /v1/plugins/{name}/replay'],
+    'DELETE /v1/plugins/{name}/dead/{letter}',
+  ],
   'api-keys': ['GET /v1/keys', 'POST /v1/keys', 'DELETE /v1/keys/{name}'],
   identity: ['PUT /v1/identity-keys/{name}', 'DELETE /v1/identity-keys/{name}'],
   // All of them, to read and to try.
@@ -60,6 +65,10 @@ const PAGES: Record<string, readonly string[]> = {
   visitors: ['GET /v1/inbox', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
   audit: ['GET /v1/audit'],
+  experiments: [
+    ...['GET /v1/experiments', 'PUT /v1/experiments/{name}', 'DELETE /v1/experiments/{name}'],
+    'GET /v1/experiments/{name}/report',
+  ],
   reports: [
     'GET /v1/reports/summary',
     'GET /v1/reports/bots',
@@ -100,6 +109,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ],
     ...['GET /v1/pictures/*', 'GET /v1/images/*', 'GET /v1/files/*', '* /v1/visitors/transcript*'],
     ...['POST /v1/visitors/logout', 'GET /v1/sites/{site}/logo/{picture}'],
+    ...['POST /v1/visitors/experiments', 'POST /v1/visitors/conversions', 'GET /v1/sites/{site}/suggestions'],
   ],
   'colleagues choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
 }

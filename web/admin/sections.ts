@@ -12,7 +12,7 @@ export interface Section {
   /** In the address, after `#`. It can be followed by a slash and the name of an item. */
   id: string
   name: AdminKey
-  /** The roles that the API allows to do everything in the section. */
+  /** The roles that can open the section. */
   roles: readonly Role[]
   View: ReturnType<typeof lazy<object>>
 }
@@ -23,8 +23,9 @@ export interface Page {
   sections: readonly [Section, ...Section[]]
 }
 
-const ADMINS: readonly Role[] = ['admin', 'owner']
+export const ADMINS: readonly Role[] = ['admin', 'owner']
 const SUPERVISORS: readonly Role[] = ['supervisor', ...ADMINS]
+const REPORT_READERS: readonly Role[] = ['viewer', ...SUPERVISORS]
 
 const section = (id: string, name: AdminKey, load: Parameters<typeof lazy<object>>[0], roles = ADMINS): Section => ({
   id,
@@ -106,6 +107,7 @@ export const pages: readonly [Page, ...Page[]] = [
     icon: link,
     sections: [
       section('webhooks', 'tab.webhooks', () => import('./integrations/webhooks.tsx').then(file => file.Webhooks)),
+      section('plugins', 'tab.plugins', () => import('./plugins/plugins.tsx').then(file => file.Plugins)),
       section('api-keys', 'tab.api_keys', () => import('./integrations/api-keys.tsx').then(file => file.ApiKeys)),
       section('identity', 'tab.identity', () => import('./integrations/identity.tsx').then(file => file.Identity)),
       section('api', 'api.title', () => import('./integrations/api.tsx').then(file => file.Api)),
@@ -135,10 +137,18 @@ export const pages: readonly [Page, ...Page[]] = [
     name: 'nav.reports',
     icon: chart,
     sections: [
-      section('reports', 'nav.reports', () => import('./reports/reports.tsx').then(file => file.Reports), [
-        'viewer',
-        ...SUPERVISORS,
-      ]),
+      section(
+        'reports',
+        'nav.reports',
+        () => import('./reports/reports.tsx').then(file => file.Reports),
+        REPORT_READERS,
+      ),
+      section(
+        'experiments',
+        'tab.experiments',
+        () => import('./experiments/experiments.tsx').then(file => file.Experiments),
+        REPORT_READERS,
+      ),
     ],
   },
 ]

@@ -68,7 +68,9 @@ test('contact details are corrected beside a conversation, and a block takes eff
   await dialog().getByRole('button', { name: 'Block' }).click()
   await panel.getByText('Blocked', { exact: true }).waitFor()
   chat.send('Spam')
-  await poll(async () => chat.state.items).toContainEqual(expect.objectContaining({ text: 'Spam', failure: 'refused' }))
+  await poll(async () => chat.state.items).toContainEqual(
+    expect.objectContaining({ text: 'Spam', failure: 'forbidden' }),
+  )
   await panel.getByRole('link', { name: 'View customer' }).click()
   await page.getByRole('region', { name: 'Conversations' }).getByRole('link', { name: /Hello/ }).waitFor()
   await expectAccessible('customer')

@@ -60,6 +60,8 @@ export interface Commands {
   page: [page?: { url?: string; title?: string }]
   /** Sets the fact `label`. */
   label: [label: string]
+  /** Reports that the visitor reached a goal, such as `purchase`, for your experiments. */
+  conversion: [goal?: string]
 }
 
 /** Events and their fields. */

@@ -1,5 +1,5 @@
 // What screens may do with a chat, and its limits.
-import type { ChatState, Facts } from './state.ts'
+import type { ChatState, Facts, SuggestionEntry } from './state.ts'
 
 /** Messages above this many bytes of UTF-8 are not taken. Show a counter from 15,000 on. */
 export const TEXT_BYTES_MAX = 16_384
@@ -44,6 +44,9 @@ export interface ChatActions {
   handOff(): void
   /** Closes the card; declines when it is an agent's invitation. */
   dismissCard(): void
+
+  /** The questions that may be suggested while the visitor types. Rejects when there is no connection. */
+  suggestionEntries(): Promise<SuggestionEntry[]>
 
   /** Loads the page of `items` before the first one. */
   loadEarlier(): Promise<void>

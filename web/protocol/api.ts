@@ -99,6 +99,7 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     isAvailable: told.available,
     hasBot: told.bot,
     hasTriggers: told.triggers,
+    hasGreetingExperiments: told.greeting_experiments,
     canChooseTeam: told.choose_team,
     emailsReplies: told.email_replies,
     emailsTranscripts: told.email_transcripts,

@@ -8,7 +8,7 @@ import { Observable } from './observable.ts'
 import type { Online } from './online.ts'
 import { Outbox, randomId } from './outbox.ts'
 import { reuseUnchanged } from './reuse.ts'
-import type { Agent, ChatState, Facts, Identity } from './state.ts'
+import type { Agent, ChatState, Facts, Identity, SuggestionEntry, Translations } from './state.ts'
 import { deferredStore, memoryStore, openStore, type Store } from './store.ts'
 import type { Connect } from './transport.ts'
 import type { Page } from './visit.ts'
@@ -94,6 +94,8 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #site = UNKNOWN_SITE
   #hasSite = true
   #siteAt = 0
+  #enrollment: 'wanted' | 'started' | undefined
+  #greeting: Translations | undefined
   /** The team that the page wants, until its id is known. */
   #team: string | null | undefined
   #draft = ''
@@ -183,7 +185,13 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     const site = this.#site
     const agentOf = (id: string): Agent =>
       site.agents.find(({ agent }) => agent === id) ?? { agent: id, name: null, picture: null }
-    const state = { ...BLANK, ...this.#online?.computeState(agentOf), site, draft: this.#draft }
+    const state = {
+      ...BLANK,
+      ...this.#online?.computeState(agentOf),
+      site,
+      draft: this.#draft,
+      greeting: this.#greeting,
+    }
     return this.#hasSite ? state : { ...state, refused: 'no_site' }
   }
 
@@ -354,6 +362,25 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   // --- the page and the site
 
+  /** Picks the visitor's greeting when the chat is opened. It does not change again on this page. */
+  async enroll(): Promise<void> {
+    this.#enrollment ??= 'wanted'
+    if (this.#enrollment === 'started' || !this.#site.isLoaded) return
+    this.#enrollment = 'started'
+    this.#greeting = this.#site.hasGreetingExperiments
+      ? await (await loadOnline()).loadGreeting(await this.#whenOnline, this.#options.isProactive !== false)
+      : {}
+    this.#changed()
+  }
+
+  async convert(goal?: string): Promise<void> {
+    return (await loadOnline()).reportConversion(await this.#whenOnline, goal)
+  }
+
+  async suggestionEntries(): Promise<SuggestionEntry[]> {
+    return (await this.#whenOnline).api.suggestionEntries()
+  }
+
   /** Loads the site's status past the browser's cache, because agents come and go. */
   refreshSite(): void {
     if (this.#site.isLoaded) void this.#loadSite({ cache: 'no-cache' })
@@ -381,6 +408,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       if (isFirst && this.#site.hasTriggers && this.#options.isProactive !== false)
         this.#withOnline(online => online.connectEarly())
       this.#applyTeam()
+      if (this.#enrollment) void this.enroll()
       this.#hasSite = true
       const opensIn = (this.#site.opens ?? 0) - Date.now()
       if (opensIn > 0) this.#siteTimer = setTimeout(() => this.#loadSite(), Math.min(opensIn + 1000, TIMER_MS_MAX))

@@ -145,7 +145,8 @@ export const DISCONNECTED: WireError = { code: 'disconnected', message: 'the con
 export interface ServerFrame {
   id?: number
   welcome?: { node: string; ping_s: number; sessions: readonly { session: string; head: number }[] }
-  ack?: { session: string; cid: string; seq: number; ts: number; dup?: boolean }
+  /** `text` is the stored text, if a filter changed it. */
+  ack?: { session: string; cid: string; seq: number; ts: number; dup?: boolean; text?: string }
   event?: SessionEvent
   history?: { session: string; events: readonly SessionEvent[]; head: number }
   cursor?: { session: string; from: Party; received?: number; read?: number }

@@ -51,6 +51,7 @@ export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> 
     const { options, page, text } = (await import('./chat-link.ts')).readChatLink(location)
     const begun = startChat(options, null)
     begun.chat.visit(page)
+    void begun.chat.enroll()
     if (text) begun.host.handleCommand(['prefill', text])
     return begun
   }
@@ -174,7 +175,10 @@ class Host extends Observable<HostState> implements HostActions {
 
   #commands: Commands = {
     view: (view, isSmall, isRestored) => {
-      if (view === 'open' && this.state.view !== view) this.#chat.refreshSite()
+      if (view === 'open' && this.state.view !== view) {
+        this.#chat.refreshSite()
+        void this.#chat.enroll()
+      }
       this.#set({ view, isFullScreen: isSmall && view === 'open', isRestored })
     },
     visit: page => this.#chat.visit(page),
@@ -188,6 +192,7 @@ class Host extends Observable<HostState> implements HostActions {
     setTheme: theme => this.#set({ theme }),
     setTeam: team => this.#chat.setTeam(team),
     track: (name, value = new Date().toISOString()) => this.#chat.about({ [name]: value }),
+    conversion: goal => this.#chat.convert(goal),
     label: label => this.#chat.about({ label }),
     update: ({ facts, team, locale, theme, identity }) => {
       // First, so that the facts belong to the new visitor.

@@ -14,12 +14,14 @@ import { Profile } from './profile.ts'
 import { type SendRequest, Session } from './session.ts'
 import type { Agent, ChatState, Identity } from './state.ts'
 import type { Store } from './store.ts'
+import { withStoredText } from './stored-text.ts'
 import { buildTimeline, eventOf, type MergedHistory } from './timeline.ts'
 import type { Connect } from './transport.ts'
 import { Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
 
-// The first screen needs neither of these, so they load with this module.
+// The first screen needs none of these, so they load with this module.
+export { loadGreeting, reportConversion } from './experiments.ts'
 export { reportEvents } from './host-events.ts'
 export { clearVisitor }
 
@@ -53,6 +55,7 @@ export interface OnlineEvents {
 }
 
 export class Online {
+  readonly api: VisitorApi
   readonly profile: Profile
   readonly uploads: Uploads
   session: Session | null = null
@@ -61,7 +64,6 @@ export class Online {
   account: Account | null = null
   #options: OnlineOptions
   #events: OnlineEvents
-  #api: VisitorApi
   #accounts: AccountStore
   #fallback: Fallback
   #connection: Connection
@@ -85,7 +87,7 @@ export class Online {
     const { nodes, site, store, outbox, storage } = parts
     this.#options = parts
     this.#events = events
-    this.#api = new VisitorApi(nodes, site)
+    this.api = new VisitorApi(nodes, site)
     this.#accounts = new AccountStore(store, site, parts.backup)
     this.#fallback = new Fallback({
       mayStore: () => this.profile.isPersistent && storage !== 'memory',
@@ -178,6 +180,14 @@ export class Online {
     await this.ensureVisitor()
   }
 
+  /** The visitor's account, once it is restored and any pending request for one has finished. */
+  async currentAccount(): Promise<Account | null> {
+    await this.#ready
+    await this.#identifying
+    await this.#pendingVisitor
+    return this.account
+  }
+
   /** Sees to it that there is a visitor. */
   ensureVisitor(): Promise<void> {
     this.#pendingVisitor ??= this.#findOrCreateVisitor().finally(() => {
@@ -209,7 +219,7 @@ export class Online {
   }
 
   async #createVisitor(): Promise<Account> {
-    const account = await this.#api.visitor(this.#identity)
+    const account = await this.api.visitor(this.#identity)
     if (!this.#identity) this.#accounts.allowBackup(account)
     return account
   }
@@ -264,7 +274,7 @@ export class Online {
   async #verifyIdentity(identity: Identity): Promise<Account & { isMerged: boolean }> {
     for (;;) {
       try {
-        return await this.#api.visitor(identity, this.account?.token)
+        return await this.api.visitor(identity, this.account?.token)
       } catch (error) {
         if (!(error instanceof ApiError && error.isTemporary) || !this.#ready) throw error
         await sleep(await retryDelayMs(error))
@@ -338,15 +348,15 @@ export class Online {
   // --- what the visitor does
 
   transcript(format: 'html' | 'json'): Promise<Blob> {
-    return this.#api.transcript(this.account?.token ?? '', format)
+    return this.api.transcript(this.account?.token ?? '', format)
   }
 
   canMailTranscript(): Promise<boolean> {
-    return this.#api.canMailTranscript(this.account?.token ?? '')
+    return this.api.canMailTranscript(this.account?.token ?? '')
   }
 
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'> {
-    return this.#api.mailTranscript(this.account?.token ?? '')
+    return this.api.mailTranscript(this.account?.token ?? '')
   }
 
   end(): void {
@@ -440,7 +450,7 @@ export class Online {
   // --- the node and the device
 
   handleAck({ body, cid, files }: OutboxEntry, ack: NonNullable<ServerFrame['ack']>): void {
-    this.#handleFrame({ event: eventOf(body, { ...ack, cid }, files) })
+    this.#handleFrame({ event: withStoredText(eventOf(body, { ...ack, cid }, files), ack.text) })
   }
 
   #handleFrame(frame: ServerFrame) {

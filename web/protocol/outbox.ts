@@ -35,7 +35,7 @@ export interface OutboxEntry {
   /** The files behind `body.attachments`, to be shown meanwhile. */
   files?: readonly WireFile[]
   /** Why it will never be sent. */
-  failure?: 'refused' | 'too_long'
+  failure?: 'refused' | 'forbidden' | 'too_long'
 }
 
 /** The sends of one device, in their order. */
@@ -228,7 +228,10 @@ export class Outbox {
     } else if (error && RETRY.has(error.code)) {
       this.#retryLater(entry, error)
     } else {
-      this.#markFailed(entry, error?.code === 'too_large' ? 'too_long' : 'refused')
+      this.#markFailed(
+        entry,
+        error?.code === 'too_large' ? 'too_long' : error?.code === 'forbidden' ? 'forbidden' : 'refused',
+      )
     }
   }
 

@@ -65,6 +65,7 @@ export class Profile {
   /** Nodes know something of it, so they must hear that there is nothing any more. */
   #hasSentAbout = false
   #visit: Visit | undefined
+  #onFactsStored = () => {}
 
   constructor(store: Store, site: string, ask: SendRequest) {
     this.#store = store
@@ -135,6 +136,15 @@ export class Profile {
     if (!page || page === this.#about.page) return
     this.#about = { ...this.#about, page }
     this.#sendAbout()
+  }
+
+  /** Resolves when a node has stored the facts, including a `page`, so that conditions can match them. */
+  storeFacts(): Promise<void> {
+    return new Promise(resolve => {
+      this.#onFactsStored = resolve
+      this.#about = { ...this.#about, page: this.#about.page ?? this.#visit?.trail.at(-1)?.url }
+      this.#sendAbout()
+    })
   }
 
   /** A message with this key opened a conversation. It stays with its team when another one is chosen for the next. */
@@ -224,7 +234,8 @@ export class Profile {
     const { page, facts, ...others } = this.#about
     // The website's own fact `page` wins.
     const all = page ? sanitizeFacts({ page, ...facts }) : facts
-    this.#request('about', { session: this.#session, facts: all, ...others })
+    const onStored = this.#onFactsStored
+    this.#request('about', { session: this.#session, facts: all, ...others }, ({ error }) => error || onStored())
   }
 
   get #hasAbout() {

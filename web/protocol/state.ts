@@ -13,6 +13,8 @@ export interface ChatState {
   /** The server accepts no new visitors for now. Unsent messages are kept, and sent when it does again. */
   isUnavailable: boolean
   site: SiteInfo
+  /** The greeting of the visitor's variant. Empty for the site's own, and undefined until that is known. */
+  greeting?: Translations | undefined
   /** Null until the visitor acts or is known from an earlier visit. */
   visitor: { visitor: string; session: string } | null
   /** The site has verified who the visitor is. */
@@ -68,6 +70,7 @@ export interface SiteInfo {
   /** A bot answers first. */
   hasBot?: boolean
   hasTriggers?: boolean
+  hasGreetingExperiments?: boolean
   /** The site has listed teams for visitors to choose from. */
   canChooseTeam?: boolean
   /** The site can send missed replies, and transcripts, by email. */
@@ -89,6 +92,8 @@ export interface Appearance {
   logo?: string | null
   hide_branding?: boolean
   hide_agents?: boolean
+  /** The widget suggests questions while the visitor types. */
+  suggestions?: boolean
   greeting?: Translations
   topics?: Readonly<Record<string, readonly string[]>>
   /** Asked before the first message. `name` is `name`, `email`, or whatever the site wants to know. */
@@ -105,6 +110,11 @@ export interface FormField {
   type?: 'text' | 'email' | 'phone' | 'select' | 'textarea' | null
   label?: Translations
   options?: readonly { value: string; label?: Translations }[]
+}
+
+/** The phrasings of one knowledge base entry. */
+export interface SuggestionEntry {
+  questions: string[]
 }
 
 export interface Team {
@@ -155,8 +165,8 @@ export interface MessageItem extends Item {
   choices: readonly string[]
   /** Of the visitor's own messages; null for others. */
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
-  /** Why it `failed`: offer `retry(key)` for `refused`, `discard(key)` for all. */
-  failure: 'refused' | 'too_long' | null
+  /** Why it `failed`: `forbidden` includes filters and blocked words. `retry(key)` cannot help with `too_long`. */
+  failure: 'refused' | 'forbidden' | 'too_long' | null
 }
 
 export interface Reaction {

@@ -1,7 +1,7 @@
 // What a visitor asks over HTTP: who they are, and what was said.
 import { ApiError, requestAnyNode } from './api.ts'
 import type { Account } from './outbox.ts'
-import type { Identity } from './state.ts'
+import type { Identity, SuggestionEntry, Translations } from './state.ts'
 
 const post = (body: unknown, token?: string): RequestInit => ({
   method: 'POST',
@@ -29,6 +29,21 @@ export class VisitorApi {
     })
     const { visitor, session, token, merged } = await answer.json()
     return { visitor, session, token, isMerged: merged === true }
+  }
+
+  /** Enrolls the visitor in the site's experiments, and returns their variant's greeting. */
+  async enroll(token: string): Promise<Translations> {
+    return (await (await requestAnyNode(this.#nodes, 'visitors/experiments', post({}, token))).json()).greeting
+  }
+
+  /** The request continues if the visitor leaves the page. */
+  async convert(token: string, goal?: string): Promise<void> {
+    await requestAnyNode(this.#nodes, 'visitors/conversions', { ...post({ goal }, token), keepalive: true })
+  }
+
+  async suggestionEntries(): Promise<SuggestionEntry[]> {
+    const response = await requestAnyNode(this.#nodes, `sites/${encodeURIComponent(this.#site)}/suggestions`)
+    return (await response.json()).entries
   }
 
   async transcript(token: string, format: 'html' | 'json'): Promise<Blob> {

@@ -26,7 +26,7 @@ const TYPES = {
   '.woff2': 'font/woff2',
   '.wasm': 'application/wasm',
 }
-const IS_TEXT = new Set(['.html', '.js', '.css', '.json', '.svg'])
+const COMPRESSIBLE = new Set(['.html', '.js', '.css', '.json', '.svg', '.wasm'])
 /** Compressed forms that save less are not worth their place. */
 const SAVED_SHARE_MIN = 0.1
 
@@ -52,7 +52,7 @@ function row(outDir, file) {
   const extension = extname(file)
   const type = TYPES[extension]
   if (!type) throw new Error(`${file}: say in scripts/build.mjs which type it has`)
-  const forms = IS_TEXT.has(extension) ? compress(outDir, file) : []
+  const forms = COMPRESSIBLE.has(extension) ? compress(outDir, file) : []
   const packed = form => (forms.includes(form) ? `Some(include_bytes!("${file}.${form}"))` : 'None')
   const hash = createHash('sha256')
     .update(readFileSync(join(outDir, file)))

@@ -4,15 +4,18 @@ import { createTranslator, type Translator, type Word } from './words.ts'
 
 type Words<Key extends string> = Readonly<Record<Key, Word>>
 
-/** Returns a hook like `useWords` that also knows these texts. */
-export function withWords<Key extends string>(en: Words<Key>, zhCN: Words<Key>): () => Translator<ConsoleKey | Key> {
-  const translators = new WeakMap<object, Translator<ConsoleKey | Key>>()
+/** Returns a hook like `useWords` that also knows these texts. `Base` has the keys that the page has already loaded. */
+export function withWords<Key extends string, Base extends string = ConsoleKey>(
+  en: Words<Key>,
+  zhCN: Words<Key>,
+): () => Translator<Base | Key> {
+  const translators = new WeakMap<object, Translator<Base | Key>>()
   return () => {
     const base = useWords()
     const known = translators.get(base)
     if (known) return known
     const own = createTranslator(base.language === 'zh-CN' ? zhCN : en, base.language, base.locale)
-    const say = (key: ConsoleKey | Key, places?: Readonly<Record<string, string | number>>) =>
+    const say = (key: Base | Key, places?: Readonly<Record<string, string | number>>) =>
       key in en ? own(key as Key, places) : base(key as ConsoleKey, places)
     const translator = Object.assign(say, { language: base.language, locale: base.locale, direction: base.direction })
     translators.set(base, translator)

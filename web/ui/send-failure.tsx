@@ -11,8 +11,8 @@ export function SendFailure({ class: className, item, outbox }: SendFailureProps
   const say = useTranslator()
   return (
     <p class={`${className} is-bad`} role="alert">
-      {say(item.failure === 'too_long' ? 'talk.too_long' : 'talk.failed')}
-      {item.failure === 'refused' && (
+      {say(item.failure === 'too_long' || item.failure === 'forbidden' ? `talk.${item.failure}` : 'talk.failed')}
+      {item.failure !== 'too_long' && (
         <button type="button" onClick={() => outbox.retry(item.key)}>
           {say('again')}
         </button>

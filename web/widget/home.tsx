@@ -30,12 +30,14 @@ interface HomeProps {
 export function Home(props: HomeProps) {
   const say = useTranslator()
   const title = useRef<HTMLHeadingElement>(null)
-  const { site, conversation, conversations, hasEarlier } = props.state
+  const { site, conversation, conversations, hasEarlier, greeting } = props.state
   const { appearance } = site
   const topics = localized(appearance.topics, props.locale)?.slice(0, TOPICS_MAX) ?? []
+  // The hidden heading keeps its space until the visitor's variant is known.
+  const isPending = site.hasGreetingExperiments === true && !greeting
   useEffect(() => {
     if (props.takesFocus) title.current?.focus()
-  }, [props.takesFocus, site.isLoaded])
+  }, [props.takesFocus, site.isLoaded, isPending])
   return (
     <main class={`home ${site.isLoaded || props.state.refused ? '' : 'is-loading'}`}>
       <header class="hero">
@@ -47,8 +49,8 @@ export function Home(props: HomeProps) {
           </button>
         </p>
         {site.isLoaded && (
-          <h1 ref={title} tabIndex={-1} dir="auto">
-            {localized(appearance.greeting, props.locale) || say('home.title')}
+          <h1 ref={title} tabIndex={-1} dir="auto" class={isPending ? 'is-pending' : ''}>
+            {localized({ ...appearance.greeting, ...greeting }, props.locale) || say('home.title')}
           </h1>
         )}
       </header>

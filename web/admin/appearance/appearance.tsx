@@ -102,6 +102,12 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
           <ColorField color={settings.color ?? ''} onPick={color => change({ color })} />
           <GreetingFields {...editor} onLanguage={setLanguage} />
           <Switch
+            label={say('look.suggestions')}
+            hint={say('look.suggestions_why')}
+            isOn={settings.suggestions === true}
+            onSwitch={suggestions => change({ suggestions })}
+          />
+          <Switch
             label={say('look.agents')}
             isOn={!settings.hide_agents}
             onSwitch={isOn => change({ hide_agents: !isOn })}

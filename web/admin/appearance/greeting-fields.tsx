@@ -1,11 +1,10 @@
 import { plus } from '../../ui/console-icons.ts'
 import { Icon } from '../../ui/icon.tsx'
 import { close } from '../../ui/icons.ts'
-import { WIDGET_LANGUAGES } from '../../ui/languages.ts'
 import { SelectField, TextField } from '../components/form.tsx'
 import { removeAt, replaceAt } from '../list.ts'
 import { useWords } from '../words.ts'
-import { type EditorProps, languageName } from './settings.ts'
+import { type EditorProps, languageOptions } from './settings.ts'
 
 const TOPICS_MAX = 4
 /** Of the server's 500 bytes, a character takes at most three. */
@@ -17,7 +16,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
   const say = useWords()
   const topics = settings.topics?.[language] ?? []
   const setTopics = (texts: readonly string[]) => change({ topics: { ...settings.topics, [language]: texts } })
-  const languages = [...new Set([...WIDGET_LANGUAGES, ...Object.keys({ ...settings.greeting, ...settings.topics })])]
+  const languages = Object.keys({ ...settings.greeting, ...settings.topics })
   const hasTexts = (tag: string) => Boolean(settings.greeting?.[tag] || settings.topics?.[tag]?.length)
   return (
     <>
@@ -25,10 +24,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
         label={say('look.language')}
         hint={say('look.language_why')}
         value={language}
-        options={languages.map(tag => {
-          const name = languageName(tag, say.locale)
-          return [tag, hasTexts(tag) ? say('look.customized', { name }) : name] as const
-        })}
+        options={languageOptions(languages.filter(hasTexts), language, say)}
         onPick={onLanguage}
       />
       <TextField

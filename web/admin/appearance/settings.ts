@@ -1,5 +1,7 @@
 // The appearance of a site, as the API stores it and as the form edits it.
 import type { SiteSchema } from '../../api/schemas.ts'
+import { WIDGET_LANGUAGES } from '../../ui/languages.ts'
+import type { AdminTranslator } from '../words.ts'
 
 export type AppearanceSettings = SiteSchema<'Appearance'>
 export type FormField = SiteSchema<'AppearanceField'>
@@ -43,6 +45,13 @@ export function hasValidPrivacyUrl({ privacy_url }: AppearanceSettings): boolean
     return false
   }
 }
+
+/** The options of a language menu. Languages that already have texts are marked. */
+export const languageOptions = (customized: readonly string[], selected: string, say: AdminTranslator) =>
+  [...new Set([...WIDGET_LANGUAGES, ...customized, selected])].map(tag => {
+    const name = languageName(tag, say.locale)
+    return [tag, customized.includes(tag) ? say('look.customized', { name }) : name] as const
+  })
 
 /** The name of a language in the user's language, such as "German" or "Traditional Chinese". */
 export function languageName(tag: string, locale: string): string {

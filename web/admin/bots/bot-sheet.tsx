@@ -22,6 +22,7 @@ import {
   titleOf,
 } from './bot.ts'
 import { LlmFields } from './llm-fields.tsx'
+import { PluginFields } from './plugin-fields.tsx'
 import type { Bot } from './types.ts'
 
 const HOURS = ['always', 'open', 'closed'] as const
@@ -80,6 +81,7 @@ export function BotSheet({ bot, taken, onClose }: Props) {
         />
       </div>
       <ConditionsEditor rows={draft.when} hint={say('bots.when_why')} onChange={when => change({ when })} />
+      <PluginFields draft={draft} change={change} />
       <Switch label={say('bots.on')} hint={say('bots.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
       <Foldout title={say('bots.answering')}>
         <AnswerFields draft={draft} change={change} />

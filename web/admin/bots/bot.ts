@@ -14,6 +14,7 @@ export const DEFAULT_SETTINGS: BotSettings = {
   threshold: 0.3,
   steps: { entities: true, sentiment: true, knowledge: true, suggestions: true },
   patterns: [],
+  plugins: [],
   team: null,
   answer_s: 30,
   idle_s: 900,

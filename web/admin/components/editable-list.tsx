@@ -37,6 +37,8 @@ interface EditableListProps<Value, Row> {
   actions?: (row: Row) => ComponentChildren
   /** Replaces the default empty state and the button that adds a row. `add` opens the form for a new row. */
   empty?: (add: () => void) => ComponentChildren
+  /** Hides the buttons that add, edit and remove rows. */
+  isReadOnly?: boolean
   /** Beside the button that adds one. */
   children?: ComponentChildren
 }
@@ -63,7 +65,7 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
     <>
       <SectionTitle of={say(title)}>
         {children}
-        {!isIntroShown && (
+        {!isIntroShown && !props.isReadOnly && (
           <button type="button" class="btn main small" onClick={() => open({ row: null })}>
             <Icon path={plus} size={14} />
             {say(one)}
@@ -87,15 +89,17 @@ export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
                     <div>{draw(row)}</div>
                     <span class="acts">
                       {actions?.(row)}
-                      <button
-                        type="button"
-                        class="ib small"
-                        aria-label={say('do.edit_one', { name: nameOf(row) })}
-                        onClick={() => open({ row })}
-                      >
-                        <Icon path={pen} size={16} />
-                      </button>
-                      {pathOf && (
+                      {!props.isReadOnly && (
+                        <button
+                          type="button"
+                          class="ib small"
+                          aria-label={say('do.edit_one', { name: nameOf(row) })}
+                          onClick={() => open({ row })}
+                        >
+                          <Icon path={pen} size={16} />
+                        </button>
+                      )}
+                      {pathOf && !props.isReadOnly && (
                         <button
                           type="button"
                           class="ib small"

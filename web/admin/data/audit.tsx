@@ -21,6 +21,8 @@ const ABOUT: Readonly<Record<string, AdminKey>> = {
   labels: 'tab.labels',
   attributes: 'tab.attributes',
   webhooks: 'tab.webhooks',
+  plugins: 'tab.plugins',
+  experiments: 'tab.experiments',
   keys: 'tab.api_keys',
   'identity-keys': 'tab.identity',
   settings: 'tab.retention',
@@ -33,6 +35,7 @@ const SIGN_IN_METHODS = /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|
 
 function keyOf(target: string): AdminKey | undefined {
   if (target.startsWith('/v1/agents/login')) return 'in.title'
+  if (target.startsWith('/everdesk.config.')) return ABOUT.settings
   return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : ABOUT[target.split('/')[2]?.split('?')[0] ?? '']
 }
 

@@ -16,6 +16,8 @@ const SCOPES = [
     'people:write',
     'webhooks:read',
     'webhooks:write',
+    'plugins:read',
+    'plugins:write',
     'visitors:erase',
     'audit:read',
     'reports:read',

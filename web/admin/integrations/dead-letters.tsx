@@ -5,18 +5,17 @@ import { AsyncContent, EmptyState } from '../components/section.tsx'
 import { Sheet } from '../components/sheet.tsx'
 import { useAction, useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
-import { pathOf } from './webhooks.tsx'
 
-/** What a webhook was not told, and why; each can be delivered after all. */
-export function DeadLetters({ name, onClose }: { name: string; onClose: () => void }) {
+/** The undelivered events of a webhook or a plug-in. `owner` is its API path. */
+export function DeadLetters({ name, owner, onClose }: { name: string; owner: string; onClose: () => void }) {
   const say = useWords()
   const site = useSite()
-  const path = `${pathOf(name)}/dead`
+  const path = `${owner}/dead`
   const known = useResource<SiteResponse<'DeadLetters'>>(path)
   const { act, problem } = useAction()
-  const changes = [path, pathOf(name)]
+  const changes = [path, owner]
   const replay = (letter?: string) =>
-    act(() => site.write('POST', `${pathOf(name)}/replay`, letter ? { letter } : {}, { changes }))
+    act(() => site.write('POST', `${owner}/replay`, letter ? { letter } : {}, { changes }))
   const drop = (letter: string) => act(() => site.write('DELETE', `${path}/${letter}`, undefined, { changes }))
   return (
     <Sheet title={say('hook.dead_title', { name })} isWide onClose={onClose}>

@@ -7,34 +7,13 @@ import { useResource, useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { DeadLetters } from './dead-letters.tsx'
 import { DeliveryLog } from './delivery-log.tsx'
+import { EVENT_KINDS } from './event-kinds.ts'
 import { Secret } from './secret.tsx'
 
 export type Webhook = SiteResponse<'WebhookView', 'name' | 'url' | 'kinds' | 'give_up_s' | 'on'>
 
 type WebhookStatus = SiteResponse<'WebhookStanding'>
 
-const KINDS: Webhook['kinds'] = [
-  'message',
-  'assigned',
-  'closed',
-  'queued',
-  'note',
-  'edited',
-  'recalled',
-  'reaction',
-  'label',
-  'snoozed',
-  'reopened',
-  'rated',
-  'attribute',
-  'prompt',
-  'invited',
-  'declined',
-  'gone',
-  'erased',
-  'hidden',
-  'question',
-]
 const HOUR = 3600
 export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`
 
@@ -65,7 +44,9 @@ export function Webhooks() {
           />
         )}
       />
-      {opened?.sheet === 'dead' && <DeadLetters name={opened.name} onClose={() => open(null)} />}
+      {opened?.sheet === 'dead' && (
+        <DeadLetters name={opened.name} owner={pathOf(opened.name)} onClose={() => open(null)} />
+      )}
       {opened?.sheet === 'log' && <DeliveryLog name={opened.name} onClose={() => open(null)} />}
       {opened?.sheet === 'secret' && (
         <Secret title="hook.secret" about="hook.secret_why" secret={opened.secret} onClose={() => open(null)} />
@@ -169,7 +150,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
       <CheckboxGroup
         label={say('hook.kinds')}
         hint={say('hook.kinds_why')}
-        options={KINDS.map(kind => [kind, kind] as const)}
+        options={EVENT_KINDS.map(kind => [kind, kind] as const)}
         chosen={draft.kinds}
         onChange={kinds => change({ kinds: kinds as Webhook['kinds'] })}
       />

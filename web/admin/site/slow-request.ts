@@ -15,7 +15,7 @@ export async function slowFetch(site: Site, method: string, path: string, body?:
     signal: AbortSignal.timeout(TIMEOUT_MS),
     headers: {
       Authorization: `Bearer ${site.api.token}`,
-      ...(body && { 'Content-Type': isFile ? 'application/octet-stream' : 'application/json' }),
+      ...(body && { 'Content-Type': isFile ? fileType(body) : 'application/json' }),
     },
     ...(body && { body: isFile ? body : JSON.stringify(body) }),
   }).catch(() => null)
@@ -23,6 +23,9 @@ export async function slowFetch(site: Site, method: string, path: string, body?:
   if (!response?.ok) throw new ApiError(response?.status ?? 0, response ?? undefined)
   return response
 }
+
+/** Browsers guess a file's type from its name, so other uploads leave it to the node to detect. */
+const fileType = ({ type }: Blob) => (type === 'application/wasm' ? type : 'application/octet-stream')
 
 /** The same as `slowFetch`, for a response in JSON. */
 export async function slowRequest<Result>(...request: Parameters<typeof slowFetch>): Promise<Result> {

@@ -18,6 +18,10 @@ export const states: Record<string, State> = {
   channels: { section: 'channels' },
   'channel-new': { section: 'channels', act: () => press('channels.one') },
   channel: { section: 'channels', act: () => press('do.edit_one', { name: 'shop' }) },
+  plugins: { section: 'plugins' },
+  plugin: { section: 'plugins', act: () => press('do.edit_one', { name: 'refunds' }) },
+  experiments: { section: 'experiments' },
+  experiment: { section: 'experiments', act: () => press('do.edit_one', { name: 'greeting' }) },
   people: { section: 'people' },
   invite: { section: 'people', act: () => press('who.invite') },
   'invite-link': {

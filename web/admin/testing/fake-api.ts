@@ -22,6 +22,7 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
   triggers: ['triggers', 'name'],
   blocklist: ['blocked', 'name'],
   webhooks: ['webhooks', 'name'],
+  experiments: ['experiments', 'name'],
   keys: ['keys', 'name'],
   connectors: ['connectors', 'name'],
 }

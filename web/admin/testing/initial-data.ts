@@ -2,7 +2,9 @@
 import { sample } from '../../ui/api-reference/sample.ts'
 import { botReport, bots, connectors } from './fake-bots.ts'
 import { channelAccounts } from './fake-channels.ts'
+import { experimentResources } from './fake-experiments.ts'
 import { entries, reviewGroups } from './fake-knowledge.ts'
+import { pluginResources } from './fake-plugins.ts'
 
 const person = (agent: string, name: string, role: string, more = {}) => ({
   agent,
@@ -39,6 +41,8 @@ const entry = (seq: number, phase: string, method: string, target: string, more 
 })
 
 export const initialData = () => ({
+  ...pluginResources,
+  ...experimentResources,
   'channel-accounts': channelAccounts,
   me: { site: 'pinemoss', agent: person('a1', 'Fern', 'owner'), key: null },
   agents: {

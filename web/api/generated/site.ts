@@ -68,6 +68,7 @@ export interface components {
             readonly offset_y?: number | null;
             readonly origins?: readonly string[];
             readonly privacy_url?: string | null;
+            readonly suggestions?: boolean;
             readonly teams?: readonly string[];
             readonly topics?: {
                 readonly [key: string]: readonly string[];
@@ -183,6 +184,7 @@ export interface components {
             readonly llm?: string | null;
             readonly on?: boolean;
             readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly plugins?: readonly string[];
             readonly priority?: number;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
@@ -224,6 +226,7 @@ export interface components {
             readonly llm?: string | null;
             readonly on?: boolean;
             readonly patterns?: readonly components["schemas"]["EntityPattern"][];
+            readonly plugins?: readonly string[];
             readonly priority?: number;
             readonly steps?: components["schemas"]["BotSteps"];
             readonly team?: string | null;
@@ -420,6 +423,9 @@ export interface components {
             readonly next?: string | null;
             readonly partial: boolean;
         };
+        readonly Conversion: {
+            readonly goal?: string | null;
+        };
         readonly Corner: "left" | "right";
         readonly CountedEntry: components["schemas"]["NamedEntry"] & {
             readonly answered: number;
@@ -509,6 +515,7 @@ export interface components {
             readonly site: string;
             readonly teams: readonly components["schemas"]["TeamView"][];
         };
+        readonly Difference: "higher" | "lower";
         readonly DismissReviewsBody: {
             readonly ids: readonly string[];
         };
@@ -587,6 +594,13 @@ export interface components {
             readonly erased: readonly string[];
             readonly unknown: readonly string[];
         };
+        readonly Estimate: {
+            readonly count: number;
+            readonly difference?: components["schemas"]["Difference"] | null;
+            readonly high: number;
+            readonly low: number;
+            readonly value: number;
+        };
         readonly Events: {
             readonly events: readonly components["schemas"]["EventView"][];
             readonly next: string;
@@ -595,6 +609,41 @@ export interface components {
             readonly event: Record<string, unknown>;
             readonly id: string;
             readonly visitor: string;
+        };
+        readonly ExperimentList: {
+            readonly experiments: readonly components["schemas"]["ExperimentView"][];
+        };
+        readonly ExperimentReport: {
+            readonly partial: boolean;
+            readonly summary: string;
+            readonly variants: readonly components["schemas"]["VariantReport"][];
+            readonly verdict: components["schemas"]["ExperimentVerdict"];
+        };
+        readonly ExperimentSettings: {
+            readonly goal?: string | null;
+            readonly on?: boolean;
+            readonly variants?: readonly components["schemas"]["ExperimentVariant"][];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
+        };
+        readonly ExperimentVariant: {
+            readonly bot?: string | null;
+            readonly greeting?: {
+                readonly [key: string]: string;
+            };
+            readonly name: string;
+            readonly percent: number;
+            readonly skip_bots?: boolean;
+            readonly team?: string | null;
+        };
+        readonly ExperimentVerdict: "no_clear_difference" | "difference";
+        readonly ExperimentView: {
+            readonly goal?: string | null;
+            readonly on?: boolean;
+            readonly variants?: readonly components["schemas"]["ExperimentVariant"][];
+            readonly when?: readonly components["schemas"]["ConditionView"][];
+        } & {
+            readonly name: string;
+            readonly started_ms: number;
         };
         readonly Export: {
             readonly earlier: readonly components["schemas"]["Conversation"][];
@@ -923,7 +972,7 @@ export interface components {
         readonly NewKey: {
             readonly expires_in_s?: number | null;
             readonly name: string;
-            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive")[];
+            readonly scopes: readonly ("conversations:read" | "conversations:write" | "desk:read" | "desk:write" | "events:read" | "people:read" | "people:write" | "webhooks:read" | "webhooks:write" | "visitors:erase" | "audit:read" | "reports:read" | "settings:write" | "mail:receive" | "plugins:read" | "plugins:write")[];
         };
         readonly NewPasskey: {
             readonly confirmation: string;
@@ -959,6 +1008,7 @@ export interface components {
         readonly Often: "once" | "visit" | {
             readonly days: number;
         };
+        readonly OnFilterError: "pass" | "reject";
         readonly Online: {
             readonly browser?: string | null;
             readonly campaign: Record<string, unknown>;
@@ -1032,6 +1082,72 @@ export interface components {
             readonly new: string;
             readonly old: string;
         };
+        readonly PluginBody: {
+            readonly config?: {
+                readonly [key: string]: string;
+            };
+            readonly events?: readonly string[];
+            readonly filter?: boolean;
+            readonly give_up_s?: number;
+            readonly hosts?: readonly string[];
+            readonly on?: boolean;
+            readonly on_filter_error?: components["schemas"]["OnFilterError"];
+        } & {
+            readonly secrets?: {
+                readonly [key: string]: components["schemas"]["PluginSecret"];
+            };
+        };
+        readonly PluginError: {
+            readonly at_ms: number;
+            readonly hook: string;
+            readonly message: string;
+            readonly session: string;
+        };
+        readonly PluginList: {
+            readonly plugins: readonly components["schemas"]["PluginView"][];
+        };
+        readonly PluginModule: {
+            readonly bytes: number;
+            readonly sha256: string;
+            readonly uploaded_ms: number;
+        };
+        readonly PluginSecret: string | null;
+        readonly PluginSettings: {
+            readonly config?: {
+                readonly [key: string]: string;
+            };
+            readonly events?: readonly string[];
+            readonly filter?: boolean;
+            readonly give_up_s?: number;
+            readonly hosts?: readonly string[];
+            readonly on?: boolean;
+            readonly on_filter_error?: components["schemas"]["OnFilterError"];
+        };
+        readonly PluginState: "running" | "off" | "paused";
+        readonly PluginStatus: components["schemas"]["PluginView"] & {
+            readonly calls: number;
+            readonly dead: number;
+            readonly errors: readonly components["schemas"]["PluginError"][];
+            readonly failures: number;
+            readonly partial: boolean;
+            readonly retrying: number;
+            readonly state: components["schemas"]["PluginState"];
+        };
+        readonly PluginView: {
+            readonly config?: {
+                readonly [key: string]: string;
+            };
+            readonly events?: readonly string[];
+            readonly filter?: boolean;
+            readonly give_up_s?: number;
+            readonly hosts?: readonly string[];
+            readonly on?: boolean;
+            readonly on_filter_error?: components["schemas"]["OnFilterError"];
+        } & {
+            readonly module: components["schemas"]["PluginModule"];
+            readonly name: string;
+            readonly secrets: readonly string[];
+        };
         readonly PointView: {
             readonly hash: string;
             readonly seq: number;
@@ -1062,6 +1178,12 @@ export interface components {
             readonly at_ms: number;
             readonly trigger: string;
             readonly visit: number;
+        };
+        readonly PublicEntry: {
+            readonly questions: readonly string[];
+        };
+        readonly PublicQuestions: {
+            readonly entries: readonly components["schemas"]["PublicEntry"][];
         };
         readonly PushBody: {
             readonly endpoint: string;
@@ -1289,6 +1411,7 @@ export interface components {
         readonly SentView: {
             readonly dup: boolean;
             readonly seq: number;
+            readonly text?: string | null;
             readonly ts: number;
         };
         readonly SessionState: "open" | "waiting" | "snoozed" | "closed" | "bot";
@@ -1403,7 +1526,7 @@ export interface components {
             readonly flow: string;
             readonly url: string;
         };
-        readonly Step: "handoff_intent" | "entities" | "sentiment" | "knowledge" | "llm" | "suggestions" | "fallback" | "webhook";
+        readonly Step: "handoff_intent" | "entities" | "sentiment" | "knowledge" | "llm" | "suggestions" | "fallback" | "webhook" | "plugin";
         readonly StorageView: {
             readonly quota_bytes?: number | null;
             readonly used_bytes?: number | null;
@@ -1543,6 +1666,21 @@ export interface components {
             readonly conversation?: Record<string, unknown>;
             readonly visitor?: Record<string, unknown>;
         };
+        readonly VariantMetrics: {
+            readonly chatted?: components["schemas"]["Estimate"] | null;
+            readonly converted?: components["schemas"]["Estimate"] | null;
+            readonly first_response_ms?: components["schemas"]["Estimate"] | null;
+            readonly handed_off?: components["schemas"]["Estimate"] | null;
+            readonly rating?: components["schemas"]["Estimate"] | null;
+            readonly resolution_ms?: components["schemas"]["Estimate"] | null;
+            readonly resolved_by_bot?: components["schemas"]["Estimate"] | null;
+        };
+        readonly VariantReport: {
+            readonly metrics: components["schemas"]["VariantMetrics"];
+            readonly name: string;
+            readonly percent: number;
+            readonly visitors: number;
+        };
         readonly ViewBody: {
             readonly filters: components["schemas"]["Filters"];
             readonly mine?: boolean;
@@ -1565,6 +1703,11 @@ export interface components {
             readonly session: string;
             readonly token: string;
             readonly visitor: string;
+        };
+        readonly VisitorVariant: {
+            readonly greeting: {
+                readonly [key: string]: string;
+            };
         };
         readonly WaitingView: {
             readonly conversation: number;
@@ -1628,6 +1771,7 @@ export interface components {
             readonly choose_team: boolean;
             readonly email_replies: boolean;
             readonly email_transcripts: boolean;
+            readonly greeting_experiments: boolean;
             readonly open: boolean;
             readonly opens?: number | null;
             readonly reply_minutes?: number | null;

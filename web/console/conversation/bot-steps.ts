@@ -4,6 +4,7 @@ const STEPS = [
   'handoff_intent',
   'entities',
   'sentiment',
+  'plugin',
   'knowledge',
   'llm',
   'suggestions',
@@ -11,7 +12,7 @@ const STEPS = [
   'fallback',
 ] as const
 
-/** A step that this page does not know, such as a plug-in's, keeps its API name. */
+/** A step that this page does not know keeps its API name. */
 export function stepName(step: string, say: ConsoleTranslator): string {
   const known = STEPS.find(each => each === step)
   return known ? say(`tried.${known}`) : step

@@ -15,6 +15,7 @@ import { reuseUnchanged } from '../../protocol/reuse.ts'
 import type { SendRequest } from '../../protocol/session.ts'
 import type { BotDraft, Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
+import { withStoredText } from '../../protocol/stored-text.ts'
 import { Uploads } from '../../protocol/uploads.ts'
 import type { Mode } from './drafts.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
@@ -430,8 +431,8 @@ export class Conversation extends Observable<ConversationState> {
     clearTimeout(this.#refreshTimer)
   }
 
-  #handleAck({ body, files }: OutboxEntry, { seq, ts }: NonNullable<ServerFrame['ack']>) {
-    const event = ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files)
+  #handleAck({ body, files }: OutboxEntry, { seq, ts, text }: NonNullable<ServerFrame['ack']>) {
+    const event = withStoredText(ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files), text)
     // What an earlier page left may be acked before anything else is here: then the log must not begin with it.
     if (this.#log.cursor === undefined) this.#refreshLater(0)
     else if (!this.#log.get(seq)) this.push(event)

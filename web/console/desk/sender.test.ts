@@ -35,7 +35,7 @@ it('retries a message under its key until it is acknowledged', async () => {
 })
 
 it('reports a rejected message, and sends the next under its own key', async () => {
-  const { requests, results } = await send(['late', 'next'], [409, 201])
+  const { requests, results } = await send(['late', 'next'], [422, 201])
   expect(requests).toEqual([
     ['c0', 'late'],
     ['c1', 'next'],

@@ -1,7 +1,7 @@
 // Carries what the outbox holds to the site's API, one after the other and each until it is answered. It goes under its `cid`
 // as `Idempotency-Key`, so it is there once, however often and from whichever tab it is sent.
 
-import type { SiteResponse } from '../../api/schemas.ts'
+import type { SiteSchema } from '../../api/schemas.ts'
 import { isTemporary, type SiteApi } from '../../api/site-api.ts'
 import { ApiError, retryAfterMs } from '../../protocol/api.ts'
 import type { Requests, ServerFrame } from '../../protocol/frames.ts'
@@ -71,8 +71,8 @@ export class Sender {
   async #send({ cid, n: _, session: __, ...body }: Requests['send']): Promise<ServerFrame | 'retry' | null> {
     try {
       const path = `conversations/${this.#session}/events`
-      const { seq, ts } = await this.#api.write<SiteResponse<'SentView'>>('POST', path, body, cid)
-      return { ack: { session: this.#session, cid, seq, ts } }
+      const { seq, ts, text } = await this.#api.write<SiteSchema<'SentView'>>('POST', path, body, cid)
+      return { ack: { session: this.#session, cid, seq, ts, text: text ?? undefined } }
     } catch (error) {
       const status = error instanceof ApiError ? error.status : 0
       if (error instanceof ApiError && status === 429) {
@@ -83,7 +83,9 @@ export class Sender {
       }
       // Who logs in again sends it then.
       if (isTemporary(error) || status === 0 || status === 401) return null
-      return { error: { code: status === 413 ? 'too_large' : 'forbidden', message: `the node answered ${status}` } }
+      // A filter's rejection has status 422.
+      const code = status === 413 ? 'too_large' : status === 403 || status === 422 ? 'forbidden' : 'bad_request'
+      return { error: { code, message: `the node answered ${status}` } }
     }
   }
 }

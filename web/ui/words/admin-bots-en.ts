@@ -19,6 +19,8 @@ export const adminBotsEn = {
   'bots.hours_closed': 'Outside business hours',
   'bots.team': 'Hand off to',
   'bots.team_usual': 'Follow routing rules',
+  'bots.plugins_why':
+    'Up to {n} plug-ins can answer before the knowledge base. They run in the order in which you select them.',
   'bots.when_why': 'Without conditions, the bot answers all visitors. Separate multiple values with commas.',
   'bots.on': 'Enabled',
   'bots.on_why': 'Disabling a bot hands off its open conversations to agents.',
@@ -83,6 +85,7 @@ export const adminBotsEn = {
   'test.step_handoff_intent': 'Request for a person',
   'test.step_entities': 'Detected details',
   'test.step_sentiment': "Visitor's mood",
+  'test.step_plugin': 'Plug-in',
   'test.step_knowledge': 'Knowledge base',
   'test.step_llm': 'LLM',
   'test.step_suggestions': 'Suggestions, because the bot is unsure',

@@ -43,6 +43,8 @@ export const adminEn = {
   'tab.macros': 'Macros',
   'tab.labels': 'Labels',
   'tab.attributes': 'Attributes',
+  'tab.plugins': 'Plug-ins',
+  'tab.experiments': 'Experiments',
   'tab.webhooks': 'Webhooks',
   'tab.api_keys': 'API keys',
   'tab.identity': 'Identity verification',
@@ -142,6 +144,9 @@ export const adminEn = {
     "Set the texts on this page for each language. The widget's built-in texts are machine-translated, except in English and Simplified Chinese.",
   'look.customized': '{name} (customized)',
   'look.agents': 'Show your teammates before a chat starts',
+  'look.suggestions': 'Suggest questions while visitors type',
+  'look.suggestions_why':
+    'This makes the phrasings of your 200 most used knowledge base entries public: anyone can download them. Answers are not included.',
   'look.branding': 'Show “Everdesk” in the widget',
   'look.bubble': 'Bubble',
   'look.label': 'Label ({language})',

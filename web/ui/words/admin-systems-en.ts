@@ -196,6 +196,13 @@ export const adminSystemsEn = {
   'rep.closed': 'Resolved',
 
   'nav.channels': 'Channels',
+  'plugins.one': 'Add plug-in',
+  'plugins.about': 'Plug-ins are WebAssembly modules that react to events, answer for bots, or filter messages.',
+  'plugins.remove_why': 'Its module, settings and secrets will be deleted, and pending events discarded.',
+  'plugins.filter': 'Filter messages',
+  'experiments.one': 'New experiment',
+  'experiments.about': 'Try a greeting, a bot or a team on some of your visitors, and compare the results.',
+  'experiments.remove_why': 'Its report will no longer be available, and all visitors get your usual settings.',
   'channels.one': 'Add channel',
   'channels.about': 'Customers write from a messaging app or by email, and agents reply in the console.',
   'channels.remove_why': 'Its conversations are kept, but replies can no longer be delivered.',

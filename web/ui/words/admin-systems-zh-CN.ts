@@ -189,6 +189,13 @@ export const adminSystemsZhCN: Readonly<Record<keyof typeof adminSystemsEn, Word
   'rep.closed': '已结束',
 
   'nav.channels': '渠道',
+  'plugins.one': '添加插件',
+  'plugins.about': '插件是 WebAssembly 模块，可以处理事件、替机器人回答问题或过滤消息',
+  'plugins.remove_why': '插件的模块、配置和密钥将被删除，尚未处理的事件将被丢弃',
+  'plugins.filter': '过滤消息',
+  'experiments.one': '新建实验',
+  'experiments.about': '让部分访客试用不同的欢迎语、机器人或团队，并对比效果',
+  'experiments.remove_why': '删除后将无法查看实验报告，所有访客恢复使用常规设置',
   'channels.one': '添加渠道',
   'channels.about': '客户通过聊天应用或邮件联系你，客服在工作台中统一回复。',
   'channels.remove_why': '对话会保留，但回复将无法再送达。',

@@ -214,6 +214,7 @@ export const consoleEn = {
   'tried.handoff_intent': 'Request for a person',
   'tried.entities': 'Detail detection',
   'tried.sentiment': 'Sentiment',
+  'tried.plugin': 'Plug-in',
   'tried.knowledge': 'Knowledge base',
   'tried.llm': 'LLM',
   'tried.suggestions': 'Suggested questions',

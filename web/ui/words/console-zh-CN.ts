@@ -206,6 +206,7 @@ export const consoleZhCN: { readonly [key in keyof typeof consoleEn]: Word } = {
   'tried.handoff_intent': '转人工意图',
   'tried.entities': '信息识别',
   'tried.sentiment': '情绪识别',
+  'tried.plugin': '插件',
   'tried.knowledge': '知识库',
   'tried.llm': '大模型',
   'tried.suggestions': '推荐问题',

@@ -14,6 +14,8 @@ import { useTranslator } from '../../ui/translator.ts'
 import { VoiceRecorder } from '../../ui/voice-recorder.tsx'
 import { agentName } from '../agent-name.ts'
 import { takesFocus } from '../focus.ts'
+import { SuggestionList } from '../suggestions/suggestion-list.tsx'
+import { useSuggestions } from '../suggestions/use-suggestions.ts'
 import './composer.css'
 import type { Files } from '../../ui/use-files.ts'
 import { remainingChars } from './draft.ts'
@@ -48,6 +50,9 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
   const canSend = (text.trim() !== '' || uploads.length > 0) && (room === null || room >= 0)
   // Sent while a file is still on its way: the text stays in sight and goes with it.
   const [isHeld, setHeld] = useState(false)
+  const isWithAgents = state.conversation?.state === 'open' || state.conversation?.state === 'waiting'
+  const maySuggest = state.site.appearance.suggestions === true && !isWithAgents && !target && uploads.length === 0
+  const suggestions = useSuggestions(chat, text, maySuggest)
 
   useEffect(() => {
     if (edited) setEdit(edited.text)
@@ -122,7 +127,9 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
       )}
       <Uploads uploads={uploads} chat={chat} previews={files.previews} />
       {files.isTooMany && uploads.length > 0 && <p class="hint bad">{say('file.many', { n: FILES_MAX })}</p>}
+      {maySuggest && <SuggestionList {...suggestions} />}
       <textarea
+        {...suggestions.fieldProps}
         ref={field}
         rows={1}
         dir="auto"
@@ -133,6 +140,7 @@ export function Composer({ field, state, chat, page, files, target, onTarget }: 
         onInput={event => setText(event.currentTarget.value)}
         onPaste={files.paste}
         onKeyDown={event => {
+          if (suggestions.handleKey(event)) return
           if (isSendKey(event)) {
             event.preventDefault()
             send()

@@ -47,6 +47,11 @@ export class PreviewChat extends PreviewStore<ChatState> implements ChatActions 
     })
     return item.key
   }
+  async suggestionEntries() {
+    return Object.values(this.state.site.appearance.topics ?? {}).flatMap(topics =>
+      topics.map(topic => ({ questions: [topic] })),
+    )
+  }
   retry(key: string) {
     this.set({
       items: this.state.items.map(item =>

@@ -1,0 +1,98 @@
+import { useState } from 'preact/hooks'
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { languageOptions } from '../appearance/settings.ts'
+import { isTaken, suggestName } from '../bots/bot.ts'
+import { SelectField, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { ConditionsEditor } from '../routing/conditions.tsx'
+import { useSite } from '../site/use-site.ts'
+import { bodyOf, draftOf, type Experiment, type ExperimentDraft, experimentPath, newVariant } from './experiment.ts'
+import { VariantFields } from './variant-fields.tsx'
+import { useExperimentWords } from './words.ts'
+
+const VARIANTS_MAX = 5
+
+interface Props {
+  experiment: Experiment | null
+  others: readonly Experiment[]
+  onClose: () => void
+}
+
+export function ExperimentSheet({ experiment, others, onClose }: Props) {
+  const say = useExperimentWords()
+  const site = useSite()
+  const [before] = useState(() => draftOf(experiment))
+  const [draft, setDraft] = useState(before)
+  const [language, setLanguage] = useState(say.language)
+  const [taken] = useState(others.map(({ name }) => name))
+  const change = (part: Partial<ExperimentDraft>) => setDraft({ ...draft, ...part })
+  const { variants } = draft
+  const names = variants.map(({ name }) => name)
+  const translated = variants.flatMap(({ greeting }) => Object.keys(greeting).filter(tag => greeting[tag]))
+  const path = experimentPath(draft.name)
+  const save = () => site.write('PUT', path, bodyOf(draft), { changes: ['experiments', `${path}/report`] })
+  return (
+    <Sheet
+      title={experiment?.name ?? say('experiments.one')}
+      isWide
+      onClose={onClose}
+      save={save}
+      isChanged={draft !== before}
+    >
+      <div class="two">
+        <TextField
+          label={say('say.name')}
+          hint={say('experiment.name_why')}
+          fault={isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          required
+          maxLength={62}
+          pattern="[A-Za-z0-9._\-]+"
+          disabled={experiment !== null}
+          value={draft.name}
+          onText={name => change({ name })}
+        />
+        <TextField
+          label={say('experiment.goal')}
+          hint={say('experiment.goal_why')}
+          maxBytes={64}
+          value={draft.goal}
+          onText={goal => change({ goal })}
+        />
+      </div>
+      <SelectField
+        label={say('experiment.language')}
+        hint={say('experiment.language_why')}
+        value={language}
+        options={languageOptions(translated, language, say)}
+        onPick={setLanguage}
+      />
+      {variants.map((variant, at) => (
+        <VariantFields
+          key={at}
+          draft={draft}
+          variant={variant}
+          language={language}
+          onChange={variants => change({ variants })}
+        />
+      ))}
+      {variants.length < VARIANTS_MAX && (
+        <button
+          type="button"
+          class="btn bare small start"
+          onClick={() => change({ variants: [...variants, newVariant(suggestName('new', names))] })}
+        >
+          <Icon path={plus} size={14} />
+          {say('experiment.add')}
+        </button>
+      )}
+      <ConditionsEditor rows={draft.when} hint={say('experiment.when_why')} onChange={when => change({ when })} />
+      <Switch
+        label={say('experiment.on')}
+        hint={say('experiment.on_why')}
+        isOn={draft.on}
+        onSwitch={on => change({ on })}
+      />
+    </Sheet>
+  )
+}

@@ -1,0 +1,79 @@
+import { useState } from 'preact/hooks'
+import { EditableList } from '../components/editable-list.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { RowSwitch, SelectField } from '../components/form.tsx'
+import { SectionTitle } from '../components/section.tsx'
+import { formatPercent } from '../reports/report.ts'
+import { ADMINS } from '../sections.ts'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { type Experiment, type ExperimentList, experimentPath } from './experiment.ts'
+import { ExperimentSheet } from './experiment-sheet.tsx'
+import './experiments.css'
+import { ExperimentReport } from './report.tsx'
+import { useExperimentWords } from './words.ts'
+
+/** The site's experiments, and the report of one of them. Only admins can change them. */
+export function Experiments() {
+  const say = useExperimentWords()
+  const isReadOnly = !ADMINS.includes(useSite().role)
+  const all = useResource<ExperimentList>('experiments').value?.experiments ?? []
+  const [selected, select] = useState('')
+  const shown = all.find(({ name }) => name === selected) ?? all.find(({ on }) => on) ?? all[0]
+  return (
+    <>
+      <EditableList<ExperimentList, Experiment>
+        title="tab.experiments"
+        about="experiments.about"
+        one="experiments.one"
+        path="experiments"
+        isReadOnly={isReadOnly}
+        rows={({ experiments }) => experiments}
+        nameOf={({ name }) => name}
+        pathOf={({ name }) => experimentPath(name)}
+        removing="experiments.remove_why"
+        draw={experiment => <ExperimentRow experiment={experiment} isReadOnly={isReadOnly} />}
+        edit={(experiment, onClose, others) => (
+          <ExperimentSheet experiment={experiment} others={others} onClose={onClose} />
+        )}
+      />
+      {shown && (
+        <section class="experiment-report">
+          <SectionTitle of={say('experiment.report_title', { name: shown.name })} level={2}>
+            {all.length > 1 && (
+              <SelectField
+                isBare
+                label={say('experiment.report')}
+                value={shown.name}
+                options={all.map(({ name }) => [name, name] as const)}
+                onPick={select}
+              />
+            )}
+          </SectionTitle>
+          <ExperimentReport name={shown.name} />
+        </section>
+      )}
+    </>
+  )
+}
+
+function ExperimentRow({ experiment, isReadOnly }: { experiment: Experiment; isReadOnly: boolean }) {
+  const say = useExperimentWords()
+  const site = useSite()
+  const { act, problem } = useAction()
+  const { name, on, variants } = experiment
+  const turn = (on: boolean) => act(() => site.write('PUT', experimentPath(name), { on }))
+  return (
+    <div class="trigger">
+      {!isReadOnly && <RowSwitch label={name} isOn={on} onSwitch={on => void turn(on)} />}
+      <div class="experiment-row">
+        <p>
+          <b>{name}</b> <span class={`tag ${on ? 'ok' : ''}`}>{say(on ? 'experiment.on' : 'experiment.off')}</span>
+        </p>
+        <p class="quiet num">
+          {variants.map(each => `${each.name} ${formatPercent(each.percent / 100, say)}`).join(' · ')}
+        </p>
+        <ErrorMessage problem={problem} />
+      </div>
+    </div>
+  )
+}

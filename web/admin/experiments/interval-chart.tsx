@@ -1,0 +1,52 @@
+import { formatDuration, formatPercent } from '../reports/report.ts'
+import type { AdminTranslator } from '../words.ts'
+import type { MetricName, Report } from './experiment.ts'
+import { useExperimentWords } from './words.ts'
+
+/** One metric's confidence intervals on a shared scale. The control's interval is shaded in every row. */
+export function IntervalChart({ metric, variants }: { metric: MetricName; variants: Report['variants'] }) {
+  const say = useExperimentWords()
+  const estimates = variants.flatMap(({ metrics }) => metrics[metric] ?? [])
+  const min = Math.min(...estimates.map(({ low }) => low))
+  const span = Math.max(...estimates.map(({ high }) => high)) - min
+  const x = (value: number) => `${span > 0 ? (100 * (value - min)) / span : 50}%`
+  const format = (value: number) => formatMetric(metric, value, say)
+  const control = variants[0]?.metrics[metric]
+  return (
+    <section class="intervals" aria-label={say(`experiment.${metric}`)}>
+      <h3>{say(`experiment.${metric}`)}</h3>
+      <ul>
+        {variants.map(({ name, metrics: { [metric]: estimate } }, at) => (
+          <li key={name} class={at === 0 ? 'is-control' : ''}>
+            <span>{name}</span>
+            {estimate ? (
+              <>
+                <span class="num">
+                  <b>{format(estimate.value)}</b>{' '}
+                  {estimate.difference && <span class="tag info">{say(`experiment.${estimate.difference}`)}</span>}
+                </span>
+                <svg aria-hidden="true">
+                  {control && <line class="band" x1={x(control.low)} x2={x(control.high)} y1="50%" y2="50%" />}
+                  <line class="range" x1={x(estimate.low)} x2={x(estimate.high)} y1="50%" y2="50%" />
+                  <circle cx={x(estimate.value)} cy="50%" r="6" />
+                </svg>
+                <small class="quiet num">
+                  {say('experiment.interval', { low: format(estimate.low), high: format(estimate.high) })}
+                  {' · '}
+                  {say('experiment.visitors', { n: estimate.count })}
+                </small>
+              </>
+            ) : (
+              <span class="quiet">{say('experiment.no_data')}</span>
+            )}
+          </li>
+        ))}
+      </ul>
+    </section>
+  )
+}
+
+function formatMetric(metric: MetricName, value: number, say: AdminTranslator): string {
+  if (metric === 'rating') return new Intl.NumberFormat(say.locale, { maximumFractionDigits: 2 }).format(value)
+  return metric.endsWith('_ms') ? formatDuration(value, say) : formatPercent(value, say, { maximumFractionDigits: 1 })
+}

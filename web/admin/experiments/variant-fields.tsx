@@ -1,0 +1,94 @@
+import { isTaken, titleOf } from '../bots/bot.ts'
+import type { Bots } from '../bots/types.ts'
+import { SelectField, TextField } from '../components/form.tsx'
+import { removeAt, replaceAt } from '../list.ts'
+import type { Desk } from '../people/people-data.ts'
+import { useResource } from '../site/use-site.ts'
+import { controlPercent, type ExperimentDraft, type VariantDraft } from './experiment.ts'
+import { useExperimentWords } from './words.ts'
+
+/** Conversations get the label `experiment:variant`. */
+const LABEL_BYTES_MAX = 64
+/** No bot can have this name. */
+const NO_BOT = '(none)'
+
+interface Props {
+  draft: ExperimentDraft
+  variant: VariantDraft
+  language: string
+  onChange: (variants: VariantDraft[]) => void
+}
+
+export function VariantFields({ draft: { name, variants }, variant, language, onChange }: Props) {
+  const say = useExperimentWords()
+  const at = variants.indexOf(variant)
+  const isControl = at === 0
+  const change = (part: Partial<VariantDraft>) => onChange(replaceAt(variants, at, { ...variant, ...part }))
+  const taken = variants.slice(0, at).map(each => each.name)
+  const rest = controlPercent(variants)
+  return (
+    <fieldset class="variant">
+      <legend class="label">{isControl ? say('experiment.control') : say('experiment.variant', { n: at })}</legend>
+      <div class="two">
+        <TextField
+          label={say('say.name')}
+          fault={isTaken(variant.name, taken) ? say('say.taken') : undefined}
+          required
+          maxBytes={LABEL_BYTES_MAX - `${name}:`.length}
+          disabled={variant.isSaved}
+          value={variant.name}
+          onText={name => change({ name })}
+        />
+        <TextField
+          label={say('experiment.percent')}
+          hint={isControl && say('experiment.rest')}
+          fault={!isControl && rest < 0 ? say('experiment.too_many') : undefined}
+          type="number"
+          required
+          min={0}
+          max={100}
+          disabled={isControl}
+          value={isControl ? String(Math.max(rest, 0)) : variant.percent}
+          onText={percent => change({ percent })}
+        />
+      </div>
+      <RoutingFields variant={variant} change={change} />
+      <TextField
+        label={say('look.greeting')}
+        placeholder={say('experiment.usual')}
+        maxBytes={500}
+        lang={language}
+        value={variant.greeting[language] ?? ''}
+        onText={text => change({ greeting: { ...variant.greeting, [language]: text } })}
+      />
+      {!isControl && variants.length > 2 && (
+        <button type="button" class="btn bare small start" onClick={() => onChange(removeAt(variants, at))}>
+          {say('do.remove_one', { name: variant.name })}
+        </button>
+      )}
+    </fieldset>
+  )
+}
+
+function RoutingFields({ variant, change }: { variant: VariantDraft; change: (part: Partial<VariantDraft>) => void }) {
+  const say = useExperimentWords()
+  const bots = useResource<Bots>('bots').value?.bots ?? []
+  const teams = useResource<Desk>('desk').value?.teams ?? []
+  const usual = ['', say('experiment.usual')] as const
+  return (
+    <div class="two">
+      <SelectField
+        label={say('test.bot')}
+        value={variant.skip_bots ? NO_BOT : (variant.bot ?? '')}
+        options={[usual, [NO_BOT, say('experiment.no_bot')], ...bots.map(bot => [bot.name, titleOf(bot)] as const)]}
+        onPick={bot => change({ skip_bots: bot === NO_BOT, bot: bot && bot !== NO_BOT ? bot : null })}
+      />
+      <SelectField
+        label={say('rep.team')}
+        value={variant.team ?? ''}
+        options={[usual, ...teams.map(({ team, name }) => [team, name] as const)]}
+        onPick={team => change({ team: team || null })}
+      />
+    </div>
+  )
+}

@@ -1,0 +1,34 @@
+import { timeFormats } from '../../ui/times.ts'
+import { AsyncContent } from '../components/section.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useResource } from '../site/use-site.ts'
+import { type PluginStatus, pluginPath } from './plugin.ts'
+import { usePluginWords } from './words.ts'
+
+export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => void }) {
+  const say = usePluginWords()
+  const path = pluginPath(name)
+  const known = useResource<PluginStatus>(path)
+  return (
+    <Sheet title={say('plugin.errors_title', { name })} isWide onClose={onClose}>
+      <AsyncContent path={path} known={known}>
+        {({ errors }) => (
+          <ul class="rows">
+            {errors.map(({ at_ms, hook, session, message }, at) => (
+              <li key={at}>
+                <div class="plugin-row">
+                  <p>
+                    <b>{say(`plugin.hook_${hook}`)}</b>
+                    <span class="quiet">{timeFormats(say.locale).ago(at_ms, say('now'))}</span>
+                    <span class="quiet">{session}</span>
+                  </p>
+                  <p lang="en">{message}</p>
+                </div>
+              </li>
+            ))}
+          </ul>
+        )}
+      </AsyncContent>
+    </Sheet>
+  )
+}

@@ -1,0 +1,63 @@
+import { plus } from '../../ui/console-icons.ts'
+import { Icon } from '../../ui/icon.tsx'
+import { close } from '../../ui/icons.ts'
+import { removeAt, replaceAt } from '../list.ts'
+import type { Pair } from './plugin.ts'
+import { usePluginWords } from './words.ts'
+
+interface Props {
+  kind: 'config' | 'secrets'
+  pairs: readonly Pair[]
+  /** Saved secrets must be entered again, because the node never sends them to a host that was added later. */
+  hasNewHost?: boolean
+  onChange: (pairs: Pair[]) => void
+}
+
+/** Edits a plug-in's settings or secrets as names and values. */
+export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
+  const say = usePluginWords()
+  const isRepeated = ({ name }: Pair, at: number) => pairs.findIndex(each => each.name.trim() === name.trim()) < at
+  return (
+    <fieldset class="steps">
+      <legend class="label">{say(`plugin.${kind}`)}</legend>
+      {pairs.map((pair, at) => (
+        <div key={at}>
+          <input
+            ref={input => input?.setCustomValidity(isRepeated(pair, at) ? say('say.taken') : '')}
+            class="in pair-name"
+            required
+            spellcheck={false}
+            disabled={pair.isSaved}
+            aria-label={say('say.name')}
+            placeholder={say('say.name')}
+            value={pair.name}
+            onInput={event => onChange(replaceAt(pairs, at, { ...pair, name: event.currentTarget.value }))}
+          />
+          <input
+            class="in"
+            // "new-password" keeps browsers from filling in the admin's own password.
+            {...(kind === 'secrets' && ({ type: 'password', autocomplete: 'new-password' } as object))}
+            required={kind === 'secrets' && (!pair.isSaved || hasNewHost)}
+            aria-label={`${say('route.value')} ${pair.name}`}
+            placeholder={say(pair.isSaved ? (hasNewHost ? 'plugin.again' : 'plugin.kept') : 'route.value')}
+            value={pair.value}
+            onInput={event => onChange(replaceAt(pairs, at, { ...pair, value: event.currentTarget.value }))}
+          />
+          <button
+            type="button"
+            class="ib"
+            aria-label={say('do.remove_one', { name: pair.name })}
+            onClick={() => onChange(removeAt(pairs, at))}
+          >
+            <Icon path={close} size={16} />
+          </button>
+        </div>
+      ))}
+      <button type="button" class="btn bare small start" onClick={() => onChange([...pairs, { name: '', value: '' }])}>
+        <Icon path={plus} size={14} />
+        {say(`plugin.${kind}_add`)}
+      </button>
+      <p class="hint">{say(`plugin.${kind}_why`)}</p>
+    </fieldset>
+  )
+}

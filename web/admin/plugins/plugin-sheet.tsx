@@ -1,0 +1,139 @@
+import { useState } from 'preact/hooks'
+import { Alert } from '../../ui/alert.tsx'
+import { FileDrop } from '../../ui/import/file-drop.tsx'
+import { isTaken, suggestName } from '../bots/bot.ts'
+import { CheckboxGroup, Foldout, SelectField, Switch, TextField } from '../components/form.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { EVENT_KINDS } from '../integrations/event-kinds.ts'
+import { slowRequest } from '../site/slow-request.ts'
+import { useSite } from '../site/use-site.ts'
+import { PairFields } from './pair-fields.tsx'
+import { bodyOf, draftOf, type Plugin, type PluginDraft, parseHosts, pluginPath } from './plugin.ts'
+import { usePluginWords } from './words.ts'
+
+const MODULE_MIB_MAX = 1
+
+interface Props {
+  plugin: Plugin | null
+  others: readonly Plugin[]
+  onClose: () => void
+}
+
+/** Adds a plug-in, or changes its module and settings. */
+export function PluginSheet({ plugin, others, onClose }: Props) {
+  const say = usePluginWords()
+  const site = useSite()
+  const [before] = useState(() => draftOf(plugin))
+  const [draft, setDraft] = useState(before)
+  const [file, setFile] = useState<File | null>(null)
+  const [fileFault, setFileFault] = useState<string | null>(null)
+  // The upload creates the plug-in, even if the node then rejects its settings.
+  const [exists, setExists] = useState(plugin !== null)
+  const change = (part: Partial<PluginDraft>) => setDraft({ ...draft, ...part })
+  const taken = others.map(({ name }) => name)
+  const choose = (chosen: File) => {
+    setFile(chosen)
+    setFileFault(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? say('kb.file_large', { n: MODULE_MIB_MAX }) : null)
+    change({ name: draft.name || suggestName(chosen.name.replace(/\.wasm$/i, ''), taken) })
+  }
+  const save = async () => {
+    const fault = exists || file ? fileFault : say('plugin.no_file')
+    setFileFault(fault)
+    if (fault) return false
+    const path = pluginPath(draft.name)
+    if (file) {
+      await slowRequest(site, 'PUT', `${path}/module`, new Blob([file], { type: 'application/wasm' }))
+      setExists(true)
+      await site.refresh(['plugins'])
+    }
+    return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
+  }
+  return (
+    <Sheet title={plugin?.name ?? say('plugins.one')} isWide onClose={onClose} save={save} isChanged={draft !== before}>
+      <FileDrop label={say(plugin ? 'plugin.replace' : 'plugin.choose')} accept=".wasm" onFile={choose} />
+      {plugin ? (
+        <ModuleSummary {...plugin.module} />
+      ) : (
+        <TextField
+          label={say('say.name')}
+          hint={say('say.plain_name')}
+          fault={!exists && isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          required
+          maxLength={64}
+          pattern="[A-Za-z0-9._\-]+"
+          disabled={exists}
+          value={draft.name}
+          onText={name => change({ name })}
+        />
+      )}
+      <SettingFields savedHosts={plugin?.hosts ?? []} draft={draft} change={change} />
+      <Alert text={fileFault} />
+    </Sheet>
+  )
+}
+
+function ModuleSummary({ bytes, sha256, uploaded_ms }: Plugin['module']) {
+  const say = usePluginWords()
+  const time = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'short' }).format(uploaded_ms)
+  return <p class="hint">{say('plugin.module', { size: Math.ceil(bytes / 1024), hash: sha256.slice(0, 12), time })}</p>
+}
+
+interface FieldsProps {
+  savedHosts: readonly string[]
+  draft: PluginDraft
+  change: (part: Partial<PluginDraft>) => void
+}
+
+function SettingFields({ savedHosts, draft, change }: FieldsProps) {
+  const say = usePluginWords()
+  return (
+    <>
+      <Switch
+        label={say('plugins.filter')}
+        hint={say('plugin.filter_why')}
+        isOn={draft.filter}
+        onSwitch={filter => change({ filter })}
+      />
+      {draft.filter && (
+        <SelectField
+          label={say('plugin.on_error')}
+          value={draft.on_filter_error}
+          options={(['pass', 'reject'] as const).map(choice => [choice, say(`plugin.${choice}`)] as const)}
+          onPick={on_filter_error => change({ on_filter_error })}
+        />
+      )}
+      <TextField
+        label={say('plugin.hosts')}
+        hint={say('plugin.hosts_why')}
+        placeholder="api.example.com"
+        value={draft.hosts}
+        onText={hosts => change({ hosts })}
+      />
+      <PairFields kind="config" pairs={draft.config} onChange={config => change({ config })} />
+      <PairFields
+        kind="secrets"
+        hasNewHost={parseHosts(draft.hosts).some(host => !savedHosts.includes(host))}
+        pairs={draft.secrets}
+        onChange={secrets => change({ secrets })}
+      />
+      <Foldout title={say('hook.kinds')} isOpen={draft.events.length > 0}>
+        <CheckboxGroup
+          label={say('plugin.events')}
+          options={EVENT_KINDS.map(kind => [kind, kind] as const)}
+          chosen={draft.events}
+          onChange={events => change({ events })}
+        />
+        <TextField
+          label={say('hook.give_up')}
+          type="number"
+          required
+          min={0}
+          max={168}
+          step="any"
+          value={draft.retryHours}
+          onText={retryHours => change({ retryHours })}
+        />
+      </Foldout>
+    </>
+  )
+}

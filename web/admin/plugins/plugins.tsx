@@ -1,0 +1,101 @@
+import { useEffect, useState } from 'preact/hooks'
+import { titleOf } from '../bots/bot.ts'
+import type { Bots } from '../bots/types.ts'
+import { EditableList } from '../components/editable-list.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { RowSwitch } from '../components/form.tsx'
+import { DeadLetters } from '../integrations/dead-letters.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { ErrorsSheet } from './errors-sheet.tsx'
+import { type Plugin, type PluginList, type PluginStatus, pluginPath } from './plugin.ts'
+import { PluginSheet } from './plugin-sheet.tsx'
+import './plugins.css'
+import { usePluginWords } from './words.ts'
+
+const POLL_MS = 10_000
+const STATE_COLORS = { running: 'ok', off: 'warn', paused: 'danger' } as const
+
+type SheetName = 'dead' | 'errors'
+
+/** The site's plug-ins, with their state and errors. */
+export function Plugins() {
+  const [opened, open] = useState<{ sheet: SheetName; name: string } | null>(null)
+  const close = () => open(null)
+  return (
+    <>
+      <EditableList<PluginList, Plugin>
+        title="tab.plugins"
+        about="plugins.about"
+        one="plugins.one"
+        path="plugins"
+        rows={({ plugins }) => plugins}
+        nameOf={({ name }) => name}
+        pathOf={({ name }) => pluginPath(name)}
+        removing="plugins.remove_why"
+        draw={plugin => <PluginRow plugin={plugin} onOpen={sheet => open({ sheet, name: plugin.name })} />}
+        edit={(plugin, onClose, others) => <PluginSheet plugin={plugin} others={others} onClose={onClose} />}
+      />
+      {opened?.sheet === 'dead' && <DeadLetters name={opened.name} owner={pluginPath(opened.name)} onClose={close} />}
+      {opened?.sheet === 'errors' && <ErrorsSheet name={opened.name} onClose={close} />}
+    </>
+  )
+}
+
+function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetName) => void }) {
+  const say = usePluginWords()
+  const site = useSite()
+  const path = pluginPath(plugin.name)
+  const status = useResource<PluginStatus>(path).value
+  const { act, problem } = useAction()
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || void site.load(path), POLL_MS)
+    return () => clearInterval(timer)
+  }, [site, path])
+  const turn = (on: boolean) => act(() => site.write('PUT', path, { on }, { changes: ['plugins', path] }))
+  return (
+    <div class="trigger">
+      <RowSwitch label={plugin.name} isOn={plugin.on} onSwitch={on => void turn(on)} />
+      <div class="plugin-row">
+        <p>
+          <b>{plugin.name}</b>
+          {status && <Status status={status} onOpen={onOpen} />}
+        </p>
+        <Uses plugin={plugin} />
+        {status?.partial && <p class="hint">{say('rep.partial')}</p>}
+        <ErrorMessage problem={problem} />
+      </div>
+    </div>
+  )
+}
+
+function Status({ status, onOpen }: { status: PluginStatus; onOpen: (sheet: SheetName) => void }) {
+  const say = usePluginWords()
+  const counts = (['calls', 'failures', 'retrying'] as const).filter(count => status[count] > 0)
+  return (
+    <>
+      <span class={`tag ${STATE_COLORS[status.state]}`}>{say(`plugin.${status.state}`)}</span>
+      <span class="quiet num">{counts.map(count => say(`plugin.${count}`, { n: status[count] })).join(' · ')}</span>
+      {status.errors.length > 0 && (
+        <button type="button" class="btn bare small" onClick={() => onOpen('errors')}>
+          {say('plugin.errors')}
+        </button>
+      )}
+      {status.dead > 0 && (
+        <button type="button" class="btn bare small" onClick={() => onOpen('dead')}>
+          {say('hook.dead', { n: status.dead })}
+        </button>
+      )}
+    </>
+  )
+}
+
+function Uses({ plugin: { name, filter, events } }: { plugin: Plugin }) {
+  const say = usePluginWords()
+  const bots = useResource<Bots>('bots').value?.bots.filter(({ plugins }) => plugins.includes(name))
+  const uses = [
+    filter && say('plugin.filters'),
+    events.length && say('plugin.handles', { names: events.join(', ') }),
+    bots?.length && say('plugin.answers', { names: bots.map(titleOf).join(', ') }),
+  ]
+  return <p class="quiet">{uses.filter(Boolean).join(' · ') || (bots && say('plugin.unused'))}</p>
+}

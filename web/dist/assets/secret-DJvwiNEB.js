@@ -1,1 +1,0 @@
-import{t as e}from"./code-C0cZ_bQb.js";import{t}from"./sheet-sQ37a4rt.js";import{N as n,W as r}from"./admin-C8EM0E_i.js";function i({title:i,about:a,secret:o,onClose:s}){let c=n();return r(t,{title:c(i),onClose:s,children:[r(`p`,{children:c(a)}),r(e,{text:o,label:c(i)}),r(`p`,{class:`hint`,children:c(`say.shown_once`)})]})}export{i as t};

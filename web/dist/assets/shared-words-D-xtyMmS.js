@@ -1,1 +1,0 @@
-import{Y as e}from"./admin-C8EM0E_i.js";var t=()=>e();export{t};

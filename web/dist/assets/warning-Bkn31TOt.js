@@ -1,1 +1,0 @@
-import{M as e,U as t,W as n}from"./admin-C8EM0E_i.js";function r({children:r}){return n(`p`,{class:`warning`,children:[n(t,{path:e,size:16}),n(`span`,{children:r})]})}export{r as t};
