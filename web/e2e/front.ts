@@ -60,7 +60,8 @@ export class Front {
         const file = path.slice(prefix.length - 1)
         const body = readFileSync(join(DIST, file.endsWith('/') ? `${file}index.html` : file))
         answer.writeHead(200, {
-          'Content-Type': `${TYPES[extname(file) || '.html']}; charset=utf-8`,
+          'Content-Type':
+            extname(file) === '.wasm' ? 'application/wasm' : `${TYPES[extname(file) || '.html']}; charset=utf-8`,
           'Access-Control-Allow-Origin': '*',
         })
         return answer.end(body)

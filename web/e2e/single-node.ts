@@ -111,6 +111,19 @@ export async function openWidget(page: Page): Promise<FrameLocator> {
   return page.frameLocator('iframe')
 }
 
+/** Opens the widget at the composer of a new conversation. */
+export async function startConversation(page: Page): Promise<FrameLocator> {
+  const panel = await openWidget(page)
+  await panel.getByRole('button', { name: 'Send us a message' }).click()
+  return panel
+}
+
+/** Saves the open dialog of an admin page, and waits until it closes. */
+export async function saveDialog(admin: Page): Promise<void> {
+  await admin.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
+  await admin.getByRole('dialog').waitFor({ state: 'detached' })
+}
+
 export async function writeInWidget(panel: FrameLocator, text: string): Promise<void> {
   const field = panel.getByRole('textbox', { name: 'Write a message' })
   await field.fill(text)
