@@ -149,10 +149,16 @@ verify: setup ## check format, lints, licences and tidiness; writes nothing in t
 	$(CARGO) clippy $(CARGO_FLAGS) --features chaos-tests/sim --all-targets -- -D warnings
 	$(CARGO) check $(CARGO_FLAGS) --bins
 	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/build.mjs --check
+	scripts/plugin-samples.sh --check
 
 .PHONY: web
 web: setup ## build the web pages into web/dist, which is committed and compiled into the binary
 	@cd web && npm run --silent build
+
+.PHONY: wasm
+wasm: setup ## rebuild the committed WebAssembly modules: the example plug-ins and the widget's matcher (needs Rust's wasm32 target)
+	@scripts/plugin-samples.sh
+	@scripts/matcher-wasm.sh
 
 .PHONY: api-types
 api-types: build setup ## regenerate the web pages' API types from the OpenAPI documents that the binary serves
@@ -214,6 +220,14 @@ imap-test: build-tests ## test the email channel against Dovecot (needs Debian's
 acme-test: build-tests ## order and renew HTTPS certificates at Pebble, with three nodes and a killed leader (needs Debian's pebble)
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::acme::/)' $(ARGS)
 
+.PHONY: protobuf-test
+protobuf-test: build-tests ## chat with a node from a Python client that protoc generates (installs Python packages)
+	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/protobuf-python.sh
+
+.PHONY: grpc-test
+grpc-test: build-tests ## read, write and watch settings over TLS with grpcurl, while the leader is killed (needs grpcurl)
+	@$(NEXTEST) --run-ignored only -E 'test(/^https::grpcurl::/)' $(ARGS)
+
 .PHONY: upgrade-test
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
@@ -245,6 +259,10 @@ bench-bots: build ## measure a bot with 10,000 entries on three nodes (ARGS="--e
 bench-channels: build ## measure 500 signed callbacks a second on three nodes, alone and beside a stalled platform
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' channels $(ARGS)
+
+.PHONY: bench-formats
+bench-formats: build ## compare JSON with Protobuf, and measure compression: make bench-formats ARGS="--corpus FILE"
+	@'$(EVERDESK_BENCH_BIN)' formats $(ARGS)
 
 .PHONY: bench-encoder
 bench-encoder: setup-build ## measure the encoder against onnxruntime on the same files (downloads 570 MB)

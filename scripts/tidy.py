@@ -33,7 +33,9 @@ BESIDE = {
     "knowledge": [],
     "matcher": ["encoder"],
     "bots": ["proto", "knowledge", "matcher", "llm"],
-    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin"],
+    "plugins": ["proto", "host"],
+    "grpc": [],
+    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")
@@ -198,7 +200,8 @@ def check_dependencies():
     for member in members:
         crate = tomllib.loads(read(f"{member}/Cargo.toml"))
         for kind in ("dependencies", "dev-dependencies", "build-dependencies"):
-            for name, spec in crate.get(kind, {}).items():
+            tables = [crate, *crate.get("target", {}).values()]
+            for name, spec in (entry for table in tables for entry in table.get(kind, {}).items()):
                 if not (isinstance(spec, dict) and spec.get("workspace")):
                     yield f"{member}/Cargo.toml: {name} names a version: versions live in [workspace.dependencies]"
                 name = name.removeprefix("everdesk-")

@@ -26,9 +26,10 @@ use crate::state::rows::{
 use crate::state::state_hash::{Journal, Note};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AgentId, SessionId, ShardId, SiteId, WebhookId};
-use proto::log::command::{Command, Event, Mail, Party, Target};
+use proto::log::command::{Command, Event, Mail, Target};
 use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
+use proto::model::experiment::Opening;
 use proto::model::resources::ItemKind;
 use proto::peer::report::hour_of;
 use proto::testing::mutants::Mutant;
@@ -214,13 +215,13 @@ impl Shard {
     fn dispatch(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
         Ok(match command {
             Command::Send { session, from, device, n, cid, text, reply_to, attachments } => {
-                let content = SendContent::Message { text, reply_to, attachments, bots: [].into() };
+                let content = SendContent::Message { text, reply_to, attachments, opening: Opening::default() };
                 self.send(rows, session, Sender { from, site: None, device, n, cid }, content)?
             }
             Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots } => {
-                let sender = Sender { from: Party::Visitor, site: None, device, n, cid };
-                self.send(rows, session, sender, SendContent::Message { text, reply_to, attachments, bots })?
+                self.send_opening(rows, session, (device, n, cid), (text, reply_to, attachments), bots.into())?
             }
+            Command::Experiment { session, step } => self.experiment_step(rows, session, *step)?,
             Command::BotAnswer { session, bot, answer } => self.bot_answer(rows, session, bot, *answer)?,
             Command::Handoff { session, seen, reason } => self.handoff(rows, session, seen, reason)?,
             Command::PutResources { site, kind, items } => self.put_resources(rows, site, kind, items)?,

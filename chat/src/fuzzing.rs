@@ -56,6 +56,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         AttachmentRow, ChunkRow, DayRow, UsageRow, StoredFileRow, EmailRow, EmailPreferencesRow, EmailProgressRow,
         EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
-        OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow,
+        OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::experiments::ExperimentsRow,
     )
 }

@@ -5,9 +5,9 @@ mod golden;
 
 use crate::meta::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
-    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow,
-    ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
-    VersionsRow, WebhookRow, WebhookSecretRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, ModuleChunkRow, NodeRow,
+    NodeRowV1, OnceRow, PluginRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow,
+    SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
 use crate::node::Identity;
 use crate::raft::types::{Data, Entry, TypeConfig, from_log, log_id, membership, to_log, vote};
@@ -131,6 +131,14 @@ fn rows_of_meta_are_stored_as_their_golden_bytes() {
 fn rows_of_connectors_are_stored_as_their_golden_bytes() {
     is_golden("connector-row", vec![("connector", ConnectorRow { settings: r#"{"on":true}"#.into() })]);
     is_golden("connector-secret-row", vec![("secret", ConnectorSecretRow { secret: SecretBytes(vec![7; 3]) })]);
+}
+
+#[test]
+fn rows_of_plugins_and_revisions_are_stored_as_their_golden_bytes() {
+    let plugin = PluginRow { id: proto::ids::WebhookId(3), module: [7; 32], bytes: 300, uploaded_ms: 70_000 };
+    is_golden("plugin-row", vec![("plugin", plugin)]);
+    is_golden("module-chunk-row", vec![("chunk", ModuleChunkRow { stored_ms: 300, bytes: SecretBytes(vec![7; 3]) })]);
+    is_golden("revision-row", vec![("revision", RevisionRow { revision: 300, requests: vec![1 << 100] })]);
 }
 
 #[test]

@@ -45,9 +45,11 @@ mod audit;
 mod admin_api;
 mod bots;
 mod desk;
+mod grpc;
 mod moved;
 mod operators;
 mod path_spellings;
+mod protobuf;
 mod rest_api;
 
 mod released;

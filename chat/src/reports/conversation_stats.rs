@@ -259,6 +259,7 @@ impl Session {
     /// Counts that the open conversation was closed. `had_it`: its agent.
     pub(crate) fn count_closed(&mut self, work: &mut Work, open: &OpenRow, had_it: Option<AgentId>) {
         let (now_ms, is_abandoned) = (work.clock_ms, had_it.is_none() && open.part == 0);
+        self.count_closed_for_variants(work, had_it.is_some());
         for (scope, tally) in self.close_tallies(work, now_ms, had_it, is_abandoned) {
             work.tally(scope, tally);
         }
@@ -310,6 +311,7 @@ impl Session {
     /// Counts the visitor's rating of the last conversation. A new rating replaces the old one.
     pub(crate) fn count_rated(&mut self, work: &mut Work, score: u8) {
         let rated = self.talk.row.rated;
+        self.count_rated_for_variants(work, rated.map(|rated| rated.score), score);
         let (team, agent) = self.talk.rating_of();
         let rating = RatedRow { score, team, agent };
         let mut scopes = vec![Scope::of(self.site, rating.team, rating.agent).in_channel(self.about.channel)];

@@ -196,7 +196,7 @@ impl Scope {
 pub(crate) struct Tallies {
     pending: Vec<(Scope, Tally)>,
     labels: Vec<String>,
-    /// The figures of bots and knowledge base entries.
+    /// The figures of bots, knowledge base entries and variants.
     keyed: Vec<(RollupKey, Tally)>,
     dated: Vec<DatedTally>,
 }
@@ -232,8 +232,16 @@ impl Work {
 
     /// Counts by the day, because a site has up to 10,000 entries.
     pub(crate) fn tally_entry(&mut self, site: SiteId, entry: &str, tally: Tally) {
+        self.tally_by_day(site, ReportKind::Entry, label_id(entry), tally);
+    }
+
+    pub(crate) fn tally_variant(&mut self, site: SiteId, variant: u64, tally: Tally) {
+        self.tally_by_day(site, ReportKind::Variant, variant.into(), tally);
+    }
+
+    fn tally_by_day(&mut self, site: SiteId, kind: ReportKind, id: u128, tally: Tally) {
         let hour = hour_of(self.clock_ms) / 24 * 24;
-        self.tallies.keyed.push((RollupKey { site, kind: ReportKind::Entry, hour, id: label_id(entry) }, tally));
+        self.tallies.keyed.push((RollupKey { site, kind, hour, id }, tally));
     }
 
     /// True if the quarters of an hour are told apart.

@@ -116,6 +116,7 @@ impl Session {
         match () {
             () if !is_text || label.len() > LABEL_BYTES_MAX => Some(Rejection::ActInvalid),
             () if self.conversations == 0 => Some(Rejection::ConversationClosed),
+            () if !on && self.experiments.has_label(label) => Some(Rejection::ActInvalid),
             () if on && self.labels.len() >= LABELS_MAX && !self.has_label(label) => Some(Rejection::ActInvalid),
             () => None,
         }
@@ -183,6 +184,10 @@ impl Session {
             (Party::Agent(agent), Some(open)) if open.agent == Some(agent) => {
                 (!is_time).then_some(Rejection::ActInvalid)
             }
+            // A plug-in or an API key snoozes the conversation for its agent.
+            (Party::System, Some(open)) if doer.version >= 4 && open.agent.is_some() => {
+                self.check_site(doer).or((!is_time).then_some(Rejection::ActInvalid))
+            }
             _ => Some(Rejection::NotYours),
         }
     }
@@ -233,6 +238,17 @@ impl Session {
         is_blocked.then_some(Rejection::Blocked)
     }
 
+    pub(crate) fn set_label(&mut self, work: &mut Work, label: String, on: bool) {
+        match (self.labels.binary_search(&label), on) {
+            (Err(at), true) => {
+                self.count_labelled(work, &label);
+                self.labels.insert(at, label);
+            }
+            (Ok(at), false) => drop(self.labels.remove(at)),
+            _ => {}
+        }
+    }
+
     pub(crate) fn set_attribute(&mut self, whose: Whose, name: String, value: Option<String>) {
         let at = self.attributes.binary_search_by(|row| (row.whose, row.name.as_str()).cmp(&(whose, name.as_str())));
         match (at, value) {
@@ -259,14 +275,7 @@ impl Session {
                     work.mail(Mail::Mentioned { agent, site: self.site, session: id, seq });
                 }
             }
-            Act::Label { label, on } => match (self.labels.binary_search(&label), on) {
-                (Err(at), true) => {
-                    self.count_labelled(work, &label);
-                    self.labels.insert(at, label);
-                }
-                (Ok(at), false) => drop(self.labels.remove(at)),
-                _ => {}
-            },
+            Act::Label { label, on } => self.set_label(work, label, on),
             Act::Recall { seq } => return self.recall(rows, id, seq),
             Act::Snooze { until_ms, .. } => self.snooze(id, work, dues, until_ms),
             Act::Reopen { conversation } => {
@@ -277,7 +286,7 @@ impl Session {
                     }
                 } else if let Party::Agent(agent) = party {
                     match conversation {
-                        0 => self.begin(id, work, seq, Some(agent), &[]),
+                        0 => self.begin(id, work, seq, Some(agent), &Default::default()),
                         _ => self.reopen(id, work, (conversation, seq), agent),
                     }
                 }

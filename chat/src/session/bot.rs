@@ -44,6 +44,10 @@ impl BotState {
         self.row.as_deref().filter(|row| row.is_active)
     }
 
+    pub(crate) fn has_handed_off(&self) -> bool {
+        self.row.as_ref().is_some_and(|row| !row.is_active)
+    }
+
     fn change(&mut self) -> Option<&mut BotRow> {
         let row = self.row.as_deref_mut().filter(|row| row.is_active)?;
         self.mark.touch();
@@ -207,7 +211,7 @@ impl Session {
         row.restart_timer(id, work, dues);
         if answer.is_clarification {
             row.has_answered = false;
-        } else if matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook)) {
+        } else if matches!(record.step, Some(Step::Knowledge | Step::Llm | Step::Webhook | Step::Plugin)) {
             (row.has_answered, row.missed, row.entries) = (true, Vec::new(), record.entries.clone());
             work.tally_bot(site, row.terms.bot, Tally::FromSystem);
             row.entries.iter().for_each(|entry| work.tally_entry(site, entry, Tally::FromSystem));

@@ -62,6 +62,7 @@ impl Shard {
             session.merged.clear();
             session.merged_into = None;
             session.reach.forget();
+            session.experiments.forget();
             session.unlink(id, work, &mut self.dues);
         }
         session.erased = last;

@@ -167,7 +167,7 @@ impl Session {
                 // The agent of that conversation comes first, as after any other one.
                 (self.last_agent, self.closed_ms) = (carried.agent, work.clock_ms);
             }
-            self.begin(id, work, seq, None, &[]);
+            self.begin(id, work, seq, None, &Default::default());
         }
     }
 }

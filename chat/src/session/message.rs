@@ -3,6 +3,7 @@
 
 use crate::apply::{Shard, Work};
 use crate::attachments::Attachments;
+use crate::desk::matches_all;
 use crate::limits::{CID_BYTES_MAX, DEVICE_BYTES_MAX, DEVICES_PER_SESSION_MAX, TEXT_BYTES_MAX};
 use crate::outcome::{ApplyError, Rejection, Reply};
 use crate::session::actions::Author;
@@ -15,7 +16,7 @@ use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
-use proto::model::bot::Candidate;
+use proto::model::experiment::Opening;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
 
@@ -38,8 +39,8 @@ pub(crate) enum SendContent {
         text: Text,
         reply_to: Option<u64>,
         attachments: Vec<AttachmentId>,
-        /// The bots that may take the conversation, if the message opens one.
-        bots: Box<[Candidate]>,
+        /// Applies if the message opens a conversation.
+        opening: Opening,
     },
     Act(Act),
     /// A note with files, or the edit or deletion of a note.
@@ -47,25 +48,27 @@ pub(crate) enum SendContent {
         act: Act,
         attachments: Vec<AttachmentId>,
     },
-    /// The visitor's node blocked the message.
+    /// A blocklist or a message filter rejected the message.
     Barred,
 }
 
-/// An event's body, the act that remains to be done, and the bots that may take the conversation.
-type Accepted = (EventBody, Option<Act>, Box<[Candidate]>);
+/// An event's body, the act that remains to be done, and what applies to a new conversation.
+type Accepted = (EventBody, Option<Act>, Opening);
 
 impl SendContent {
     /// The event of an accepted send. A blocked message has none.
     fn into_event(self, sender: Sender, attachments: Vec<Attachment>) -> Option<Accepted> {
         let Sender { from, device, n, cid, .. } = sender;
         Some(match self {
-            Self::Message { text, reply_to, bots, .. } => {
-                (EventBody::Message { from, device, n, cid, text, reply_to, attachments }, None, bots)
+            Self::Message { text, reply_to, opening, .. } => {
+                (EventBody::Message { from, device, n, cid, text, reply_to, attachments }, None, opening)
             }
-            Self::Act(act) => (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act), [].into()),
+            Self::Act(act) => {
+                (EventBody::Act { from, device, n, cid, act: act.clone() }, Some(act), Opening::default())
+            }
             Self::Private { act, .. } => {
                 let private = PrivateAct { from, device, n, cid, act: act.clone(), attachments };
-                (EventBody::Private(Box::new(private)), Some(act), [].into())
+                (EventBody::Private(Box::new(private)), Some(act), Opening::default())
             }
             Self::Barred => return None,
         })
@@ -73,6 +76,19 @@ impl SendContent {
 }
 
 impl Shard {
+    /// A visitor's message, with what applies if it opens a conversation.
+    pub(crate) fn send_opening(
+        &mut self,
+        rows: &dyn Rows,
+        id: SessionId,
+        (device, n, cid): (Text, u64, Text),
+        (text, reply_to, attachments): (Text, Option<u64>, Vec<AttachmentId>),
+        opening: Opening,
+    ) -> Result<Reply, ApplyError> {
+        let content = SendContent::Message { text, reply_to, attachments, opening };
+        self.send(rows, id, Sender { from: Party::Visitor, site: None, device, n, cid }, content)
+    }
+
     pub(crate) fn send(
         &mut self,
         rows: &dyn Rows,
@@ -125,7 +141,7 @@ impl Shard {
         }
         let dues = &mut self.dues;
         self.attachments.sent(rows, work, dues, (id, sent.seq), &attachments)?;
-        let Some((body, act, bots)) = said.into_event(Sender { from, site, device, n, cid }, attachments) else {
+        let Some((body, act, opening)) = said.into_event(Sender { from, site, device, n, cid }, attachments) else {
             return Ok(Reply::Rejected(Rejection::Blocked));
         };
         let is_private = matches!(body, EventBody::Private(_));
@@ -137,7 +153,7 @@ impl Shard {
             Some(Act::Recall { seq }) if is_private => session.rewrite_note(rows, id, seq, None)?,
             Some(act) => session.do_act(rows, id, work, dues, (from, sent.seq), act)?,
             None => {
-                session.said(id, work, dues, (from, sent.seq), &bots);
+                session.said(id, work, dues, (from, sent.seq), &opening);
                 Vec::new()
             }
         };
@@ -156,11 +172,11 @@ impl Session {
         work: &mut Work,
         dues: &mut TimerQueue,
         (from, seq): (Party, u64),
-        bots: &[Candidate],
+        opening: &Opening,
     ) {
         if from == Party::Visitor {
             if self.open.is_none() {
-                self.begin(id, work, seq, None, bots);
+                self.begin(id, work, seq, None, opening);
             }
             self.ask_bot(id, work, dues, seq);
         }
@@ -168,14 +184,15 @@ impl Session {
     }
 
     /// Opens a conversation that begins with the event at `first_seq`, usually the visitor's message. `by`: the agent who opens it to write first,
-    /// and who gets it. Otherwise the first of `bots` that matches gets it, or else the desk.
+    /// and who gets it. Otherwise the first bot that matches gets it, or else the desk. The visitor's variants can replace the bots and
+    /// choose the team.
     pub(crate) fn begin(
         &mut self,
         id: SessionId,
         work: &mut Work,
         first_seq: u64,
         by: Option<AgentId>,
-        bots: &[Candidate],
+        opening: &Opening,
     ) {
         self.conversations += 1;
         self.labels.clear();
@@ -185,6 +202,11 @@ impl Session {
         let mut ask = Box::new(self.ask(last));
         let answered = if by.is_none() { self.answers(work, &mut ask) } else { None };
         ask.back = by.or(ask.back);
+        let assignments = opening.assignments.iter().filter(|of| matches_all(&of.when, &ask, work.version));
+        let assignments: Vec<_> = assignments.collect();
+        let bots = assignments.iter().find_map(|of| of.bots.as_ref()).unwrap_or(&opening.bots);
+        let team = assignments.iter().find_map(|of| of.team).filter(|_| ask.team.is_none());
+        ask.team = ask.team.or(team);
         let open = OpenRow {
             number: conversation,
             // The agent also sees the prompt or invitation that the visitor answers.
@@ -193,13 +215,14 @@ impl Session {
             waits_again: false,
             part: 0,
             snoozed: None,
-            team: None,
+            team,
         };
         self.open = Some(open);
         self.count_begun(work, by);
         if !self.start_bot(work, &ask, bots) {
             work.mail(Mail::Want { site: self.site, session: id, conversation, ask });
         }
+        self.start_experiments(id, work, &assignments);
     }
 
     /// Visitors and the system may always write. An agent may only write in an open conversation that is theirs.

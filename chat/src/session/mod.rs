@@ -9,6 +9,7 @@ pub(crate) mod dedup;
 pub(crate) mod erase;
 pub(crate) mod event_log;
 pub(crate) mod event_rewrite;
+pub(crate) mod experiments;
 pub(crate) mod history;
 pub(crate) mod identity;
 pub(crate) mod merge;
@@ -28,6 +29,7 @@ use crate::session::bot::BotState;
 use crate::session::channel::LinkState;
 use crate::session::dedup::Devices;
 use crate::session::event_log::Log;
+use crate::session::experiments::Experiments;
 use crate::session::proactive::Outreach;
 use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
@@ -52,6 +54,7 @@ pub(crate) struct Session {
     /// Prompts and invitations to the visitor.
     pub reach: Outreach,
     pub bot: BotState,
+    pub experiments: Experiments,
     /// The link to a messaging platform.
     pub link: LinkState,
     /// The session's entry in the index of the inbox.
@@ -90,6 +93,7 @@ impl Weight for Session {
             + self.merged.capacity() * size_of::<SessionId>()
             + self.reach.bytes()
             + self.bot.bytes()
+            + self.experiments.bytes()
             + self.link.bytes()
             + self.log.bytes()
             + self.devices.bytes()
@@ -137,6 +141,7 @@ impl Session {
             talk: ConversationStats::default(),
             reach: Outreach::default(),
             bot: BotState::default(),
+            experiments: Experiments::default(),
             link: LinkState::default(),
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
@@ -175,6 +180,7 @@ impl Session {
             talk: ConversationStats::load(rows, id)?,
             reach: Outreach::load(rows, id)?,
             bot: if row.open.is_some() { BotState::load(rows, id)? } else { BotState::default() },
+            experiments: Experiments::load(rows, id)?,
             link: LinkState::load(rows, id, row.about.channel)?,
             indexed: Indexed::default(),
             #[cfg(feature = "next")]
@@ -191,6 +197,7 @@ impl Session {
         self.talk.save(id, out);
         self.reach.save(id, out);
         self.bot.save(id, out);
+        self.experiments.save(id, out);
         self.link.save(id, out);
         (self.row.head, self.row.block_first) = (self.log.head(), self.log.block_first());
         self.row.devices = self.devices.total;
@@ -208,6 +215,7 @@ impl Session {
         self.talk.saved(written);
         self.reach.saved(written);
         self.bot.saved(written);
+        self.experiments.saved(written);
         self.link.saved(written);
         self.index_saved(written);
     }

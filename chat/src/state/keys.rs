@@ -82,6 +82,11 @@ pub(crate) fn audit(site: SiteId, seq: u64) -> Vec<u8> {
     key(b'X', &[&site.0.to_be_bytes(), &seq.to_be_bytes()])
 }
 
+/// A visitor's experiments: `ExperimentsRow`.
+pub(crate) fn experiments(session: SessionId) -> Vec<u8> {
+    key(b'x', &[&session.0.to_be_bytes()])
+}
+
 /// An attachment: `AttachmentRow`.
 pub(crate) fn attachment((session, id): AttachmentKey) -> Vec<u8> {
     key(b'M', &[&session.0.to_be_bytes(), &id.0.to_be_bytes()])

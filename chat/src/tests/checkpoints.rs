@@ -76,6 +76,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
         6 => desk_command().prop_map(Step::Desk),
         3 => ending().prop_map(Step::Desk),
         8 => bots::commands(SESSIONS).prop_map(Step::Desk),
+        4 => super::experiments::commands(SESSIONS).prop_map(Step::Desk),
         6 => super::channels::commands().prop_map(Step::Desk),
         6 => attachment_command().prop_map(Step::Desk),
         2 => prop_oneof![Just(5), Just(900), Just(21_000), Just(ATTACHMENT_UNSENT_MS)].prop_map(Step::Wait),

@@ -184,7 +184,11 @@ fn golden_text() -> String {
 fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
     let features = attachment_lines().into_iter().chain(report_lines()).chain(archive_lines()).chain(email_lines());
     let versions = features.chain(reach_lines()).chain(version_2_lines()).chain(version_3_lines());
-    versions.chain(bot_lines()).chain(super::reports_sla::golden_lines()).chain(super::channels::golden_lines())
+    versions
+        .chain(bot_lines())
+        .chain(super::reports_sla::golden_lines())
+        .chain(super::channels::golden_lines())
+        .chain(super::experiments::golden_lines())
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod desk;
 mod dry_run;
 mod emails;
 mod erase;
+mod experiments;
 mod feed;
 mod file_objects;
 mod golden;

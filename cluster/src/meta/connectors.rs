@@ -7,8 +7,11 @@ use proto::log::command::SecretBytes;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::peer::MetaReply;
 
-/// Most connectors of one kind in a site.
+/// Most bots, LLMs or channels of a site.
 const PER_SITE_MAX: usize = 50;
+const PLUGINS_MAX: usize = 16;
+/// The variants of all experiments go into the log with each conversation's first message.
+const EXPERIMENTS_MAX: usize = 8;
 /// Most connectors of one cluster.
 const CONNECTORS_MAX: usize = 5_000;
 const SETTINGS_BYTES_MAX: usize = 16 << 10;
@@ -36,12 +39,19 @@ impl MetaState {
         if settings.len() > SETTINGS_BYTES_MAX || secret.as_ref().is_some_and(|key| key.0.len() > SECRET_BYTES_MAX) {
             return refused("the settings must be at most 16 KiB, and the key at most 4 KiB");
         }
+        let (limit, what) = match key.kind {
+            ConnectorKind::Bot => (PER_SITE_MAX, "bots"),
+            ConnectorKind::Llm => (PER_SITE_MAX, "LLMs"),
+            ConnectorKind::Channel => (PER_SITE_MAX, "channels"),
+            ConnectorKind::Plugin => (PLUGINS_MAX, "plug-ins"),
+            ConnectorKind::Experiment => (EXPERIMENTS_MAX, "experiments"),
+        };
         let is_full =
-            self.connectors_of(key.site, key.kind).count() >= PER_SITE_MAX || self.connectors.len() >= CONNECTORS_MAX;
+            self.connectors_of(key.site, key.kind).count() >= limit || self.connectors.len() >= CONNECTORS_MAX;
         if is_full && !self.connectors.contains_key(&key) {
-            return refused(
-                "a site can have at most 50 bots, 50 LLMs and 50 channels, and a cluster 5,000 in all: remove unused ones",
-            );
+            return refused(&format!(
+                "a site can have at most {limit} {what}, and a cluster 5,000 connectors: remove unused ones"
+            ));
         }
         match secret {
             Some(secret) if secret.0.is_empty() => drop(self.connector_secrets.remove(&key)),
@@ -55,6 +65,7 @@ impl MetaState {
 
     pub(super) fn remove_connector(&mut self, key: &ConnectorKey) -> MetaReply {
         self.connectors.remove(key);
+        self.put_plugin(key, None);
         self.connector_secrets.remove(key);
         self.connector_changed(key);
         MetaReply::Done

@@ -11,8 +11,10 @@ mod machine;
 mod names;
 mod operators;
 mod plan;
+mod plugins;
 mod profiles;
 mod restore;
+mod revisions;
 mod rows;
 mod sign_in;
 mod site_config;
@@ -25,13 +27,15 @@ mod webhooks;
 pub use access::ONCE_BODY_BYTES_MAX;
 pub use machine::MetaMachine;
 pub use plan::{GroupPlan, missing_replicas, next_move, preferred_leaders, replicas_on};
+pub use plugins::MODULE_CHUNK_BYTES;
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
 pub use restore::{Ended, NewClusterParams};
+pub use revisions::{CLUSTER_SETTINGS, STALE_REVISION};
 pub use rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
-    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, NodeRow, NodeRowV1, OnceRow,
-    ReplicaRow, ReplicaRowV1, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow,
-    VersionsRow, WebhookRow, WebhookSecretRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, LoginRules, ModuleChunkRow, NodeRow,
+    NodeRowV1, OnceRow, PluginRow, ReplicaRow, ReplicaRowV1, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow,
+    SiteRow, SiteRulesRow, TokenRow, TrustRow, VersionsRow, WebhookRow, WebhookSecretRow,
 };
 pub use sign_in::SIGN_IN_CONFLICT;
 pub use state::{MetaState, SECRET_KINDS, is_valid_name};

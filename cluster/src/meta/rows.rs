@@ -307,6 +307,32 @@ pub struct ConnectorSecretRow {
     pub secret: SecretBytes,
 }
 
+/// The module of a plug-in, whose settings are those of a connector. Since version 4.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct PluginRow {
+    /// Shards track the plug-in's events under this number, as for a webhook.
+    pub id: proto::ids::WebhookId,
+    /// The module's SHA-256.
+    pub module: TokenHash,
+    pub bytes: u32,
+    pub uploaded_ms: u64,
+}
+
+/// A chunk of a WebAssembly module. Since version 4.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ModuleChunkRow {
+    pub stored_ms: u64,
+    pub bytes: SecretBytes,
+}
+
+/// Counts the changes of the cluster's settings, or of one site's. Since version 4.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct RevisionRow {
+    pub revision: u64,
+    /// The last `PutConfig` requests that were applied, oldest first.
+    pub requests: Vec<u128>,
+}
+
 /// The cluster's account, order and certificate at an ACME certificate authority. Since version 4.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AcmeRow {
@@ -364,5 +390,8 @@ proto::frozen!(
     AgentProfileRow = 170,
     ConnectorRow = 193,
     ConnectorSecretRow = 194,
-    AcmeRow = 220
+    AcmeRow = 220,
+    PluginRow = 224,
+    ModuleChunkRow = 225,
+    RevisionRow = 226
 );

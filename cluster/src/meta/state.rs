@@ -2,10 +2,12 @@
 
 use super::names::NameIndex;
 use super::plan::{GroupPlan, REPLICATION};
+use super::revisions::CLUSTER_SETTINGS;
 use super::rows::{
     AccountRow, AcmeRow, AgentProfileRow, AgentRow, ApiKeyRow, ApiTokenRow, AuthorityRow, ClusterRow, ConnectorRow,
-    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, NodeRow, OnceRow, ReplicaRow, SettingRow,
-    SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow, TrustRow, WebhookRow, WebhookSecretRow,
+    ConnectorSecretRow, ErasureRow, FounderRow, IdentityKeysRow, LineageRow, ModuleChunkRow, NodeRow, OnceRow,
+    PluginRow, ReplicaRow, RevisionRow, SettingRow, SiteConfigRow, SiteEmailRow, SiteRow, SiteRulesRow, TokenRow,
+    TrustRow, WebhookRow, WebhookSecretRow,
 };
 use super::stored::{agent_key, node_key, replica_key, site_key, token_key};
 use crate::config::SHARDS_MAX;
@@ -59,6 +61,9 @@ pub struct MetaState {
     pub webhook_secrets: BTreeMap<WebhookId, WebhookSecretRow>,
     pub connectors: BTreeMap<ConnectorKey, ConnectorRow>,
     pub connector_secrets: BTreeMap<ConnectorKey, ConnectorSecretRow>,
+    pub plugins: BTreeMap<ConnectorKey, PluginRow>,
+    pub(super) module_chunks: BTreeMap<(TokenHash, u8), ModuleChunkRow>,
+    pub(super) revisions: BTreeMap<SiteId, RevisionRow>,
     /// `None` until a node starts with `--domain`.
     pub acme: Option<AcmeRow>,
     pub sign_ins: BTreeMap<SignInOwner, SignInRow>,
@@ -123,7 +128,9 @@ impl MetaState {
                 self.create_api_token(token, ApiTokenRow { name, role, created_ms: now_ms, expires_ms })
             }
             MetaCommand::RevokeApiToken { name } => self.revoke_api_token(&name),
-            MetaCommand::SetSetting { name, value } => self.set_setting(name, value),
+            MetaCommand::SetSetting { name, value } => {
+                self.revise(CLUSTER_SETTINGS, |state| state.set_setting(name, value))
+            }
             MetaCommand::BeginOnce { key, request, holder } => self.begin_once(now_ms, key, request, holder),
             MetaCommand::EndOnce { key, holder, answer } => self.end_once(key, holder, answer),
             MetaCommand::SetAgentRole { agent, role } => self.set_agent_role(agent, role),
@@ -136,7 +143,9 @@ impl MetaState {
                 self.create_api_key(key, ApiKeyRow { site, name, scopes, created_ms: now_ms, expires_ms })
             }
             MetaCommand::RevokeApiKey { site, name } => self.revoke_api_key(site, &name),
-            MetaCommand::ConfigureSite { site, change } => self.configure_site(now_ms, site, change),
+            MetaCommand::ConfigureSite { site, change } => {
+                self.revise(site, |state| state.configure_site(now_ms, site, change))
+            }
             MetaCommand::NewAgent { site, name, password, role, by } => self.new_agent(site, name, password, role, by),
             MetaCommand::ChangeAccount { agent, by, change } => self.change_account(agent, by, change),
             MetaCommand::UseLink { link, password } => self.use_link(now_ms, link, password),
@@ -146,6 +155,11 @@ impl MetaState {
             MetaCommand::RemoveConnector { key } => self.remove_connector(&key),
             MetaCommand::PutAcme { revision, state } => self.put_acme(AcmeRow { revision, state }),
             MetaCommand::PutSignIn { owner, row, secret } => self.put_sign_in(owner, row, secret),
+            MetaCommand::PutModuleChunk { module, number, bytes } => self.put_chunk(now_ms, (module, number), bytes),
+            MetaCommand::SetPluginModule { site, name, module, bytes } => {
+                self.set_plugin_module(now_ms, site, name, (module, bytes))
+            }
+            MetaCommand::PutConfig { expected, request, change } => self.put_config(now_ms, expected, request, change),
             MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
         }
     }

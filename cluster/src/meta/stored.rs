@@ -67,6 +67,9 @@ impl MetaState {
             b'X' => put(self.webhook_secrets.get(&WebhookId(u64::from_be_bytes(id.try_into().ok()?)))),
             b'c' => put(self.connectors.get(&connector_key(id)?)),
             b's' => put(self.connector_secrets.get(&connector_key(id)?)),
+            b'w' => put(self.plugins.get(&connector_key(id)?)),
+            b'M' => put(self.module_chunks.get(&chunk_key(id)?)),
+            b'v' => put(self.revisions.get(&SiteId(number(id)?))),
             b'u' => put(self.sign_ins.get(&sign_in_owner(id)?)),
             b'U' => put(self.sign_in_secrets.get(&sign_in_owner(id)?)),
             _ => None,
@@ -97,9 +100,12 @@ impl MetaState {
         let erasures = self.erasures.keys().map(|id| key(b'e', &id.0.to_be_bytes()));
         let profiles = self.profiles.keys().map(|id| key(b'p', &id.0.to_be_bytes()));
         let tokens = tokens.chain(profiles).chain(api_keys).chain(configs).chain(rules).chain(identity).chain(emails);
-        let connectors = self.connectors.keys().flat_map(|id| [b'c', b's'].map(|kind| key(kind, &connector_id(id))));
+        let connectors =
+            self.connectors.keys().flat_map(|id| [b'c', b's', b'w'].map(|kind| key(kind, &connector_id(id))));
         let sign_ins = self.sign_ins.keys().flat_map(|id| [b'u', b'U'].map(|kind| key(kind, &sign_in_id(*id))));
-        let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins);
+        let chunks = self.module_chunks.keys().map(|id| key(b'M', &chunk_id(id)));
+        let revisions = self.revisions.keys().map(|id| of_site(b'v', id));
+        let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
         let of_admin = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(of_admin);
@@ -170,6 +176,9 @@ impl MetaState {
             }
             b'c' => drop(self.connectors.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
             b's' => drop(self.connector_secrets.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
+            b'w' => drop(self.plugins.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
+            b'M' => drop(self.module_chunks.insert(chunk_key(id).ok_or_else(unknown)?, get(value)?)),
+            b'v' => drop(self.revisions.insert(SiteId(number(id)?), get(value)?)),
             b'u' => drop(self.sign_ins.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
             b'U' => drop(self.sign_in_secrets.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
             _ => return Err(unknown()),
@@ -186,6 +195,13 @@ fn connector_key(id: &[u8]) -> Option<ConnectorKey> {
     let (kind, name) = rest.split_first()?;
     let (kind, name) = (*ConnectorKind::ALL.get(usize::from(*kind))?, std::str::from_utf8(name).ok()?.to_owned());
     Some(ConnectorKey { site: SiteId(u32::from_be_bytes(*site)), kind, name })
+}
+pub(super) fn chunk_id((module, number): &(TokenHash, u8)) -> Vec<u8> {
+    [&module[..], &[*number]].concat()
+}
+fn chunk_key(id: &[u8]) -> Option<(TokenHash, u8)> {
+    let (number, module) = id.split_last()?;
+    Some((module.try_into().ok()?, *number))
 }
 pub(super) fn sign_in_id(owner: SignInOwner) -> Vec<u8> {
     match owner {

@@ -65,6 +65,8 @@ pub trait Services: Sync {
     fn rank(&self, text: &str) -> impl Future<Output = Ranking> + Send;
     /// Asks about the conversation up to the message `question_seq`.
     fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> impl Future<Output = LlmOutcome> + Send;
+    /// Lets the bot's plug-ins add to the answer. Returns whether one of them answered or handed off.
+    fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> impl Future<Output = bool> + Send;
     /// Sends the question to a custom bot. Returns whether it was delivered.
     fn call_webhook(&self) -> impl Future<Output = bool> + Send;
 }
@@ -102,6 +104,12 @@ impl Pipeline<'_> {
             if detect::is_upset(&text) {
                 return Some(handoff(answer, HandoffReason::Upset, texts.handoff));
             }
+        }
+        if services.run_plugins(&text, &mut answer).await {
+            if answer.text.is_empty() {
+                texts.handoff.clone_into(&mut answer.text);
+            }
+            return Some(answer);
         }
         if self.has_webhook {
             answer.record.steps.push(Step::Webhook);

@@ -28,6 +28,10 @@ impl Services for Shop {
         self.llm.lock().unwrap().take().unwrap()
     }
 
+    async fn run_plugins(&self, _: &str, _: &mut BotAnswer) -> bool {
+        false
+    }
+
     async fn call_webhook(&self) -> bool {
         false
     }

@@ -25,12 +25,15 @@ pub enum Scope {
     WriteSettings,
     /// Brings the answers that visitors send by e-mail. A mail server needs nothing else.
     ReceiveMail,
+    ReadPlugins,
+    /// A plug-in can read and change conversations, so this scope implies both.
+    WritePlugins,
     /// For routes that no key may use.
     Nothing,
 }
 
 /// Every scope that a key may have, by its name.
-pub const SCOPES: [(Scope, &str); 14] = [
+pub const SCOPES: [(Scope, &str); 16] = [
     (Scope::ReadConversations, "conversations:read"),
     (Scope::WriteConversations, "conversations:write"),
     (Scope::ReadDesk, "desk:read"),
@@ -45,6 +48,8 @@ pub const SCOPES: [(Scope, &str); 14] = [
     (Scope::ReadReports, "reports:read"),
     (Scope::WriteSettings, "settings:write"),
     (Scope::ReceiveMail, "mail:receive"),
+    (Scope::ReadPlugins, "plugins:read"),
+    (Scope::WritePlugins, "plugins:write"),
 ];
 
 impl Scope {

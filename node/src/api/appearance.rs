@@ -86,6 +86,9 @@ pub struct Appearance {
     /// Set to true to hide the agents' pictures in the widget until one of them joins the conversation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hide_agents: bool,
+    /// Set to true to suggest questions while a visitor types. This makes the questions of the knowledge base public.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub suggestions: bool,
     /// The public URL of the logo. It is ignored in requests: use `PUT /v1/appearance/logo`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logo: Option<String>,
@@ -117,7 +120,7 @@ impl Appearance {
     /// Checks every field, and writes origins in the way that browsers do.
     /// # Errors
     /// A field is not usable; the text names it.
-    fn checked(mut self) -> Result<Appearance, Problem> {
+    pub(super) fn checked(mut self) -> Result<Appearance, Problem> {
         let wrong = |field: &str, why: &str| Problem::refused(format!("{field}: {why}"));
         if self.name.as_ref().is_some_and(|name| !is_line(name, NAME_BYTES_MAX)) {
             return Err(wrong("name", "must be 1 to 128 bytes, with no control characters"));

@@ -44,6 +44,9 @@ pub struct SentView {
     pub ts: u64,
     /// Whether this request is a duplicate of one that was already stored.
     pub dup: bool,
+    /// The stored text, if a message filter changed it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
 }
 
 /// What a caller does in one session under one key. Each part is done once, however often the whole is repeated.
@@ -125,15 +128,15 @@ impl<'a> SessionWriter<'a> {
             }
             WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
         };
-        match call_session(self.app, session, ShardCall::Propose(command)).await? {
-            ShardReply::Sent { seq, ts_ms, dup } => {
-                self.said = self.said.max(Some(seq));
-                // The leader does not push the event to the node that sent it, so this node tells its own sockets.
-                self.app.hub.heard(session, seq);
-                Ok(SentView { seq, ts: ts_ms, dup })
-            }
-            _ => Err(crate::calls::meta::unexpected()),
-        }
+        let sent = match call_session(self.app, session, ShardCall::Propose(command)).await? {
+            ShardReply::Sent { seq, ts_ms, dup } => SentView { seq, ts: ts_ms, dup, text: None },
+            ShardReply::Rewritten { seq, ts_ms, dup, text } => SentView { seq, ts: ts_ms, dup, text: Some(text) },
+            _ => return Err(crate::calls::meta::unexpected()),
+        };
+        self.said = self.said.max(Some(sent.seq));
+        // The leader does not push the event to the node that sent it, so this node tells its own sockets.
+        self.app.hub.heard(session, sent.seq);
+        Ok(sent)
     }
 
     /// Whether the caller may wake the conversation although a colleague has snoozed it.

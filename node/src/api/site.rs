@@ -11,6 +11,8 @@ use crate::http::tenant::Tenant;
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
+use cluster::meta::MetaState;
+use proto::ids::SiteId;
 use proto::log::command::{IdentityMode, MetaCommand, SecretBytes, SiteChange};
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
@@ -97,21 +99,22 @@ pub struct SettingsView {
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<SettingsView> {
-    let view = read_meta(&app, |state| {
-        let config = state.site_configs.get(&site).copied().unwrap_or_default();
-        let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
-        SettingsView {
-            retention_days: config.retention_days,
-            archive_after_days: config.archive_days,
-            archive_files_after_hours: config.archive_files_hours,
-            login_idle_days: state.login_rules(site).idle_days,
-            login_max_days: state.login_rules(site).age_days,
-            keep_logins_of_removed_keys: state.site_rules.get(&site).is_some_and(|rules| rules.keeps_logins),
-            identity: config.identity.into(),
-            identity_keys: keys.unwrap_or_default(),
-        }
-    })?;
-    Ok(Json(view))
+    read_meta(&app, |state| view(state, site)).map(Json)
+}
+
+pub(crate) fn view(state: &MetaState, site: SiteId) -> SettingsView {
+    let config = state.site_configs.get(&site).copied().unwrap_or_default();
+    let keys = state.identity_keys.get(&site).map(|row| row.keys.iter().map(|(name, _)| name.clone()).collect());
+    SettingsView {
+        retention_days: config.retention_days,
+        archive_after_days: config.archive_days,
+        archive_files_after_hours: config.archive_files_hours,
+        login_idle_days: state.login_rules(site).idle_days,
+        login_max_days: state.login_rules(site).age_days,
+        keep_logins_of_removed_keys: state.site_rules.get(&site).is_some_and(|rules| rules.keeps_logins),
+        identity: config.identity.into(),
+        identity_keys: keys.unwrap_or_default(),
+    }
 }
 
 /// A shorter retention erases events, so a key needs the right to erase for it.
@@ -132,7 +135,16 @@ pub async fn set(
     caller: ReqData<Caller>,
     body: Json<SettingsBody>,
 ) -> Answer<SettingsView> {
-    let site = tenant.0;
+    for change in changes(&app, &caller, body.into_inner())? {
+        propose(&app, MetaCommand::ConfigureSite { site: tenant.0, change }).await?;
+    }
+    catch_up(&app).await;
+    show(app, tenant).await
+}
+
+/// The changes that a request makes to the caller's site.
+pub(crate) fn changes(app: &App, caller: &Caller, body: SettingsBody) -> Result<Vec<SiteChange>, Problem> {
+    let site = caller.site;
     let SettingsBody {
         retention_days,
         identity,
@@ -141,12 +153,12 @@ pub async fn set(
         login_idle_days,
         login_max_days,
         keep_logins_of_removed_keys,
-    } = body.into_inner();
-    let (kept, logins) = read_meta(&app, |state| {
+    } = body;
+    let (kept, logins) = read_meta(app, |state| {
         (state.site_configs.get(&site).map_or(0, |config| config.retention_days), state.login_rules(site))
     })?;
     if retention_days.is_some_and(|days| days > 0 && (kept == 0 || days < kept)) {
-        may_shorten(&caller)?;
+        may_shorten(caller)?;
     }
     let logins = (login_idle_days.is_some() || login_max_days.is_some()).then(|| SiteChange::Logins {
         idle_days: login_idle_days.unwrap_or(logins.idle_days),
@@ -157,11 +169,7 @@ pub async fn set(
     let archive = archive_after_days.map(|days| SiteChange::Archive { days });
     let files = archive_files_after_hours.map(|hours| SiteChange::ArchiveFiles { hours });
     let keep_logins = keep_logins_of_removed_keys.map(|keep| SiteChange::KeepLogins { keep });
-    for change in [retention, identity, archive, files, logins, keep_logins].into_iter().flatten() {
-        propose(&app, MetaCommand::ConfigureSite { site, change }).await?;
-    }
-    catch_up(&app).await;
-    show(app, tenant).await
+    Ok([retention, identity, archive, files, logins, keep_logins].into_iter().flatten().collect())
 }
 
 /// The part of a path that names a key.

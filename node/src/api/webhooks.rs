@@ -213,8 +213,8 @@ pub struct WebhookPath {
 /// The part of a path that names a webhook and a dead letter.
 #[derive(Debug, Deserialize)]
 pub struct DeadLetterPath {
-    name: String,
-    letter: String,
+    pub name: String,
+    pub letter: String,
 }
 
 /// # Errors
@@ -270,7 +270,7 @@ pub async fn set(
 }
 
 /// Makes the same change in every shard; false when one had no leader.
-async fn in_every_shard(app: &Data<App>, webhook: WebhookId, change: &WebhookChange) -> bool {
+pub(super) async fn in_every_shard(app: &Data<App>, webhook: WebhookId, change: &WebhookChange) -> bool {
     let shards = app.cluster.router.shards().into_iter();
     let asked = shards.map(|shard| self::change(app, webhook, shard, change.clone()));
     futures_util::future::join_all(asked).await.iter().all(Result::is_ok)
@@ -295,7 +295,10 @@ pub async fn rotate(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>)
 }
 
 /// How far each shard is with its deliveries, and the shards without a leader.
-async fn delivery_status(app: &Data<App>, webhook: WebhookId) -> (Vec<(ShardId, WebhookState, u64)>, Vec<ShardId>) {
+pub(super) async fn delivery_status(
+    app: &Data<App>,
+    webhook: WebhookId,
+) -> (Vec<(ShardId, WebhookState, u64)>, Vec<ShardId>) {
     let asked = app.cluster.router.shards().into_iter().map(|shard| async move {
         match call_shard(app, shard, ShardCall::Webhook { webhook }).await {
             ShardReply::Webhook { state, head } => Ok((shard, state.unwrap_or_default(), head)),
@@ -365,8 +368,11 @@ pub async fn show(
 }
 
 pub async fn dead(app: Data<App>, Tenant(site): Tenant, of: Path<WebhookPath>) -> Answer<DeadLetters> {
-    let webhook = find(&app, site, &of.name)?.webhook;
-    let (found, _) = delivery_status(&app, webhook).await;
+    dead_letters(&app, find(&app, site, &of.name)?.webhook).await
+}
+
+pub(super) async fn dead_letters(app: &Data<App>, webhook: WebhookId) -> Answer<DeadLetters> {
+    let (found, _) = delivery_status(app, webhook).await;
     let letters = found.into_iter().flat_map(|(shard, state, _)| {
         state.dead.into_iter().map(move |DeadLetter { number, session, seq, at_ms, why, again }| DeadLetterView {
             letter: format!("{shard}-{number}"),
@@ -401,14 +407,21 @@ pub async fn replay(
     of: Path<WebhookPath>,
     body: Json<ReplayBody>,
 ) -> Result<HttpResponse, Problem> {
-    let webhook = find(&app, site, &of.name)?.webhook;
+    replay_letters(&app, find(&app, site, &of.name)?.webhook, &body).await
+}
+
+pub(super) async fn replay_letters(
+    app: &Data<App>,
+    webhook: WebhookId,
+    body: &ReplayBody,
+) -> Result<HttpResponse, Problem> {
     match &body.letter {
         Some(letter) => {
-            let (shard, number) = letter_of(&app, letter)?;
-            change(&app, webhook, shard, WebhookChange::Replay { letter: Some(number) }).await?;
+            let (shard, number) = letter_of(app, letter)?;
+            change(app, webhook, shard, WebhookChange::Replay { letter: Some(number) }).await?;
         }
         None => {
-            if !in_every_shard(&app, webhook, &WebhookChange::Replay { letter: None }).await {
+            if !in_every_shard(app, webhook, &WebhookChange::Replay { letter: None }).await {
                 return Err(Problem::unavailable("a shard has no leader right now: try again in a moment"));
             }
         }
@@ -417,9 +430,12 @@ pub async fn replay(
 }
 
 pub async fn forget(app: Data<App>, Tenant(site): Tenant, of: Path<DeadLetterPath>) -> Result<HttpResponse, Problem> {
-    let webhook = find(&app, site, &of.name)?.webhook;
-    let (shard, number) = letter_of(&app, &of.letter)?;
-    change(&app, webhook, shard, WebhookChange::Forget { letter: number }).await?;
+    forget_letter(&app, find(&app, site, &of.name)?.webhook, &of.letter).await
+}
+
+pub(super) async fn forget_letter(app: &Data<App>, webhook: WebhookId, letter: &str) -> Result<HttpResponse, Problem> {
+    let (shard, number) = letter_of(app, letter)?;
+    change(app, webhook, shard, WebhookChange::Forget { letter: number }).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -7,6 +7,8 @@ pub(crate) mod encoder;
 pub(crate) mod llm_calls;
 mod models;
 mod opening;
+mod plugin_step;
+pub(crate) mod public_questions;
 mod questions;
 pub(crate) mod settings;
 mod site;
@@ -22,6 +24,7 @@ pub(crate) use webhook::QUESTION_KIND;
 
 use crate::extensions::Outbound;
 use crate::node_handle::NodeHandle;
+use crate::plugins::Plugins;
 use crate::push::Subscribers;
 use crate::util::background;
 use crate::util::egress::Allowed;
@@ -56,6 +59,7 @@ pub struct Bots {
     /// The node's data directory. `None` in simulations, which keep no files and start no threads.
     data_dir: Option<PathBuf>,
     outbound: Outbound,
+    pub(crate) plugins: Arc<Plugins>,
     started: OnceLock<(Arc<NodeHandle>, Arc<Subscribers>)>,
     sites: RwLock<BTreeMap<SiteId, Arc<Site>>>,
     encoder: encoder::Slot,
@@ -75,6 +79,7 @@ impl Bots {
     pub fn new(data_dir: Option<PathBuf>, allowed: Arc<Allowed>) -> Arc<Bots> {
         Arc::new(Bots {
             data_dir,
+            plugins: Plugins::new(allowed.clone()),
             outbound: Outbound::new(allowed),
             started: OnceLock::new(),
             sites: RwLock::default(),

@@ -1,12 +1,15 @@
-//! Adds a site's bots to the visitor's message that opens a conversation. Replicas then choose among them from the command alone.
+//! Adds a site's bots and experiments to the visitor's message that opens a conversation. Replicas then choose among them from the command alone.
 //! Invariant: a wrong guess is safe. The bots are ignored if a conversation is open, and without them a new one goes to agents.
 
 use super::Bots;
+use crate::experiments;
 use cluster::shard::Shard;
+use proto::ids::SiteId;
 use proto::log::command::{Command, Party};
 use proto::model::bot::Candidate;
 use proto::model::channel::DEVICE_WITHOUT_BOTS;
 use proto::model::connector::ConnectorKind;
+use proto::model::experiment::ExperimentStep;
 use std::cmp::Reverse;
 use std::time::{Duration, Instant};
 
@@ -20,7 +23,7 @@ pub struct Opening {
 }
 
 impl Opening {
-    /// The command to propose instead of this one, if a bot may take the conversation that it opens.
+    /// The command to propose instead of this one, if a bot or an experiment may apply to the conversation that it opens.
     pub fn with_bots(&mut self, bots: &Bots, shard: &Shard, command: &Command) -> Option<Command> {
         let (session, device) = match command {
             Command::Send { from: Party::Visitor, session, device, .. } => (*session, device),
@@ -40,26 +43,34 @@ impl Opening {
         let node = bots.node()?;
         node.with_meta(|state| state.connectors.first_key_value().map(drop))??;
         let (site, false) = shard.peek(|state, rows| state.is_open(rows, session)).ok()?? else { return None };
-        node.with_meta(|state| state.connectors_of(site, ConnectorKind::Bot).next().map(drop))??;
-        let site = bots.site(site);
-        let mut all = bots.bots_of(&site);
-        all.sort_by_key(|bot| Reverse(bot.settings().priority));
-        let desk = site.base().map(|_| site.desk.lock().clone());
-        let candidates: Box<[Candidate]> = all.iter().filter_map(|bot| bot.candidate(desk.as_ref())).collect();
-        bots.offered.lock().extend(candidates.iter().map(|candidate| (site.id, candidate.terms.bot)));
+        let has_bots = node.with_meta(|state| state.connectors_of(site, ConnectorKind::Bot).next().is_some())?;
+        let experiments = experiments::of_site(&node, site);
+        if !has_bots && experiments.is_empty() {
+            return None;
+        }
+        let candidates = if has_bots { bots.candidates(site) } else { Vec::new() };
+        let opening = experiments::opening(&experiments, session, candidates);
         let Command::Send { device, n, cid, text, reply_to, attachments, .. } = command.clone() else { return None };
         // This message may be a duplicate or be refused, so the next one checks again.
         self.open_until = None;
-        let has_bots = !candidates.is_empty();
-        has_bots.then(|| Command::SendOpening {
-            session,
-            device,
-            n,
-            cid,
-            text,
-            reply_to,
-            attachments,
-            bots: candidates,
-        })
+        if !opening.assignments.is_empty() {
+            let step = Box::new(ExperimentStep::Send { device, n, cid, text, reply_to, attachments, opening });
+            return Some(Command::Experiment { session, step });
+        }
+        let bots = Some(opening.bots).filter(|bots| !bots.is_empty())?;
+        Some(Command::SendOpening { session, device, n, cid, text, reply_to, attachments, bots })
+    }
+}
+
+impl Bots {
+    /// The bots that are on duty, highest priority first.
+    fn candidates(&self, site: SiteId) -> Vec<Candidate> {
+        let site = self.site(site);
+        let mut all = self.bots_of(&site);
+        all.sort_by_key(|bot| Reverse(bot.settings().priority));
+        let desk = site.base().map(|_| site.desk.lock().clone());
+        let candidates: Vec<Candidate> = all.iter().filter_map(|bot| bot.candidate(desk.as_ref())).collect();
+        self.offered.lock().extend(candidates.iter().map(|candidate| (site.id, candidate.terms.bot)));
+        candidates
     }
 }

@@ -225,8 +225,9 @@ impl Run<'_> {
     async fn cached_answer(&self, base: &KnowledgeBase) -> Option<BotAnswer> {
         let is_first =
             self.history.iter().filter(|(_, turn)| turn.from_visitor).count() == 1 && !self.question.has_missed;
-        // Dify and Coze keep their own knowledge and memory.
-        let is_stateless = self.llm.as_ref().is_none_or(|llm| llm.settings.format == Format::Openai);
+        // Dify and Coze keep their own knowledge and memory, and plug-ins look things up.
+        let is_stateless = self.llm.as_ref().is_none_or(|llm| llm.settings.format == Format::Openai)
+            && self.bot.settings().plugins.is_empty();
         let ([message], true) = (&self.question.messages[..], is_first && is_stateless) else {
             return self.answer(base).await;
         };
@@ -292,6 +293,11 @@ impl Services for Run<'_> {
             Err(LlmError::Outage(_) | LlmError::Endless(_)) => LlmOutcome::Outage,
             Err(LlmError::Limit(_) | LlmError::Unusable(_)) => LlmOutcome::Skipped,
         }
+    }
+
+    async fn run_plugins(&self, text: &str, answer: &mut BotAnswer) -> bool {
+        let conversation = self.conversation.map(|(_, session, view)| (session, view));
+        Box::pin(self.bots.run_plugins(self.site.id, self.bot, conversation, text, answer)).await
     }
 
     async fn call_webhook(&self) -> bool {

@@ -59,6 +59,9 @@ pub struct BotSettings {
     pub allow_unsourced: bool,
     /// Makes this a custom bot: questions go to the site's webhooks for the kind `question`.
     pub webhook: bool,
+    /// The names of plug-ins that get each question, in this order, before the knowledge base does.
+    #[schema(max_items = 4)]
+    pub plugins: Vec<String>,
 }
 
 impl Default for BotSettings {
@@ -80,6 +83,7 @@ impl Default for BotSettings {
             instructions: String::new(),
             allow_unsourced: false,
             webhook: false,
+            plugins: Vec::new(),
         }
     }
 }
@@ -126,6 +130,19 @@ pub fn bot_id(name: &str) -> BotId {
     BotId(xxh3_64(name.as_bytes()) >> 16)
 }
 
+/// Checks the conditions of a bot or an experiment.
+pub(crate) fn conditions(views: &[ConditionView]) -> Result<Vec<Condition>, String> {
+    let condition =
+        |view: &ConditionView| view.clone().with_normalized_host().condition().map_err(|problem| problem.detail);
+    let when: Vec<Condition> = views.iter().map(condition).collect::<Result<_, _>>()?;
+    if when.iter().any(|condition| condition.fact.is_empty())
+        || proto::codec::encode_bare(&when).len() > CONDITIONS_BYTES_MAX
+    {
+        return Err("each condition needs a fact, and all conditions together must be at most 2 KiB".to_owned());
+    }
+    Ok(when)
+}
+
 impl Bot {
     /// # Errors
     /// What is wrong with the settings.
@@ -134,14 +151,7 @@ impl Bot {
         if let Some(fault) = settings.fault() {
             return Err(fault.to_owned());
         }
-        let condition =
-            |view: &ConditionView| view.clone().with_normalized_host().condition().map_err(|problem| problem.detail);
-        let when: Vec<Condition> = settings.when.iter().map(condition).collect::<Result<_, _>>()?;
-        if when.iter().any(|condition| condition.fact.is_empty())
-            || proto::codec::encode_bare(&when).len() > CONDITIONS_BYTES_MAX
-        {
-            return Err("each condition needs a fact, and all conditions together must be at most 2 KiB".to_owned());
-        }
+        let when = conditions(&settings.when)?;
         let pattern = |pattern: &EntityPattern| Pattern::new(&pattern.attribute, &pattern.regex);
         let patterns = settings.patterns.iter().map(pattern).collect::<Result<_, _>>()?;
         let json = serde_json::to_string(&stored).expect("settings are plain data");
@@ -185,6 +195,7 @@ impl BotSettings {
             () if !(0.0..=1.0).contains(&self.threshold) => "threshold must be 0 to 1",
             () if self.when.len() > 32 => "a bot can have at most 32 conditions",
             () if self.patterns.len() > PATTERNS_MAX => "a bot can have at most 16 patterns",
+            () if self.plugins.len() > 4 => "a bot can have at most 4 plug-ins",
             () if !(5..=300).contains(&self.answer_s) => "answer_s must be 5 to 300",
             () if !(60..=86_400).contains(&self.idle_s) => "idle_s must be 60 to 86400",
             () if self.cooldown_s.is_some_and(|seconds| seconds > 604_800) => "cooldown_s must be at most 604800",

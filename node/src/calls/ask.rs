@@ -125,6 +125,11 @@ pub enum Ask {
     Deliveries {
         webhook: WebhookId,
     },
+    /// A plug-in's runs and errors on this node.
+    PluginActivity {
+        site: SiteId,
+        name: String,
+    },
     /// Whether a visitor has a page open at this node.
     Present {
         session: SessionId,

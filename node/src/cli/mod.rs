@@ -14,6 +14,7 @@ mod https;
 mod knowledge;
 mod new_directory;
 mod output;
+mod plugin;
 mod recover;
 mod show;
 mod terminal;
@@ -88,6 +89,11 @@ enum Command {
     Knowledge {
         #[command(subcommand)]
         command: knowledge::KnowledgeCommand,
+    },
+    /// Create a plug-in, and try it without a node.
+    Plugin {
+        #[command(subcommand)]
+        command: plugin::PluginCommand,
     },
     /// Check whether a node can serve clients. Exits with status 0 if it can; otherwise prints the reason and exits with status 1.
     Health(health::HealthArgs),
@@ -251,6 +257,7 @@ fn run(line: Cli, matches: &ArgMatches, file: Option<&ConfigFile>) -> anyhow::Re
         Command::Recover(args) => recover::main(args),
         Command::Audit { command } => audit::main(command),
         Command::Knowledge { command } => knowledge::main(command),
+        Command::Plugin { command } => plugin::main(command),
         Command::Health(args) => health::check(&args),
         Command::Chat(args) => chat(args),
         Command::Version => {

@@ -27,7 +27,7 @@ pub(crate) struct NodeHost(pub Data<App>);
 impl Host for NodeHost {
     async fn call(&self, target: Target, call: ShardCall) -> Result<ShardReply, Error> {
         let app = &self.0;
-        let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?;
+        let reply = done(call_shard(app, app.cluster.router.shard_of(target), call).await)?.without_text();
         if let (Target::Session(session), ShardReply::Sent { seq, .. }) = (target, &reply) {
             // The leader does not push an event to the node that proposed it, so this node notifies its own sockets.
             app.hub.heard(session, *seq);

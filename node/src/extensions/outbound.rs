@@ -19,6 +19,7 @@ pub struct Outbound {
     allowed: Arc<Allowed>,
     senders: Mutex<Senders>,
     proxy: Option<Arc<Egress>>,
+    response_bytes_max: usize,
     /// By site name and origin.
     breakers: Mutex<LruCache<(String, String), Breaker>>,
 }
@@ -42,7 +43,19 @@ impl Attempt {
 
 impl Outbound {
     pub fn new(allowed: Arc<Allowed>) -> Outbound {
-        Outbound { allowed, senders: Mutex::default(), proxy: None, breakers: Mutex::new(LruCache::new(BREAKERS_MAX)) }
+        Outbound {
+            allowed,
+            senders: Mutex::default(),
+            proxy: None,
+            response_bytes_max: RESPONSE_BYTES_MAX,
+            breakers: Mutex::new(LruCache::new(BREAKERS_MAX)),
+        }
+    }
+
+    /// Plug-ins get smaller responses, and follow no redirect to a host that they do not list.
+    pub fn for_plugins(allowed: Arc<Allowed>) -> Outbound {
+        let senders = Mutex::new(Senders::without_redirects());
+        Outbound { senders, response_bytes_max: plugins::RESPONSE_BYTES_MAX, ..Outbound::new(allowed) }
     }
 
     /// Sets the proxy for the requests that ask for one.
@@ -63,7 +76,8 @@ impl Outbound {
 
     pub(crate) async fn fetch(&self, site: &str, request: Request) -> Result<Response, FetchError> {
         let attempt = self.admit(site, request)?;
-        let response = async { egress::read_whole(attempt.send(ANSWER_WITHIN).await?, RESPONSE_BYTES_MAX).await }.await;
+        let response =
+            async { egress::read_whole(attempt.send(ANSWER_WITHIN).await?, self.response_bytes_max).await }.await;
         let is_healthy = match &response {
             Ok(response) => !response.status().is_server_error(),
             Err(error) => matches!(error, FetchError::Refused(_)),

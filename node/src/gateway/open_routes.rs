@@ -2,9 +2,11 @@
 //! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in emails.
 
 use super::login::{self, login};
-use super::widget::{WidgetView, widget};
+use super::widget::{WidgetView, suggestions, widget};
 use super::{pictures, visitors};
 use crate::api::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
+use crate::bots::public_questions::PublicQuestions;
+use crate::experiments::visitors::{Conversion, VisitorVariant, convert, enroll};
 use crate::http::route::{Open, Route};
 use actix_web::web;
 use proto::client::http::{Login, SiteState, VisitorCreated};
@@ -116,6 +118,29 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         })
         .sends(&["image/png", "image/jpeg"])
         .refuses(&[404, 503]),
+        Route::get(
+            "/v1/sites/{site}/suggestions",
+            Open::Everybody,
+            "sites suggestions",
+            "List questions to suggest",
+            || web::get().to(suggestions),
+        )
+        .answers::<PublicQuestions>(200)
+        .refuses(&[403, 404, 503]),
+        Route::post(
+            "/v1/visitors/experiments",
+            Open::Visitors,
+            "visitors enroll",
+            "Get the visitor's greeting",
+            || web::post().to(enroll),
+        )
+        .answers::<VisitorVariant>(200)
+        .refuses(&[401, 403, 429, 503]),
+        Route::post("/v1/visitors/conversions", Open::Visitors, "visitors convert", "Report a conversion", || {
+            web::post().to(convert)
+        })
+        .takes::<Conversion>()
+        .refuses(&[400, 401, 403, 429, 503]),
     ]
 }
 

@@ -134,6 +134,9 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery
         let ancestors = ancestors(&app, &request, site).await;
         let policy = if [OPERATORS_PAGES, API_VIEWER].iter().any(|page| request.path().starts_with(page)) {
             format!("{OPERATORS_POLICY}; connect-src 'self' {}", operators_origins(&app).join(" "))
+        } else if request.path().starts_with("/widget") {
+            // The matcher for suggestions is WebAssembly.
+            POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'")
         } else {
             POLICY.to_owned()
         };

@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 const CACHE_TTL: Duration = Duration::from_secs(3);
 /// How long the usual time to an answer is used before it is computed again.
 const REPLY_TIME_TTL: Duration = Duration::from_secs(600);
+const QUESTIONS_TTL: Duration = Duration::from_secs(30);
 /// Most sites in the cache. Others are read each time.
 const SITES_MAX: usize = 10_000;
 /// Most pictures in the cache, of up to 36 KiB each.
@@ -71,6 +72,8 @@ pub struct PublicSites {
     widgets: Recent<WidgetView>,
     /// The usual time to an answer, in minutes.
     paces: Recent<Option<u64>>,
+    /// The questions to suggest, as JSON.
+    questions: Recent<Bytes>,
     pictures: Mutex<HashMap<(AgentId, u64), Bytes>>,
 }
 
@@ -80,6 +83,7 @@ impl Default for PublicSites {
             appearances: Recent::new(CACHE_TTL),
             widgets: Recent::new(CACHE_TTL),
             paces: Recent::new(REPLY_TIME_TTL),
+            questions: Recent::new(QUESTIONS_TTL),
             pictures: Mutex::default(),
         }
     }
@@ -99,6 +103,14 @@ impl PublicSites {
         ask: impl Future<Output = Result<WidgetView, Problem>>,
     ) -> Result<Arc<WidgetView>, Problem> {
         self.widgets.get(site, ask).await
+    }
+
+    pub(super) async fn questions(
+        &self,
+        site: SiteId,
+        ask: impl Future<Output = Result<Bytes, Problem>>,
+    ) -> Result<Arc<Bytes>, Problem> {
+        self.questions.get(site, ask).await
     }
 
     pub(super) async fn pace(

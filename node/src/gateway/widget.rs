@@ -13,7 +13,7 @@ use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
 use crate::triggers::Rule;
 use actix_web::http::header;
-use actix_web::web::{Data, Path};
+use actix_web::web::{Bytes, Data, Path};
 use actix_web::{HttpRequest, HttpResponse, ResponseError};
 use proto::client::ErrorCode;
 use proto::ids::{AgentId, SiteId, TeamId};
@@ -49,6 +49,8 @@ pub struct WidgetView {
     triggers: bool,
     /// Whether the site has selected two or more teams for visitors to choose from during business hours.
     choose_team: bool,
+    /// Whether the greeting depends on the visitor. If so, get it from `POST /v1/visitors/experiments`.
+    greeting_experiments: bool,
     appearance: Appearance,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     teams: Vec<TeamOfWidget>,
@@ -104,6 +106,20 @@ pub async fn widget(app: Data<App>, bots: Data<Bots>, request: HttpRequest, site
         .body(body)
 }
 
+/// `GET /v1/sites/{site}/suggestions`
+pub async fn suggestions(app: Data<App>, bots: Data<Bots>, site: Path<String>) -> Result<HttpResponse, Problem> {
+    let site = match site_named(&app, site.into_inner()).await {
+        Ok(site) => site,
+        Err(error) => return Ok(refuse_with(error)),
+    };
+    if !app.hub.public_sites.appearance(&app, site).await?.suggestions {
+        return Err(Problem::not_found("suggestions are turned off for this site"));
+    }
+    let load = Box::pin(crate::bots::public_questions::load(&app, &bots, site));
+    let body = Bytes::clone(&*app.hub.public_sites.questions(site, load).await?);
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, CACHE)).content_type("application/json").body(body))
+}
+
 async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetView, Problem> {
     let mut appearance = appearance_of(app, site).await?;
     let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
@@ -139,6 +155,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     let triggers: Vec<(String, Rule)> = all_resources(app, site, ItemKind::Trigger).await?;
     let (_, email) = site_of(app, site)?;
     let can_email = app.mailer.is_some() && email.on;
+    let experiments = crate::experiments::of_site(&app.cluster, site);
     Ok(WidgetView {
         open,
         opens: desk.closed_until_ms.filter(|opens| *opens > 0),
@@ -148,6 +165,7 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
         email_transcripts: can_email,
         triggers: triggers.iter().any(|(_, rule)| rule.enabled),
         choose_team: !offered.is_empty() && teams.len() > 1,
+        greeting_experiments: experiments.iter().any(|experiment| experiment.has_greeting()),
         appearance,
         teams,
         agents,

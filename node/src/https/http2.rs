@@ -76,7 +76,7 @@ where
 
 /// Runs hyper's tasks on the thread of their connection, because the routes cannot leave it. The tasks end with the connection.
 #[derive(Clone)]
-struct ThisThread;
+pub struct ThisThread;
 
 impl<F: Future + 'static> hyper::rt::Executor<F> for ThisThread {
     fn execute(&self, task: F) {

@@ -11,7 +11,7 @@ mod served;
 mod status;
 
 /// The way of a connection.
-mod http2;
+pub(crate) mod http2;
 mod proxy_protocol;
 mod redirect;
 mod server;
@@ -53,6 +53,11 @@ static USES_ACME: AtomicBool = AtomicBool::new(false);
 /// The start of links to this node for people, if the node knows its public name.
 pub fn origin() -> Option<&'static str> {
     ORIGIN.get().map(String::as_str)
+}
+
+/// The TLS settings for a new connection. `None` until the node has a certificate.
+pub(crate) fn tls_config() -> Option<std::sync::Arc<rustls::ServerConfig>> {
+    served::current().map(|served| served.config.clone())
 }
 
 impl Https {

@@ -3,7 +3,7 @@
 
 use super::acme::challenge;
 use super::certificate::ALPN_HTTP2;
-use super::{http2, proxy_protocol, served};
+use super::{http2, proxy_protocol, tls_config};
 use crate::app::App;
 use crate::http::clients_server::{self, Accepted, Listener};
 use crate::http::upgraded::Connection;
@@ -114,7 +114,7 @@ async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::
         let domain = hello.client_hello().server_name().unwrap_or_default().to_owned();
         challenge::tls_config(app, &domain).await.ok_or("there is no ACME challenge for this name")
     } else {
-        served::current().map(|served| served.config.clone()).ok_or("this node has no certificate yet")
+        tls_config().ok_or("this node has no certificate yet")
     };
     let config = config.map_err(io::Error::other)?;
     let permit = handshakes.acquire().await;

@@ -2,18 +2,21 @@
 //! Invariant: commands are proposed in the order in which they arrived here.
 
 use crate::bots::{Bots, Opening};
+use crate::plugins::{Filters, Plugin};
 use crate::push::Subscribers;
 use crate::site::label_names::with_conversation_spelling;
+use cluster::config::OVERLOADED_RETRY_MS;
 use cluster::node::ClusterNode;
-use cluster::router::Guarded;
+use cluster::router::{Guarded, ReplyTo};
 use cluster::shard::Shard;
 use futures_util::FutureExt;
 use proto::ids::{NodeId, SessionId};
-use proto::log::command::{Party, TokenHash};
+use proto::log::command::{Command, Party, TokenHash};
 use proto::peer::{Page, Pushes, Refused, SessionState, ShardCall, ShardReply};
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Weak};
+use std::time::Instant;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio_util::task::TaskTracker;
 
@@ -29,6 +32,7 @@ pub enum SessionMessage {
         call: Arc<ShardCall>,
         reply: Guarded,
         place: OwnedSemaphorePermit,
+        arrived: Instant,
     },
     /// Ends the actor after the calls that wait. This is a message, because ractor drops an actor that is drained before it has started,
     /// together with its mailbox.
@@ -50,6 +54,7 @@ pub struct SessionActorState {
     here: Arc<SessionArguments>,
     reads: TaskTracker,
     opening: Opening,
+    filters: Filters,
 }
 
 impl Actor for Session {
@@ -62,7 +67,12 @@ impl Actor for Session {
         _: ActorRef<SessionMessage>,
         here: SessionArguments,
     ) -> Result<SessionActorState, ActorProcessingErr> {
-        Ok(SessionActorState { here: Arc::new(here), reads: TaskTracker::new(), opening: Opening::default() })
+        Ok(SessionActorState {
+            here: Arc::new(here),
+            reads: TaskTracker::new(),
+            opening: Opening::default(),
+            filters: Filters::default(),
+        })
     }
 
     async fn handle(
@@ -72,7 +82,17 @@ impl Actor for Session {
         state: &mut SessionActorState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            SessionMessage::Call { caller, call, reply, place } => state.handle_call(caller, call, reply, place),
+            SessionMessage::Call { caller, call, reply, place, arrived } => {
+                if let ShardCall::Propose(command) = call.as_ref()
+                    && Filters::apply_to(command)
+                    && let Some(filters) = state.site_filters()
+                {
+                    // The mailbox waits, which keeps the order. Boxed, so that other actors keep no room for it.
+                    Box::pin(state.propose_filtered(&filters, command, reply, arrived)).await;
+                } else {
+                    state.handle_call(caller, call, reply, place);
+                }
+            }
             // Unlike `stop`, this lets the calls finish that arrived in the meantime.
             SessionMessage::Leave => myself.drain()?,
         }
@@ -81,16 +101,36 @@ impl Actor for Session {
 }
 
 impl SessionActorState {
+    /// `None` if the site has no message filter.
+    fn site_filters(&mut self) -> Option<Vec<Arc<Plugin>>> {
+        let SessionArguments { session, shard, bots, node, .. } = &*self.here;
+        Some(self.filters.find(&bots.plugins, &*node.upgrade()?, shard, *session)).filter(|all| !all.is_empty())
+    }
+
+    async fn propose_filtered(&mut self, filters: &[Arc<Plugin>], command: &Command, reply: Guarded, arrived: Instant) {
+        let Some(verdict) = self.filters.run(filters, self.here.session, command, arrived).await else {
+            return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
+        };
+        let (here, reply, (sender, result)) = (self.here.clone(), reply.into_inner(), tokio::sync::oneshot::channel());
+        self.propose(&verdict.command, ReplyTo::Once(sender));
+        self.reads.spawn(async move {
+            let result = result.await.unwrap_or(ShardReply::Unknown);
+            reply.send(verdict.reply(&here.shard, here.session, result));
+        });
+    }
+
+    fn propose(&mut self, command: &Command, reply: ReplyTo) {
+        let here = &self.here;
+        let opening = self.opening.with_bots(&here.bots, &here.shard, command);
+        here.shard.propose(&with_conversation_spelling(&here.shard, opening.as_ref().unwrap_or(command)), reply);
+    }
+
     fn handle_call(&mut self, caller: NodeId, call: Arc<ShardCall>, reply: Guarded, place: OwnedSemaphorePermit) {
         let here = &self.here;
         #[cfg(test)]
         super::tests::panic_if_asked(&call, super::tests::Where::Actor);
         match call.as_ref() {
-            ShardCall::Propose(command) => {
-                let opening = self.opening.with_bots(&here.bots, &here.shard, command);
-                let command = with_conversation_spelling(&here.shard, opening.as_ref().unwrap_or(command));
-                here.shard.propose(&command, reply.into_inner());
-            }
+            ShardCall::Propose(command) => self.propose(command, reply.into_inner()),
             ShardCall::Detach { session } => {
                 here.subscribers.remove_session(*session, caller);
                 reply.send(ShardReply::Done);
@@ -99,7 +139,10 @@ impl SessionActorState {
                 if !may_type(here, *party) {
                     return reply.send(ShardReply::Refused(Refused::NotYours));
                 }
-                let rounds = here.subscribers.typing(*session, *party, *on, draft.clone());
+                // A filter cannot recognize half of a card number, so its site gets no previews.
+                let draft = if self.site_filters().is_some() { Default::default() } else { draft.clone() };
+                let here = &self.here;
+                let rounds = here.subscribers.typing(*session, *party, *on, draft);
                 if let (Some(node), Some(epoch)) = (here.node.upgrade(), here.shard.serving()) {
                     for (to, items) in rounds {
                         // Typing notices may be lost.

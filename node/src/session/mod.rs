@@ -73,7 +73,8 @@ impl Sessions {
         let Ok(place) = self.places.clone().try_acquire_owned() else {
             return reply.send(ShardReply::Overloaded { retry_after_ms: OVERLOADED_RETRY_MS });
         };
-        let mut message = SessionMessage::Call { caller, call, reply: Guarded::new(reply), place };
+        let mut message =
+            SessionMessage::Call { caller, call, reply: Guarded::new(reply), place, arrived: Instant::now() };
         // The second attempt is for an actor that was passivated between look-up and send.
         for _ in 0..2 {
             let Some(actor) = self.activate(session, shard) else { break };

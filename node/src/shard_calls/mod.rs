@@ -84,6 +84,7 @@ pub struct Local {
     pub hub: Arc<Hub>,
     pub subscribers: Arc<Subscribers>,
     pub sessions: Arc<Sessions>,
+    pub(crate) plugins: Arc<crate::plugins::Plugins>,
     pub allow_drills: bool,
 }
 
@@ -94,6 +95,7 @@ impl NodeHooks {
             hub: self.hub.clone(),
             subscribers: self.subscribers.clone(),
             sessions: self.sessions.clone(),
+            plugins: self.bots.plugins.clone(),
             allow_drills: self.allow_drills,
         }
     }

@@ -80,6 +80,7 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
         Ask::StorageUsage => told(&local.hub.storage_quotas.measured()),
         Ask::EmbeddingPages { site } => told(&local.hub.embedding_pages.of_site(site)),
         Ask::Deliveries { webhook } => told(&local.hub.deliveries.of(webhook)),
+        Ask::PluginActivity { site, name } => told(&local.plugins.activity(node, site, &name).await),
         Ask::Present { session } => told(&crate::email::on_this_node(&local.hub, session)),
         Ask::PresentAmong { sessions } => told(&crate::sla::departures::present(&local.hub, sessions)),
         Ask::ConversationTimes { site, sessions } => {

@@ -33,6 +33,9 @@ pub struct Config {
     /// Address for the admin API.
     #[arg(long, env = "EVERDESK_ADMIN_LISTEN", help_heading = "Network", value_name = "IP:PORT", value_parser = listen_address, default_value = "127.0.0.1:9080")]
     pub admin_listen: SocketAddr,
+    /// Address for the gRPC configuration service. It uses the HTTPS certificate; without one, the address must be loopback. Off by default.
+    #[arg(long, env = "EVERDESK_GRPC_LISTEN", help_heading = "Network", value_name = "IP:PORT", value_parser = listen_address)]
+    pub grpc_listen: Option<SocketAddr>,
     /// Peer address of any node in the cluster to join. Ignored if the data directory already belongs to a cluster.
     #[arg(long, env = "EVERDESK_JOIN", help_heading = "Cluster", value_name = "HOST:PEERPORT", requires = "token")]
     pub join: Option<String>,
@@ -151,6 +154,9 @@ impl Config {
             if threads.is_some_and(|threads| !(1..=THREADS_MAX).contains(&threads)) {
                 return wrong(format!("{flag} must be 1 to {THREADS_MAX}"));
             }
+        }
+        if self.grpc_listen.is_some_and(|address| !address.ip().is_loopback()) && self.https.address().is_none() {
+            return wrong("--grpc-listen requires --domain or --tls-cert, unless its address is loopback".into());
         }
         if self.dead_after_s == 0 {
             return wrong("--dead-after-s must be at least 1".into());

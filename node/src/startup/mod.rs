@@ -261,6 +261,9 @@ fn serve(
         let signalled = catch_signals().context("cannot install signal handlers")?;
         print_addresses(address);
         let threads = (workers, capacity.per_worker(workers));
+        if let Some(address) = config.grpc_listen {
+            crate::grpc::start(app.clone(), address, clients.1.is_some())?;
+        }
         let server = clients_server::start(&app, &bots, clients, threads)?;
         let admin = admin_server(app.clone(), admin)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());

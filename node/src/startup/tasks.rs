@@ -50,6 +50,7 @@ pub fn start_with_hooks(
 ) -> impl FnOnce(Weak<ClusterNode>) -> Arc<dyn Hooks> {
     move |node| {
         let ExternalServices { allowed, mailer, aging: Aging { day, archive }, bots } = outside;
+        let plugins = bots.plugins.clone();
         let hooks =
             NodeHooks::new(node, hub.clone(), Handle::current(), allow_drills, archive.clone(), indexes.clone(), bots);
         let (weak_hub, handle) = (|| Arc::downgrade(&hub), || Arc::downgrade(&hub.handle));
@@ -64,7 +65,7 @@ pub fn start_with_hooks(
         hub.spawn(retention::watch(handle(), day));
         hub.spawn(archive::watch(handle(), archive.clone(), day));
         hub.spawn(archive::watch_files(handle(), archive, day));
-        hub.spawn(webhooks::watch(weak_hub(), allowed.clone()));
+        hub.spawn(webhooks::watch(weak_hub(), allowed.clone(), plugins));
         hub.spawn(notices::learn(weak_hub()));
         hub.spawn(notices::watch(weak_hub(), allowed, contact(mailer.as_deref())));
         hub.spawn(email::watch(weak_hub(), mailer));

@@ -20,6 +20,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(60);
 pub struct Breaker {
     calls: VecDeque<(Instant, bool)>,
     open: Option<Open>,
+    /// If set, this many failures in a row open it too.
+    failures_max: Option<usize>,
 }
 
 #[derive(Debug)]
@@ -39,6 +41,11 @@ pub enum State {
 }
 
 impl Breaker {
+    /// A breaker that also opens after this many failures in a row.
+    pub fn after_failures(count: usize) -> Breaker {
+        Breaker { failures_max: Some(count), ..Breaker::default() }
+    }
+
     pub fn state(&self, now: Instant) -> State {
         match &self.open {
             None => State::Closed,
@@ -86,7 +93,10 @@ impl Breaker {
             self.calls.pop_front();
         }
         let failed = self.calls.iter().filter(|(_, is_well)| !is_well).count();
-        if self.calls.len() >= CALLS_MIN && failed * 2 >= self.calls.len() {
+        let in_a_row = self.calls.iter().rev().take_while(|(_, is_well)| !is_well).count();
+        if self.calls.len() >= CALLS_MIN && failed * 2 >= self.calls.len()
+            || self.failures_max.is_some_and(|max| in_a_row >= max)
+        {
             self.open = Some(Open { until: now + PAUSE_MIN, pause: PAUSE_MIN });
         }
     }

@@ -223,9 +223,15 @@ pub struct Failed {
 pub struct Senders {
     usual: Option<Arc<Egress>>,
     of_sites: BTreeMap<String, Arc<Egress>>,
+    ignores_redirects: bool,
 }
 
 impl Senders {
+    /// Clients that return a redirect as the response.
+    pub fn without_redirects() -> Senders {
+        Senders { ignores_redirects: true, ..Senders::default() }
+    }
+
     /// `None`: the client could not be created.
     pub fn of_site(&mut self, site: &str, allowed: &Arc<Allowed>) -> Option<Arc<Egress>> {
         let own = allowed.of_site(site);
@@ -234,7 +240,10 @@ impl Senders {
             return Some(known.clone());
         }
         let is_own = own.is_some();
-        match Egress::new(own.unwrap_or_else(|| allowed.clone())).map(Arc::new) {
+        let allowed = own.unwrap_or_else(|| allowed.clone());
+        let egress =
+            if self.ignores_redirects { Egress::with_policy(allowed, Policy::none()) } else { Egress::new(allowed) };
+        match egress.map(Arc::new) {
             Ok(made) if is_own => Some(self.of_sites.entry(site.to_owned()).or_insert(made).clone()),
             Ok(made) => Some(self.usual.insert(made).clone()),
             Err(error) => {
@@ -251,10 +260,12 @@ impl Egress {
     /// The machine's root certificates cannot be read.
     pub fn new(allowed: Arc<Allowed>) -> Result<Egress, String> {
         let for_redirects = allowed.clone();
-        let client = client_builder()
-            .dns_resolver(Arc::new(GuardedResolver(allowed.clone())))
-            .redirect(Policy::custom(move |attempt| redirected(&for_redirects, attempt)))
-            .build();
+        Egress::with_policy(allowed, Policy::custom(move |attempt| redirected(&for_redirects, attempt)))
+    }
+
+    fn with_policy(allowed: Arc<Allowed>, redirects: Policy) -> Result<Egress, String> {
+        let client =
+            client_builder().dns_resolver(Arc::new(GuardedResolver(allowed.clone()))).redirect(redirects).build();
         Ok(Egress { client: client.map_err(|error| reason(&error))?, allowed })
     }
 

@@ -239,6 +239,16 @@ impl Target {
         event: &Event,
         is_trial: bool,
     ) -> Result<(), crate::util::egress::Failed> {
+        if let Some((plugins, hub)) = &self.plugins {
+            let run = async {
+                let (hub, node) = hub.upgrade().zip(self.node.upgrade()).ok_or("the node is stopping")?;
+                let plugin = plugins.named(&node, self.row.site, &self.row.name).ok_or("the plug-in was removed")?;
+                plugin.handle_event(&hub, session, event).await
+            };
+            let result = Box::pin(run).await;
+            self.breaker.lock().record_result(Instant::now(), result.is_ok(), is_trial);
+            return result.map_err(|why| crate::util::egress::Failed { why, ..Default::default() });
+        }
         let id = proto::peer::feed::event_id(session, event.seq);
         let seen = client_event(session, visitor, event, true);
         let kind = seen.kind.name();

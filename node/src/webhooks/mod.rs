@@ -1,4 +1,4 @@
-//! Delivers a site's events to webhooks. Which event is sent next is decided by `chat::delivery::webhook_delivery`, from the replicated state.
+//! Delivers a site's events to webhooks and plug-ins. Which event is sent next is decided by `chat::delivery::webhook_delivery`, from the replicated state.
 //! Invariant: for each webhook and shard one delivery task runs, at the shard's leader.
 
 /// Delivery to one webhook from one shard.
@@ -12,6 +12,7 @@ pub(crate) use delivery_log::DeliveryLog;
 pub use signature::{SECRET_BYTES, secret_text, sign};
 
 use crate::leader_tasks::LeaderTasks;
+use crate::plugins::{Plugin, Plugins};
 use crate::push::Hub;
 use crate::util::circuit_breaker::Breaker;
 use crate::util::egress::{Allowed, Egress, Senders};
@@ -22,7 +23,7 @@ use cluster::shard::Shard;
 use parking_lot::Mutex;
 use proto::ids::{Epoch, ShardId, WebhookId};
 use proto::log::command::Command;
-use proto::model::webhook::WebhookChange;
+use proto::model::webhook::{WebhookChange, WebhookRules};
 use proto::peer::ShardReply;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
@@ -36,21 +37,52 @@ const IN_FLIGHT_MAX: usize = 8;
 /// How long to wait for the newest state of the meta group before a webhook counts as removed.
 const META_WITHIN: Duration = Duration::from_secs(3);
 
-/// A webhook, shared by the delivery tasks of all shards on this node.
+/// A webhook or a plug-in, shared by the delivery tasks of all shards on this node.
 struct Target {
     id: WebhookId,
     row: WebhookRow,
     site: String,
     /// Gives access to the current secrets.
     node: Weak<ClusterNode>,
-    breaker: Mutex<Breaker>,
+    /// Set for a plug-in.
+    plugins: Option<(Arc<Plugins>, Weak<Hub>)>,
+    breaker: Arc<Mutex<Breaker>>,
     in_flight: Semaphore,
     egress: Arc<Egress>,
     log: Arc<DeliveryLog>,
 }
 
+/// A webhook or a plug-in that has subscribed to events.
+struct Subscriber {
+    row: WebhookRow,
+    site: String,
+    is_active: bool,
+    plugin: Option<Arc<Plugin>>,
+}
+
+fn subscribers(node: &ClusterNode, plugins: &Plugins) -> Option<BTreeMap<WebhookId, Subscriber>> {
+    let mut all: BTreeMap<_, _> = node.with_meta(|state| {
+        let subscriber = |(id, row): (&WebhookId, &WebhookRow)| {
+            let site = state.sites.get(&row.site)?.name.clone();
+            let is_active = row.rules.on && state.webhook_secrets.contains_key(id);
+            Some((*id, Subscriber { row: row.clone(), site, is_active, plugin: None }))
+        };
+        state.webhooks.iter().filter_map(subscriber).collect()
+    })?;
+    for plugin in plugins.refresh(node).into_iter().filter(|plugin| !plugin.settings.events.is_empty()) {
+        let plugins::Settings { on, give_up_s, ref events, .. } = plugin.settings;
+        let rules = WebhookRules { url: String::new(), kinds: events.clone(), give_up_s, on };
+        let row = WebhookRow { site: plugin.key.site, name: plugin.key.name.clone(), rules };
+        all.insert(
+            plugin.row.id,
+            Subscriber { row, site: plugin.site_name.clone(), is_active: on, plugin: Some(plugin) },
+        );
+    }
+    Some(all)
+}
+
 /// Starts and ends the delivery tasks of all webhooks, until the node stops.
-pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
+pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>) {
     let mut targets: BTreeMap<WebhookId, (Arc<Target>, LeaderTasks)> = BTreeMap::new();
     let mut senders = Senders::default();
     let mut forgotten = None;
@@ -58,30 +90,23 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>) {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
         let Some(node) = hub.node() else { continue };
-        let known = node.with_meta(|state| {
-            let row = |(id, row): (&WebhookId, &WebhookRow)| {
-                let site = state.sites.get(&row.site)?.name.clone();
-                Some((*id, (row.clone(), site, state.webhook_secrets.contains_key(id))))
-            };
-            state.webhooks.iter().filter_map(row).collect::<BTreeMap<_, _>>()
-        });
-        let Some(known) = known else { continue };
+        let Some(known) = subscribers(&node, &plugins) else { continue };
         hub.deliveries.keep(|id| known.contains_key(id));
         // Reading what the shards know of webhooks is expensive, so it is done only after a change.
         let epochs = node.router.led().map(|shard| (shard.id, shard.serving())).collect();
         let now: Standing = (known.keys().copied().collect(), epochs);
         if forgotten.as_ref() != Some(&now) {
-            forgotten = forget_removed(&node, &now.0).await.then_some(now);
+            forgotten = forget_removed(&node, &plugins, &now.0).await.then_some(now);
         }
-        targets.retain(|id, (target, _)| {
-            known.get(id).is_some_and(|(row, _, has_secret)| *row == target.row && row.rules.on && *has_secret)
-        });
-        for (id, (row, site, has_secret)) in known {
-            if row.rules.on && has_secret && !targets.contains_key(&id) {
-                let (breaker, in_flight) = (Mutex::default(), Semaphore::new(IN_FLIGHT_MAX));
+        targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
+        for (id, Subscriber { row, site, is_active, plugin }) in known {
+            if is_active && !targets.contains_key(&id) {
+                let breaker = plugin.as_ref().map(|plugin| plugin.health.events.clone()).unwrap_or_default();
+                let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
+                let in_flight = Semaphore::new(IN_FLIGHT_MAX);
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };
                 let (node, log) = (Arc::downgrade(&node), hub.deliveries.clone());
-                let target = Target { id, row, site, node, breaker, in_flight, egress, log };
+                let target = Target { id, row, site, node, plugins, breaker, in_flight, egress, log };
                 targets.insert(id, (Arc::new(target), LeaderTasks::default()));
             }
         }
@@ -101,7 +126,7 @@ pub async fn state(shard: &Arc<Shard>, webhook: WebhookId) -> ShardReply {
 type Standing = (BTreeSet<WebhookId>, BTreeMap<ShardId, Option<Epoch>>);
 
 /// Removes the state of deleted webhooks from the shards. True when there was nothing to remove.
-async fn forget_removed(node: &ClusterNode, known: &BTreeSet<WebhookId>) -> bool {
+async fn forget_removed(node: &ClusterNode, plugins: &Plugins, known: &BTreeSet<WebhookId>) -> bool {
     let (mut gone, mut is_clear) = (Vec::new(), true);
     for shard in node.router.led() {
         match shard.peek(|state, rows| state.webhooks(rows)) {
@@ -113,8 +138,9 @@ async fn forget_removed(node: &ClusterNode, known: &BTreeSet<WebhookId>) -> bool
     if gone.is_empty() || !node.meta_catch_up(META_WITHIN).await {
         return is_clear && gone.is_empty();
     }
+    let Some(known) = subscribers(node, plugins) else { return false };
     for (shard, webhook) in gone {
-        if node.with_meta(|state| !state.webhooks.contains_key(&webhook)) == Some(true) {
+        if !known.contains_key(&webhook) {
             shard.propose(&Command::Webhook { webhook, change: WebhookChange::End }, ReplyTo::Nobody);
         }
     }

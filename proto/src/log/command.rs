@@ -12,6 +12,7 @@ use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
+use crate::model::experiment::ExperimentStep;
 use crate::model::resources::ItemKind;
 use crate::model::sla::SlaSchedule;
 use crate::model::webhook::WebhookChange;
@@ -21,8 +22,8 @@ use bincode::{Decode, Encode};
 
 pub use crate::log::event::{Event, EventBody};
 pub use crate::log::meta::{
-    AccountChange, AgentRole, ChangedBy, IdentityMode, MetaBatch, MetaCommand, NodeAddress, NodeState, OnceAnswer,
-    OnceState, Role, SiteChange,
+    AccountChange, AgentRole, ChangedBy, ConfigChange, IdentityMode, MetaBatch, MetaCommand, NodeAddress, NodeState,
+    OnceAnswer, OnceState, Role, SiteChange,
 };
 pub use crate::placement::Target;
 
@@ -132,7 +133,7 @@ pub enum Command {
     PutResource { site: SiteId, kind: ItemKind, name: String, text: Option<String> },
     /// Blocks the visitor until then, in milliseconds since 1970: everything that they send is refused. `None` unblocks them. Idempotent.
     Block { session: SessionId, until_ms: Option<u64> },
-    /// Records a send that the visitor's node blocked. The send uses up its number, and every repetition gets the same refusal.
+    /// Records a send that a blocklist or a message filter rejected. The send uses up its number, and every repetition gets the same refusal.
     Bar { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Erases the contents of all events up to `upto`; their seqs stay. `forget`: also erases all that is known of the visitor. Refused while a
     /// conversation is open. Idempotent.
@@ -208,6 +209,8 @@ pub enum Command {
     Customer { session: SessionId, site: SiteId, change: Box<CustomerChange> },
     /// Changes the link between a session and the channel account with this name. Idempotent.
     Channel { session: SessionId, site: SiteId, account: String, change: Box<ChannelChange> },
+    /// Records a visitor's step in the site's experiments.
+    Experiment { session: SessionId, step: Box<ExperimentStep> },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -294,6 +297,7 @@ impl Command {
             | Command::NoteWithFiles { .. }
             | Command::Customer { .. }
             | Command::Channel { .. }
+            | Command::Experiment { .. }
             | Command::CountTokens { .. } => 4,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
             Command::Email { change } => change.version(),
@@ -332,6 +336,7 @@ impl Command {
             | Command::NoteWithFiles { session, .. }
             | Command::Customer { session, .. }
             | Command::Channel { session, .. }
+            | Command::Experiment { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }

@@ -127,6 +127,19 @@ pub enum MetaCommand {
     PutAcme { revision: u64, state: SecretBytes },
     /// Replaces a sign-in record and its secret, which may be empty. Refused unless the revision is one above the stored one. Idempotent.
     PutSignIn { owner: SignInOwner, row: SignInRow, secret: SecretBytes },
+    /// Stores a chunk of the WebAssembly module with this SHA-256. Idempotent.
+    PutModuleChunk { module: TokenHash, number: u8, bytes: SecretBytes },
+    /// Creates a plug-in or replaces its module. Refused unless the module's chunks add up to `bytes`. Idempotent.
+    SetPluginModule { site: SiteId, name: String, module: TokenHash, bytes: u32 },
+    /// Applies all changes or none. Refused unless their settings have the `expected` revision. `request` is random, and identifies a retry.
+    PutConfig { expected: u64, request: u128, change: ConfigChange },
+}
+
+/// Several changes of the cluster's settings, or of one site's.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum ConfigChange {
+    Cluster(Vec<(String, Option<String>)>),
+    Site(SiteId, Vec<SiteChange>),
 }
 
 /// Who changes an account. Their rights are checked when the change is applied.
@@ -166,6 +179,9 @@ impl MetaCommand {
             | MetaCommand::NoteErased { .. } => 2,
             MetaCommand::PutConnector { .. } | MetaCommand::RemoveConnector { .. } => 4,
             MetaCommand::PutAcme { .. } | MetaCommand::PutSignIn { .. } => 4,
+            MetaCommand::PutModuleChunk { .. }
+            | MetaCommand::SetPluginModule { .. }
+            | MetaCommand::PutConfig { .. } => 4,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

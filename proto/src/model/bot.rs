@@ -114,6 +114,7 @@ named! {
         Suggestions = "suggestions",
         Fallback = "fallback",
         Webhook = "webhook",
+        Plugin = "plugin",
     }
 }
 
@@ -129,7 +130,7 @@ named! {
         Entry = "entry",
         /// There was no answer before the deadline.
         Timeout = "timeout",
-        /// The LLM or the custom bot chose to hand off, or could not be reached.
+        /// The LLM, the custom bot or a plug-in chose to hand off, or could not be reached.
         Llm = "llm",
         /// The bot was turned off or deleted, or a backup was restored.
         Disabled = "disabled",

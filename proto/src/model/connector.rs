@@ -11,10 +11,19 @@ pub enum ConnectorKind {
     Llm,
     /// An account on a messaging platform.
     Channel,
+    /// A WebAssembly module.
+    Plugin,
+    Experiment,
 }
 
 impl ConnectorKind {
-    pub const ALL: [ConnectorKind; 3] = [ConnectorKind::Bot, ConnectorKind::Llm, ConnectorKind::Channel];
+    pub const ALL: [ConnectorKind; 5] = [
+        ConnectorKind::Bot,
+        ConnectorKind::Llm,
+        ConnectorKind::Channel,
+        ConnectorKind::Plugin,
+        ConnectorKind::Experiment,
+    ];
 }
 
 /// Identifies a connector.

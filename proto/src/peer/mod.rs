@@ -384,6 +384,23 @@ pub enum ShardReply {
     },
     ResourcePage(ResourcePage),
     BotDesk(BotDesk),
+    /// As `Sent`, if a message filter stored this text instead of the one that was sent. Version 4.
+    Rewritten {
+        seq: u64,
+        ts_ms: u64,
+        dup: bool,
+        text: String,
+    },
+}
+
+impl ShardReply {
+    /// Turns `Rewritten` into `Sent`, for callers that do not show the text that they sent.
+    pub fn without_text(self) -> ShardReply {
+        match self {
+            ShardReply::Rewritten { seq, ts_ms, dup, .. } => ShardReply::Sent { seq, ts_ms, dup },
+            other => other,
+        }
+    }
 }
 
 /// The state of an agent.

@@ -121,14 +121,18 @@ impl Times {
         if self.count == 0 || known != self.count {
             return None;
         }
-        let rank = (self.count * percent).div_ceil(100).max(1);
+        let (from, to) = self.bucket_ms((self.count * percent).div_ceil(100).max(1))?;
+        Some(((from + to) / 2).min(self.max_ms))
+    }
+
+    /// The bounds of the bucket that has the duration of this rank, counted from 1 for the shortest.
+    pub fn bucket_ms(&self, rank: u64) -> Option<(u64, u64)> {
         let mut below = 0;
         let (place, _) = self.spread.iter().find(|(_, count)| {
             below += count;
             below >= rank
         })?;
-        let (from, to) = (place_ms(*place), place_ms(place + 1));
-        Some(((from + to) / 2).min(self.max_ms))
+        Some((place_ms(*place), place_ms(place + 1)))
     }
 }
 
@@ -275,12 +279,16 @@ pub enum ReportKind {
     TeamSla,
     /// The same for an agent. Version 4.
     AgentSla,
+    /// A variant of an experiment, by the day like `Entry`. It counts visitors: all in `opened`, those who chatted in `assigned`, and those who
+    /// converted in `labelled`. Their first conversations count when they are `closed`: resolved by a bot in `from_system`, and handed off in
+    /// `requeued`. Version 4.
+    Variant,
 }
 
 impl ReportKind {
-    pub const ALL: [ReportKind; 10] = {
+    pub const ALL: [ReportKind; 11] = {
         use ReportKind::*;
-        [Site, Team, Agent, Label, Bot, Entry, Channel, SiteSla, TeamSla, AgentSla]
+        [Site, Team, Agent, Label, Bot, Entry, Channel, SiteSla, TeamSla, AgentSla, Variant]
     };
 
     /// The kind that holds the SLA figures for this one, if there are any.

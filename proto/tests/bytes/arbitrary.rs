@@ -114,6 +114,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         report::command(),
         super::customers::command(),
         super::channels::command(),
+        proptest::sample::select(super::extensions::command_samples()).prop_map(|(_, command)| command),
     ]
 }
 
@@ -441,6 +442,7 @@ pub fn shard_reply() -> impl Strategy<Value = ShardReply> {
         report::shard_reply(),
         emails::shard_reply(),
         bots::shard_reply(),
+        Just(super::extensions::reply_samples().remove(0).1),
     ]
 }
 

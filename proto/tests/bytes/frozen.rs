@@ -48,7 +48,8 @@ fn every_variant_has_its_golden_bytes() {
         + accounts::agent_commands().len()
         + super::customers::changes().len()
         + super::channels::changes().len()
-        - 7;
+        + super::extensions::command_samples().len()
+        - 8;
     assert_eq!(samples::commands().len() - more, variants_of::<Command>());
     assert_eq!(audit::command_samples().len(), variants_of::<AuditPhase>());
     assert_eq!(webhooks::commands().len(), variants_of::<WebhookChange>());
@@ -66,7 +67,7 @@ fn every_variant_has_its_golden_bytes() {
     assert_eq!(kinds.len(), variants_of::<MetaCommand>());
     let accounts = commands.iter().filter(|(_, command)| matches!(command, MetaCommand::ChangeAccount { .. }));
     assert_eq!(accounts.count(), variants_of::<AccountChange>());
-    assert_eq!((variants_of::<Step>(), variants_of::<HandoffReason>()), (8, 8), "see `bots::reply_samples`");
+    assert_eq!((variants_of::<Step>(), variants_of::<HandoffReason>()), (9, 8), "see `bots::reply_samples`");
     assert_eq!(samples::pages().len(), variants_of::<Page>());
     assert_eq!(samples::refusals().len(), variants_of::<Refused>());
     assert_eq!(samples::pushes().len(), variants_of::<Push>());

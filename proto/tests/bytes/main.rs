@@ -21,6 +21,7 @@ mod channels;
 mod customers;
 mod desk;
 mod emails;
+mod extensions;
 mod meta;
 mod report;
 mod round_trips;

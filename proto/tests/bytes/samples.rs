@@ -92,6 +92,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(report::command_samples());
     commands.extend(super::customers::command_samples());
     commands.extend(super::channels::command_samples());
+    commands.extend(super::extensions::command_samples());
     commands
 }
 
@@ -258,7 +259,15 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         ("put agent sign-in", SignInOwner::Agent(AGENT)),
     ];
     let put = |(name, owner)| (name, MetaCommand::PutSignIn { owner, row: row.clone(), secret: SecretBytes(vec![7]) });
-    [first, meta::samples(), bots::meta_samples(), vec![acme], sign_ins.map(put).into()].concat()
+    [
+        first,
+        meta::samples(),
+        bots::meta_samples(),
+        vec![acme],
+        sign_ins.map(put).into(),
+        super::extensions::meta_samples(),
+    ]
+    .concat()
 }
 
 pub fn once_answer() -> OnceAnswer {
@@ -452,6 +461,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(report::reply());
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
+    replies.extend(super::extensions::reply_samples());
     replies
 }
 

@@ -1,6 +1,5 @@
 //! Tests bots across a failover, a restore and an upgrade.
 
-use super::shop::NODE_ARGS;
 use super::*;
 use chaos_tests::cluster::SITE;
 use chaos_tests::replicas::check_same_state;
@@ -51,17 +50,7 @@ async fn restore_hands_off_bot_conversations() -> anyhow::Result<()> {
     shop.ask(&idle, HOURS_QUESTION).await?.expect_answer("knowledge", HOURS_ANSWER)?;
     pending.send(UNKNOWN[0]).await?;
     pending.wait_for_stream().await?;
-    let backups = shop.cluster.dir().join("backups").display().to_string();
-    shop.cluster.command(&["backup", "create", &backups], "").await?;
-
-    let mut restored = Cluster::empty(&NODE_ARGS[..2])?;
-    let dir = restored.dir().join("restored");
-    let restore = ["backup", "restore", &backups, "--data-dir", &dir.display().to_string(), "--keep-credentials"];
-    restored.offline(&restore, "").await?;
-    let number = restored.add_node(Some(dir.clone()))?;
-    restored.run(number).await?;
-    chaos_tests::restored::wait_whole(&restored, SOON).await?;
-    shop.cluster = restored;
+    shop.restore().await?;
 
     for (visitor, answers) in [(&idle, 1), (&pending, 0)] {
         ensure!(shop.handoff_reason(visitor).await? == "disabled");

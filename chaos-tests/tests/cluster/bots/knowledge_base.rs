@@ -146,3 +146,20 @@ async fn erased_question_leaves_review_queue() -> anyhow::Result<()> {
     shop.wait_for_training().await?;
     shop.ask_first(UNKNOWN[0]).await?.expect_answer("knowledge", REPLY)
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn questions_are_public_only_with_suggestions_on() -> anyhow::Result<()> {
+    let shop = Shop::start(1).await?;
+    shop.set_bot("helper", json!({})).await?;
+    shop.ask_first(RETURNS_QUESTION).await?;
+    let get = async || chaos_tests::http::get(&shop.cluster.node(1).client, "/v1/sites/shop/suggestions", &[]).await;
+    ensure!(get().await?.status == 404);
+    shop.put("/v1/appearance", json!({ "suggestions": true })).await?;
+    let list = json_of(&get().await?)?;
+    let first_questions: Vec<_> = items(&list["entries"]).iter().map(|entry| &entry["questions"][0]).collect();
+    ensure!(
+        first_questions == [RETURNS_QUESTION, HOURS_QUESTION] && !list.to_string().contains(HOURS_ANSWER),
+        "{list}"
+    );
+    Ok(())
+}

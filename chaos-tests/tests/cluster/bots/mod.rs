@@ -6,6 +6,8 @@ pub mod shop;
 
 /// Agent assist, with and without an LLM.
 mod assist;
+/// Experiments with bots, teams and greetings.
+mod experiments;
 /// Failover, restore and upgrade.
 mod faults;
 /// When a bot takes a conversation, and when it hands it off.
@@ -18,6 +20,8 @@ mod llm_answers;
 mod llm_failures;
 /// Model files and the encoder.
 mod models;
+/// Plug-ins: events, questions and the message filter.
+pub mod plugins;
 /// Dify, Coze, custom bots and llama.cpp.
 mod services;
 

@@ -63,6 +63,22 @@ impl Shop {
         Ok(Shop { cluster, site, owner: Agent { id, token } })
     }
 
+    /// Replaces the cluster with one that is restored from a new backup.
+    pub async fn restore(&mut self) -> anyhow::Result<()> {
+        let backups = self.cluster.dir().join("backups").display().to_string();
+        self.cluster.command(&["backup", "create", &backups], "").await?;
+
+        let mut restored = Cluster::empty(&NODE_ARGS[..2])?;
+        let dir = restored.dir().join("restored");
+        let restore = ["backup", "restore", &backups, "--data-dir", &dir.display().to_string(), "--keep-credentials"];
+        restored.offline(&restore, "").await?;
+        let number = restored.add_node(Some(dir.clone()))?;
+        restored.run(number).await?;
+        chaos_tests::restored::wait_whole(&restored, SOON).await?;
+        self.cluster = restored;
+        Ok(())
+    }
+
     pub async fn add_entries(&self) -> anyhow::Result<()> {
         let hours = [HOURS_QUESTION, "What are your opening hours?", "Are you open on Sunday?"];
         let returns = [RETURNS_QUESTION, "How do I send something back?", "What is your return policy?"];

@@ -1,6 +1,7 @@
 //! Tests which roles, scopes and tenants may use each route. The cases are made from the table of routes.
 
 use super::*;
+use crate::bots::plugins;
 use chaos_tests::http as plain;
 use chaos_tests::receiver::Receiver;
 use node::api::{Access, SCOPES, Scope, Who, table};
@@ -89,7 +90,9 @@ impl There {
             "agents mail-link" => json!({}),
             "keys create" => json!({ "name": format!("k{}", std::process::id()), "scopes": ["desk:read"] }),
             "webhooks set" => json!({ "url": self.receiver.url() }),
-            "webhooks replay" => json!({}),
+            "plugins set" => json!({ "config": { "by": "somebody else" } }),
+            "experiments set" => experiment("by somebody else"),
+            "webhooks replay" | "plugins replay" => json!({}),
             "canned set" => json!({ "text": "by somebody else" }),
             "conversations set-attributes" => json!({ "visitor": { "crm": "by somebody else" } }),
             "conversations block" => json!({}),
@@ -126,6 +129,10 @@ impl There {
         };
         Some(body)
     }
+}
+
+fn experiment(control: &str) -> Value {
+    json!({ "on": false, "variants": [{ "name": control, "percent": 90 }, { "name": "new", "percent": 10 }] })
 }
 
 /// The passwords and confirmations are wrong, so that every agent can still sign in afterwards.
@@ -165,6 +172,8 @@ async fn all(addr: &str, owner: &str, there: &There) -> anyhow::Result<String> {
         "/v1/views".to_owned(),
         "/v1/appearance".to_owned(),
         "/v1/bots".to_owned(),
+        "/v1/plugins".to_owned(),
+        "/v1/experiments".to_owned(),
         "/v1/customers".to_owned(),
         "/v1/knowledge?limit=200".to_owned(),
         "/v1/connectors".to_owned(),
@@ -227,12 +236,14 @@ impl Everybody {
             ("PUT", "/v1/connectors/crm", json!({ "url": url, "model": "demo-model", "key": "demo-key" })),
             ("PUT", "/v1/channel-accounts/crm", channels::api_account(&url)),
             ("PUT", "/v1/knowledge/crm", json!({ "questions": ["demo-question"], "answer": "demo-answer" })),
+            ("PUT", "/v1/experiments/crm", experiment("demo-variant")),
             ("PUT", "/v1/bots/crm", json!({ "display_name": "demo-bot" })),
         ] {
             let made = ask(&addr, &owner, method, path, Some(&body)).await?;
             ensure!(made.status < 300, "{path}: {}", made.text());
         }
         wait_for_bots(&cluster, &owner).await?;
+        plugins::upload(&addr, &owner, "crm", &plugins::module("i64.const 0", &[])?).await?;
         let names: Vec<&str> = SCOPES.iter().map(|(_, name)| *name).collect();
         let every_scope = key(&addr, &owner, "demo-all", &names).await?;
         let mut lacking = BTreeMap::new();
@@ -310,6 +321,9 @@ impl Everybody {
             };
             let is_right = match (may, is_named) {
                 (false, _) => answer.status == 403,
+                // Only the upload of a module creates a plug-in, and this file is empty.
+                (true, _) if route.words == "plugins upload" => answer.status == 422,
+                (true, _) if route.words == "plugins set" => answer.status == 404,
                 (true, true) => answer.status == 404,
                 // The old password is wrong.
                 (true, false) if matches!(route.words, "me set-password" | "me set-email") => answer.status == 422,

@@ -29,6 +29,8 @@ mod injection;
 mod ordinary;
 /// When password links end.
 mod password_links;
+/// The example plug-ins, built with both SDKs.
+mod plugin_samples;
 /// Reports.
 mod reports;
 mod reports_sla;

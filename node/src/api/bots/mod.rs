@@ -50,7 +50,7 @@ where
 }
 
 /// The site's knowledge base, with every change that was acknowledged before.
-async fn current_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<KnowledgeBase>, Problem> {
+pub(crate) async fn current_base(app: &App, bots: &Data<Bots>, site: SiteId) -> Result<Arc<KnowledgeBase>, Problem> {
     run(app, bots, site, |bots, site| async move { bots.refresh(&site).await }).await
 }
 
@@ -65,7 +65,7 @@ pub async fn change_connector(app: &App, command: MetaCommand) -> Result<(), Pro
 }
 
 /// Applies the fields of a request to stored settings. The `read_only` fields are ignored, so that a response can be sent back.
-fn merged<T: Serialize + DeserializeOwned>(
+pub(super) fn merged<T: Serialize + DeserializeOwned>(
     stored: &T,
     mut fields: Map<String, Value>,
     read_only: &[&str],
@@ -81,14 +81,17 @@ fn merged<T: Serialize + DeserializeOwned>(
     json_errors::from_value(&all)
 }
 
-async fn read_file(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Vec<u8>, Problem> {
+pub(super) async fn read_file(request: &HttpRequest, body: Payload, bytes_max: usize) -> Result<Vec<u8>, Problem> {
     let too_large =
         || Problem::new(StatusCode::PAYLOAD_TOO_LARGE, format!("the file must be at most {} MiB", bytes_max >> 20));
     read_body(request, body, bytes_max, |_| Ok(())).await?.ok_or_else(too_large)
 }
 
 /// Runs an import's or an evaluation's computation on a background thread. A node runs one at a time, which bounds their memory.
-async fn batch_work<T: Send + 'static>(bots: &Bots, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
+pub(super) async fn batch_work<T: Send + 'static>(
+    bots: &Bots,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Problem> {
     let turn = bots.batch_turn().await.ok_or_else(busy)?;
     let done = crate::util::background::run(move || (work(), turn).0).await;
     done.ok_or_else(|| Problem::refused("the data could not be processed"))

@@ -95,6 +95,10 @@ pub async fn set(
     if settings.llm != stored.settings.llm && settings.llm.as_ref().is_some_and(|llm| bots.llm(site, llm).is_none()) {
         return Err(Problem::refused("llm: no such connector"));
     }
+    let mut added = settings.plugins.iter().filter(|name| !stored.settings.plugins.contains(name));
+    if let Some(name) = added.find(|name| bots.plugins.named(&app.cluster, site, name).is_none()) {
+        return Err(Problem::refused(format!("plugins: there is no plug-in {name:?}")));
+    }
     store(&app, &bots, site, &name, StoredBot { settings, ..stored }).await
 }
 

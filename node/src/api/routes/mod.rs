@@ -7,7 +7,9 @@ pub(crate) mod appearance;
 pub(crate) mod bots;
 pub(crate) mod channels;
 mod customers;
+mod experiments;
 pub(crate) mod labels;
+mod plugins;
 pub(crate) mod reports;
 pub(crate) mod seats;
 pub(crate) mod visitors;
@@ -50,6 +52,8 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(bots::connector_routes());
     table.extend(bots::assist_routes());
     table.extend(channels::channel_routes());
+    table.extend(plugins::plugin_routes());
+    table.extend(experiments::experiment_routes());
     table
 }
 

@@ -5,7 +5,7 @@ use super::fields::{Field, Place};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors and everybody. `beside_the_document` tests them.
-pub const OPEN: [&str; 30] = [
+pub const OPEN: [&str; 33] = [
     "agents_login",
     "agents_login_challenge",
     "agents_login_code",
@@ -30,7 +30,10 @@ pub const OPEN: [&str; 30] = [
     "sites_sign_in",
     "sites_sso_callback",
     "sites_start_sso",
+    "sites_suggestions",
     "sites_widget",
+    "visitors_convert",
+    "visitors_enroll",
     "visitors_create",
     "visitors_logout",
     "visitors_mail_transcript",
@@ -61,7 +64,10 @@ const QUERIES: [&str; 15] = [
 ];
 
 /// Fields with a restricted form that the document does not state: ids, words of a list, times, e-mail addresses. Every other text is refused.
-const CLOSED: [&str; 44] = [
+const CLOSED: [&str; 47] = [
+    "experiments_set body variants[].greeting{name}",
+    "plugins_set body events[]",
+    "plugins_set body on_filter_error",
     "agents_add body role",
     "agents_set_email body email",
     "appearance_set body origins[]",
@@ -110,7 +116,8 @@ const CLOSED: [&str; 44] = [
 ];
 
 /// Fields whose texts are never shown.
-const SECRET: [&str; 15] = [
+const SECRET: [&str; 16] = [
+    "plugins_set body secrets{value}",
     "agents_add body password",
     "agents_mail_link body language",
     "appearance_set body logo",
@@ -185,17 +192,20 @@ fn is_sign_in_body(field: &Field) -> bool {
     matches!(field.place, Place::Body(_)) && sign_in_body(&field.operation).is_some()
 }
 
-/// Whether a field names an agent, a team or a connector.
+/// Whether a field names an agent, a team, a connector, a host or a secret.
 fn is_named(part: &str) -> bool {
     let last = part.rsplit('.').next().unwrap_or_default();
-    matches!(last, "agent" | "llm" | "team" | "teams[]" | "mentions[]")
+    matches!(last, "agent" | "llm" | "team" | "teams[]" | "mentions[]" | "plugins[]" | "hosts[]")
+        || matches!(part, "variants[].bot" | "secrets{name}")
 }
 
 /// Whether the operation needs a site with bots, an LLM and a channel.
 pub fn is_of_bots(operation: &str) -> bool {
     let (what, action) = operation.split_once('_').unwrap_or((operation, ""));
-    matches!(what, "bots" | "channels" | "connectors" | "knowledge" | "mailboxes" | "reviews")
-        || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
+    matches!(
+        what,
+        "bots" | "channels" | "connectors" | "knowledge" | "mailboxes" | "reviews" | "plugins" | "experiments"
+    ) || matches!(action, "answer" | "assist" | "bots" | "suggest" | "take_over")
 }
 
 pub fn is_fresh(field: &Field) -> bool {
@@ -325,7 +335,7 @@ fn bodies_of_bots(operation: &str, at: &Target) -> Vec<Value> {
     match operation {
         "bots_set" => vec![
             json!({ "on": false, "display_name": "Ada", "when": rules()["routes"][0]["when"], "hours": "open", "team": "t9",
-                "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief." }),
+                "patterns": [{ "attribute": "serial", "regex": "SN[0-9]+" }], "llm": "main", "instructions": "Be brief.", "plugins": ["main"] }),
         ],
         "bots_test" | "conversations_suggest" => vec![json!({ "text": "hello" })],
         "channels_set" => vec![
@@ -345,6 +355,17 @@ fn bodies_of_bots(operation: &str, at: &Target) -> Vec<Value> {
                 "actions": [{ "label": "a" }, { "note": "b" }, { "close": "c" }] }),
             json!({ "on": false, "answer": "Yes", "actions": [{ "handoff": { "team": "t9" } }] }),
         ],
+        "plugins_set" => vec![
+            json!({ "on": false, "events": ["message"], "on_filter_error": "pass", "config": { "url": "x" } }),
+            json!({ "on": false, "hosts": ["shop.example"] }),
+            json!({ "on": false, "secrets": { "KEY": "x" } }),
+        ],
+        "plugins_replay" => vec![json!({ "letter": "g1-1" })],
+        "experiments_set" => {
+            vec![json!({ "on": false, "when": rules()["routes"][0]["when"], "goal": "sale", "variants": [
+            { "name": "old", "percent": 100, "bot": "custom", "team": "t9", "greeting": { "en": "Hello" } },
+            { "name": "new", "percent": 0 }] })]
+        }
         "reviews_dismiss" => vec![json!({ "ids": ["1"] })],
         _ => Vec::new(),
     }
@@ -414,6 +435,8 @@ pub fn reads(operation: &str, at: &Target) -> Option<String> {
         "knowledge_get" | "knowledge_set" => "/v1/knowledge?limit=200",
         "labels_set" => "/v1/labels",
         "macros_set" => "/v1/macros",
+        "plugins_set" => "/v1/plugins",
+        "experiments_set" | "experiments_report" => "/v1/experiments",
         "mail_set" => "/v1/mail",
         "me_set_profile" => "/v1/me/profile",
         "triggers_set" => "/v1/triggers",
@@ -432,6 +455,7 @@ pub fn kept(field: &Field, text: &str) -> String {
         "blocklist_set path name" | "macros_set path name" | "triggers_set path name" | "views_set path name" => {
             text.trim().to_owned()
         }
+        "experiments_set body variants[].name" => text.trim().to_owned(),
         "connectors_set body model" | "knowledge_get path name" | "knowledge_set path name" => text.trim().to_owned(),
         name if name.starts_with("customers_") || name.starts_with("channels_set body") => text.trim().to_owned(),
         _ => text.to_owned(),

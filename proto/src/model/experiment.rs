@@ -1,0 +1,55 @@
+//! What the replicated rules know about experiments: a visitor's variant, and its effect on a new conversation.
+//! Invariant: enums grow only at their end, structs never change. All of this is format version 4.
+
+use crate::ids::{AttachmentId, TeamId};
+use crate::model::bot::Candidate;
+use crate::model::desk::Condition;
+use crate::text::Text;
+use bincode::{Decode, Encode};
+
+/// The variant that a visitor gets if all conditions of the experiment match.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Assignment {
+    pub experiment: u64,
+    /// The id of the variant's figures in reports.
+    pub variant: u64,
+    pub when: Vec<Condition>,
+    /// The label of the variant's conversations. `None`: the experiment is off, so the variant applies but nothing is counted.
+    pub label: Option<String>,
+    /// Replaces the site's bots.
+    pub bots: Option<Box<[Candidate]>>,
+    /// The team that gets the conversation, unless the visitor chose one.
+    pub team: Option<TeamId>,
+}
+
+/// What decides who gets a conversation that a visitor's message opens.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Opening {
+    pub bots: Box<[Candidate]>,
+    pub assignments: Box<[Assignment]>,
+}
+
+impl From<Box<[Candidate]>> for Opening {
+    fn from(bots: Box<[Candidate]>) -> Opening {
+        Opening { bots, assignments: [].into() }
+    }
+}
+
+/// A visitor's step in the site's experiments. Each is idempotent.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub enum ExperimentStep {
+    /// Counts the visitor before any conversation, because they see a greeting. Refused if the conditions do not match.
+    Enroll(Assignment),
+    /// As `Command::SendOpening`, for a site with experiments.
+    Send {
+        device: Text,
+        n: u64,
+        cid: Text,
+        text: Text,
+        reply_to: Option<u64>,
+        attachments: Vec<AttachmentId>,
+        opening: Opening,
+    },
+    /// Counts a conversion for those of these experiments in which the visitor is enrolled.
+    Convert { experiments: Vec<u64> },
+}
