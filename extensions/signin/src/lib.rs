@@ -4,7 +4,7 @@
 pub mod factors;
 pub mod oidc;
 pub mod passkey;
-pub mod seal;
+pub mod signer;
 
 use base64ct::{Base64UrlUnpadded, Encoding};
 use ring::rand::SystemRandom;

@@ -1,11 +1,11 @@
 //! The client side of OpenID Connect: the authorization code flow with PKCE. It builds requests and checks responses.
 //! Invariant: an identity counts only if the provider signed it for this client and this attempt.
 
-use crate::seal::Sealer;
+use crate::signer::Signer;
 use crate::{encode, sha256};
 use base64ct::{Base64, Encoding};
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
-use jsonwebtoken::jwk::{AlgorithmParameters, Jwk};
+use jsonwebtoken::jwk::{AlgorithmParameters, Jwk, PublicKeyUse};
 use jsonwebtoken::{DecodingKey, Validation};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -20,6 +20,7 @@ pub type Response = http::Response<Vec<u8>>;
 pub const RESPONSE_BYTES_MAX: usize = 256 << 10;
 const CLOCK_SKEW_S: u64 = 60;
 const KEYS_MAX: usize = 100;
+const GOOGLE_ISSUER: &str = "https://accounts.google.com";
 
 /// What the provider knows about this application.
 pub struct Client {
@@ -37,8 +38,8 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    pub fn of(sealer: &Sealer, token: &str) -> Attempt {
-        let [state, nonce, verifier] = ["state", "nonce", "verifier"].map(|name| encode(sealer.derive(name, token)));
+    pub fn of(signer: &Signer, token: &str) -> Attempt {
+        let [state, nonce, verifier] = ["state", "nonce", "verifier"].map(|name| encode(signer.derive(name, token)));
         Attempt { state, nonce, verifier }
     }
 }
@@ -64,6 +65,11 @@ pub struct Identity {
     /// Some providers send a string.
     #[serde(default)]
     email_verified: Value,
+    /// Microsoft Entra ID sends this instead of `email_verified`.
+    #[serde(default)]
+    xms_edov: Value,
+    /// The organization that manages a Google account.
+    hd: Option<String>,
     nonce: Option<String>,
     azp: Option<String>,
     #[serde(default)]
@@ -73,9 +79,14 @@ pub struct Identity {
 }
 
 impl Identity {
-    /// The email address, unless the provider says that it is unverified.
+    /// The email address, if the provider has verified it.
     pub fn email(&self) -> Option<&str> {
-        self.email.as_deref().filter(|_| self.email_verified != false && self.email_verified != "false")
+        let verified = self.verification();
+        self.email.as_deref().filter(|_| *verified == true || *verified == "true")
+    }
+
+    fn verification(&self) -> &Value {
+        if self.email_verified.is_null() { &self.xms_edov } else { &self.email_verified }
     }
 }
 
@@ -102,12 +113,13 @@ impl Provider {
         request(http::Request::get(&self.jwks_uri), "")
     }
 
-    /// Keeps the public keys, and skips those of unknown types.
+    /// Keeps the public signing keys, and skips those of unknown types.
     /// # Errors
     /// There is none.
     pub fn with_keys(mut self, response: &Response) -> Result<Provider, String> {
         let set: Value = json(response, "key set")?;
         let keys = set["keys"].as_array().into_iter().flatten().filter_map(|key| Jwk::deserialize(key).ok());
+        let keys = keys.filter(|key| key.common.public_key_use != Some(PublicKeyUse::Encryption));
         self.keys = keys.filter(|key| !matches!(key.algorithm, AlgorithmParameters::OctetKey(_))).collect();
         self.keys.truncate(KEYS_MAX);
         if self.keys.is_empty() { Err("the provider publishes no supported signing key".into()) } else { Ok(self) }
@@ -165,7 +177,7 @@ impl Provider {
         let keys = self.keys.iter().filter(|key| header.kid.is_none() || key.common.key_id == header.kid);
         let results = keys.map(|key| jsonwebtoken::decode::<Identity>(token, &DecodingKey::from_jwk(key)?, &rules));
         let result = results.reduce(Result::or).ok_or("the ID token has an unknown key: try again in a minute")?;
-        let identity = result.map_err(invalid)?.claims;
+        let mut identity = result.map_err(invalid)?.claims;
         let is_shared = identity.aud.as_array().is_some_and(|clients| clients.len() > 1);
         if identity.azp.as_ref().map_or(is_shared, |party| *party != client.id) {
             return Err("the provider's ID token is for another client".into());
@@ -173,12 +185,18 @@ impl Provider {
         if identity.nonce.as_ref() != Some(&attempt.nonce) || identity.sub.is_empty() {
             return Err("the provider's ID token is for another sign-in".into());
         }
+        // A personal Google account keeps a verified work address after its owner has left the company.
+        if self.issuer == GOOGLE_ISSUER && identity.hd.is_none() {
+            identity.email_verified = false.into();
+        }
         Ok(Identity { access_token: tokens["access_token"].as_str().unwrap_or_default().to_owned(), ..identity })
     }
 
-    /// Asks for the email address if the ID token has none.
+    /// Asks for the email address if the ID token lacks it or its verification, unless the token marks it as unverified.
     pub fn email_request(&self, identity: &Identity) -> Option<Request> {
-        let url = self.userinfo_endpoint.as_ref().filter(|_| identity.email.is_none())?;
+        let is_unknown =
+            identity.email().is_none() && *identity.verification() != false && *identity.verification() != "false";
+        let url = self.userinfo_endpoint.as_ref().filter(|_| is_unknown)?;
         request(http::Request::get(url).header(AUTHORIZATION, format!("Bearer {}", identity.access_token)), "").ok()
     }
 }

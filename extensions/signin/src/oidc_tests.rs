@@ -20,7 +20,8 @@ fn response(body: &Value) -> Response {
 
 fn discovery() -> Response {
     response(&json!({ "issuer": ISSUER, "authorization_endpoint": "https://id.example/auth?tenant=1",
-        "token_endpoint": "https://id.example/token", "jwks_uri": "https://id.example/keys" }))
+        "token_endpoint": "https://id.example/token", "jwks_uri": "https://id.example/keys",
+        "userinfo_endpoint": "https://id.example/me" }))
 }
 
 impl Case {
@@ -33,7 +34,7 @@ impl Case {
         Case {
             provider: Provider::parse(ISSUER, &discovery()).unwrap().with_keys(&response(&keys)).unwrap(),
             client: Client { issuer, id, secret, redirect_uri },
-            attempt: Attempt::of(&Sealer::new(b"key"), "flow"),
+            attempt: Attempt::of(&Signer::new(b"key"), "flow"),
             key: EncodingKey::from_ed_der(der.as_ref()),
         }
     }
@@ -86,9 +87,38 @@ fn a_token_needs_the_issuer_the_nonce_a_valid_time_and_the_providers_key() {
 #[test]
 fn an_unverified_email_address_is_ignored() {
     let case = Case::new();
-    for (verified, counts) in [(json!(true), true), (json!(false), false), (json!("false"), false)] {
-        let identity = case.check(&json!({ "email": "ann@shop.example", "email_verified": verified })).unwrap();
-        assert_eq!(identity.email().is_some(), counts);
+    for claim in ["email_verified", "xms_edov"] {
+        for (verified, counts) in [
+            (json!(true), true),
+            (json!("true"), true),
+            (json!(false), false),
+            (json!("false"), false),
+            (Value::Null, false),
+        ] {
+            let identity = case.check(&json!({ "email": "ann@shop.example", claim: verified })).unwrap();
+            assert_eq!(identity.email().is_some(), counts, "{claim}: {verified}");
+            assert_eq!(case.provider.email_request(&identity).is_some(), verified.is_null(), "{claim}: {verified}");
+        }
+    }
+}
+
+#[test]
+fn the_address_of_a_personal_google_account_is_ignored() {
+    let mut case = Case::new();
+    case.provider.issuer = GOOGLE_ISSUER.into();
+    for domain in [Some("shop.example"), None] {
+        let claims = json!({ "iss": GOOGLE_ISSUER, "email": "ann@shop.example", "email_verified": true, "hd": domain });
+        let identity = case.check(&claims).unwrap();
+        assert_eq!(identity.email().is_some(), domain.is_some());
+        assert!(case.provider.email_request(&identity).is_none());
+    }
+}
+
+#[test]
+fn an_encryption_key_is_not_a_signing_key() {
+    for (usage, is_kept) in [("sig", true), ("enc", false)] {
+        let keys = json!({ "keys": [{ "kty": "RSA", "use": usage, "n": encode([1; 256]), "e": "AQAB" }] });
+        assert_eq!(Provider::parse(ISSUER, &discovery()).unwrap().with_keys(&response(&keys)).is_ok(), is_kept);
     }
 }
 

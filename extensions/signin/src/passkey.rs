@@ -11,6 +11,8 @@ use webpki::ring::{ECDSA_P256_SHA256, ED25519, RSA_PKCS1_2048_8192_SHA256};
 
 const USER_PRESENT: u8 = 1;
 const USER_VERIFIED: u8 = 1 << 2;
+const BACKUP_ELIGIBLE: u8 = 1 << 3;
+const BACKED_UP: u8 = 1 << 4;
 /// The longest ID that WebAuthn allows has 1,023 bytes, and an RSA key with 8,192 bits has 1,062.
 const FIELD_BYTES_MAX: usize = 1_100;
 const ORIGIN_BYTES_MAX: usize = 300;
@@ -26,6 +28,9 @@ pub struct Passkey {
     pub used_ms: Option<u64>,
     public_key: String,
     counter: u32,
+    /// It was created without user verification. Whoever finds such a security key can give it a PIN, so its verification proves nothing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    needs_first_step: bool,
 }
 
 /// The result of `navigator.credentials.create()`. All values are base64url.
@@ -63,7 +68,7 @@ pub enum Invalid {
     Insecure,
     #[error("this passkey was created for another address")]
     Origin,
-    #[error("this passkey did not ask for a PIN, fingerprint or face: sign in with your password first")]
+    #[error("this passkey was added or used without a PIN, fingerprint or face: sign in with your password first")]
     Unverified,
     #[error("this passkey may have been copied: remove it and add it again")]
     Cloned,
@@ -95,7 +100,8 @@ impl Ceremony {
         let client: ClientData = serde_json::from_slice(&json).map_err(|_| Invalid::Response)?;
         let (domain_hash, rest) = data.split_first_chunk::<32>().ok_or(Invalid::Response)?;
         let [flags, counter @ ..] = *rest.first_chunk::<5>().ok_or(Invalid::Response)?;
-        if client.kind != kind || client.cross_origin || flags & USER_PRESENT == 0 {
+        let are_flags_valid = flags & USER_PRESENT != 0 && flags & (BACKUP_ELIGIBLE | BACKED_UP) != BACKED_UP;
+        if client.kind != kind || client.cross_origin || !are_flags_valid {
             return Err(Invalid::Response);
         }
         let url = Url::parse(&client.origin).ok().filter(|_| client.origin.len() <= ORIGIN_BYTES_MAX);
@@ -125,8 +131,7 @@ impl PasskeyRegistration {
         let ceremony = Ceremony::parse("webauthn.create", &self.client_data, &self.authenticator_data)?;
         let field = |text: &str| decode(text).filter(|bytes| (1..=FIELD_BYTES_MAX).contains(&bytes.len()));
         let (_, key) = field(&self.id).zip(field(&self.public_key)).ok_or(Invalid::Response)?;
-        if ceremony.challenge != challenge || RawPublicKeyEntity::try_from(&SubjectPublicKeyInfoDer::from(key)).is_err()
-        {
+        if ceremony.challenge != challenge || check_signature(&key, &[], &[]).is_none() {
             return Err(Invalid::Response);
         }
         Ok(Passkey {
@@ -137,6 +142,7 @@ impl PasskeyRegistration {
             used_ms: None,
             public_key: self.public_key.clone(),
             counter: ceremony.counter,
+            needs_first_step: ceremony.flags & USER_VERIFIED == 0,
         })
     }
 }
@@ -155,17 +161,13 @@ impl PasskeyAssertion {
         let passkey = passkeys.iter_mut().find(|passkey| passkey.id == self.id).ok_or(Invalid::Response)?;
         let ceremony = Ceremony::parse("webauthn.get", &self.client_data, &self.authenticator_data)?;
         let (key, signature) = decode(&passkey.public_key).zip(decode(&self.signature)).ok_or(Invalid::Response)?;
-        let key = SubjectPublicKeyInfoDer::from(key);
-        let key = RawPublicKeyEntity::try_from(&key).map_err(|_| Invalid::Response)?;
-        // The key's own type selects the algorithm.
-        let mut algorithms = [ECDSA_P256_SHA256, ED25519, RSA_PKCS1_2048_8192_SHA256].into_iter();
-        if !algorithms.any(|algorithm| key.verify_signature(algorithm, &ceremony.message, &signature).is_ok()) {
+        if check_signature(&key, &ceremony.message, &signature) != Some(true) {
             return Err(Invalid::Response);
         }
         if ceremony.origin != passkey.origin {
             return Err(Invalid::Origin);
         }
-        if is_alone && ceremony.flags & USER_VERIFIED == 0 {
+        if is_alone && (passkey.needs_first_step || ceremony.flags & USER_VERIFIED == 0) {
             return Err(Invalid::Unverified);
         }
         // Passkeys that are synchronized between devices always report 0.
@@ -175,6 +177,19 @@ impl PasskeyAssertion {
         (passkey.counter, passkey.used_ms) = (ceremony.counter, Some(now_ms));
         String::from_utf8(ceremony.challenge).map_err(|_| Invalid::Response)
     }
+}
+
+/// Whether the signature is valid. The key's own type selects the algorithm; `None` if that type is not supported.
+fn check_signature(key: &[u8], message: &[u8], signature: &[u8]) -> Option<bool> {
+    let key = SubjectPublicKeyInfoDer::from(key);
+    let key = RawPublicKeyEntity::try_from(&key).ok()?;
+    [ECDSA_P256_SHA256, ED25519, RSA_PKCS1_2048_8192_SHA256].into_iter().find_map(|algorithm| {
+        match key.verify_signature(algorithm, message, signature) {
+            Ok(()) => Some(true),
+            Err(webpki::Error::InvalidSignatureForPublicKey) => Some(false),
+            Err(_) => None,
+        }
+    })
 }
 
 #[cfg(test)]

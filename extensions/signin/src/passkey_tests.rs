@@ -53,6 +53,8 @@ fn an_assertion_needs_the_key_a_person_and_a_higher_counter() {
         (1, "webauthn.get", USER_VERIFIED, 2, false, Some(Invalid::Response)),
         (1, "webauthn.get", USER_PRESENT, 2, true, Some(Invalid::Unverified)),
         (1, "webauthn.get", USER_PRESENT, 2, false, None),
+        (1, "webauthn.get", VERIFIED | BACKED_UP, 2, true, Some(Invalid::Response)),
+        (1, "webauthn.get", VERIFIED | BACKED_UP | BACKUP_ELIGIBLE, 2, true, None),
         (1, "webauthn.get", VERIFIED, 1, true, Some(Invalid::Cloned)),
     ] {
         assert_eq!(verify(&assertion(seed, data(kind, ORIGIN, flags, counter)), is_alone).err(), expected);
@@ -66,6 +68,24 @@ fn a_registration_needs_its_challenge_a_name_and_a_secure_origin() {
     for origin in ["http://chat.example", "https://192.0.2.1"] {
         assert_eq!(registration(origin).verify(b"challenge", "Laptop", 0), Err(Invalid::Insecure));
     }
+}
+
+#[test]
+fn a_key_that_got_its_pin_later_does_not_replace_the_password() {
+    let authenticator_data = encode(data("webauthn.create", ORIGIN, USER_PRESENT, 1).1);
+    let added = PasskeyRegistration { authenticator_data, ..registration(ORIGIN) }.verify(b"challenge", "Key", 0);
+    let mut stored = [serde_json::from_value(serde_json::json!(added.unwrap())).unwrap()];
+    let with_pin = assertion(1, data("webauthn.get", ORIGIN, VERIFIED, 2));
+    assert_eq!(with_pin.verify(&mut stored, true, 0), Err(Invalid::Unverified));
+    assert!(with_pin.verify(&mut stored, false, 0).is_ok());
+}
+
+#[test]
+fn a_key_of_an_unsupported_algorithm_is_not_added() {
+    let ed448_prefix = b"\x30\x43\x30\x05\x06\x03\x2b\x65\x71\x03\x3a\x00";
+    let public_key = encode([ed448_prefix.as_slice(), &[1; 57]].concat());
+    let added = PasskeyRegistration { public_key, ..registration(ORIGIN) }.verify(b"challenge", "Key", 0);
+    assert_eq!(added, Err(Invalid::Response));
 }
 
 #[test]

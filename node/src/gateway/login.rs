@@ -112,7 +112,7 @@ fn with_error_code(denied: Denied) -> Denied {
     Denied::Error(ErrorInfo::new(code, problem.detail))
 }
 
-/// Records a sign-in in the site's audit log.
+/// Records a sign-in or its refusal in the site's audit log.
 /// # Errors
 /// The audit log cannot be written now.
 pub async fn audit_login(
@@ -120,11 +120,12 @@ pub async fn audit_login(
     (agent, site, role): (AgentId, SiteId, AgentRole),
     address: String,
     path: &'static str,
+    phase: AuditPhase,
 ) -> Result<(), ErrorInfo<'static>> {
     let act = audit::new_action_id().map_err(|_| ErrorInfo::new(ErrorCode::Internal, "internal server error"))?;
     let told = AuditAct {
         act,
-        phase: AuditPhase::Told { status: 200 },
+        phase,
         who: format!("agent:{agent}"),
         role: crate::api::role_name(role).to_owned(),
         address,

@@ -15,8 +15,11 @@ use cluster::shard::now_ms;
 use proto::client::{ErrorCode, ErrorInfo};
 use proto::ids::{AgentId, SiteId};
 use proto::log::command::AgentRole;
+use proto::model::audit::AuditPhase;
 use serde::{Deserialize, Serialize};
-use signin::seal::Sealed;
+use signin::signer::Signed;
+
+pub(super) const SIGNED_IN: AuditPhase = AuditPhase::Told { status: 200 };
 
 /// What the agent has proved so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -36,7 +39,7 @@ pub struct Ticket {
     pub generation: u32,
 }
 
-impl Sealed for Ticket {
+impl Signed for Ticket {
     const PURPOSE: &'static str = "ticket";
     const VALID_MINUTES: u64 = 5;
 }
@@ -92,7 +95,7 @@ pub async fn admit(
     if proof != Proof::Complete
         && (store::account(app, agent)?.factors.any() || store::policy(app, row.site)?.require_second_factor)
     {
-        let ticket = store::sealer(app).await?.seal(&Ticket { agent: agent.0, generation }, now_ms());
+        let ticket = store::signer(app).await?.sign(&Ticket { agent: agent.0, generation }, now_ms());
         return Err(Denied::SecondFactor { ticket });
     }
     let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
@@ -101,24 +104,24 @@ pub async fn admit(
     let created = app.on_raft(async move {
         tracing::info!(%site, %agent, %address, "logged in");
         if role >= AgentRole::Admin {
-            audit_login(&cluster, (agent, site, role), address, path).await?;
+            audit_login(&cluster, (agent, site, role), address, path, SIGNED_IN).await?;
         }
         new_token(&cluster, login).await
     });
     created.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
 }
 
-/// Records the sign-in that created an agent. The later sign-ins of agents are not recorded.
-pub(super) async fn audit_new_agent(
+/// Records a step of a sign-in in the site's audit log, whatever the agent's role.
+pub(super) async fn audit_step(
     app: &App,
     request: &HttpRequest,
-    (agent, site): (AgentId, SiteId),
+    account: (AgentId, SiteId, AgentRole),
     path: &'static str,
+    phase: AuditPhase,
 ) -> Result<(), Denied> {
     let address = audit::address_text(crate::util::client_address::of(request, &app.trusted_proxies));
     let cluster = app.cluster.clone();
-    let written =
-        app.on_raft(async move { audit_login(&cluster, (agent, site, AgentRole::Agent), address, path).await });
+    let written = app.on_raft(async move { audit_login(&cluster, account, address, path, phase).await });
     written.await.unwrap_or_else(|| Err(fault())).map_err(Denied::Error)
 }
 

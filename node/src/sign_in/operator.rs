@@ -17,7 +17,7 @@ use proto::log::command::ChangedBy;
 use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use signin::factors::TotpSetup;
-use signin::seal::{Sealed, Sealer};
+use signin::signer::{Signed, Signer};
 use utoipa::ToSchema;
 
 const CODE_HEADER: &str = "everdesk-code";
@@ -26,7 +26,7 @@ const CODE_HEADER: &str = "everdesk-code";
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Session(String);
 
-impl Sealed for Session {
+impl Signed for Session {
     const PURPOSE: &'static str = "operator";
     const VALID_MINUTES: u64 = 12 * 60;
 }
@@ -42,7 +42,7 @@ impl Session {
 #[derive(Debug, Serialize, Deserialize)]
 struct Setup;
 
-impl Sealed for Setup {
+impl Signed for Setup {
     const PURPOSE: &'static str = "setup";
     const VALID_MINUTES: u64 = 10;
 }
@@ -50,7 +50,7 @@ impl Sealed for Setup {
 /// Whether this is a valid token from `POST /admin/v1/totp/sign-in`.
 pub fn is_session(app: &App, token: &str) -> bool {
     let key = store::read::<()>(app, SignInOwner::Cluster).ok().filter(|stored| !stored.secret.is_empty());
-    let session = key.and_then(|stored| Sealer::new(&stored.secret).open::<Session>(token, now_ms()));
+    let session = key.and_then(|stored| Signer::new(&stored.secret).verify::<Session>(token, now_ms()));
     session.is_some() && session == Session::current(app).ok()
 }
 
@@ -96,9 +96,9 @@ pub struct TotpPrepared {
 }
 
 pub(super) async fn prepare(app: Data<App>) -> Answer<TotpPrepared> {
-    let sealer = store::sealer(&app).await?;
-    let setup = sealer.seal(&Setup, now_ms());
-    Ok(Json(TotpPrepared { totp: TotpSetup::new(&sealer.derive("totp", &setup), "admin"), setup }))
+    let signer = store::signer(&app).await?;
+    let setup = signer.sign(&Setup, now_ms());
+    Ok(Json(TotpPrepared { totp: TotpSetup::new(&signer.derive("totp", &setup), "admin"), setup }))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -119,15 +119,15 @@ pub struct OperatorLogin {
 }
 
 pub(super) async fn enable(app: Data<App>, body: Json<EnableTotp>) -> Answer<OperatorLogin> {
-    let sealer = store::sealer(&app).await?;
-    sealer.open::<Setup>(&body.setup, now_ms()).ok_or_else(expired)?;
+    let signer = store::signer(&app).await?;
+    signer.verify::<Setup>(&body.setup, now_ms()).ok_or_else(expired)?;
     let enabled = store::update::<Account, _>(&app, SignInOwner::Operator, |stored| {
         let factors = &mut stored.record.factors;
-        stored.secret = factors.enable_totp(&sealer.derive("totp", &body.setup), &body.code, now_ms())?;
+        stored.secret = factors.enable_totp(&signer.derive("totp", &body.setup), &body.code, now_ms())?;
         Ok(factors.renew_recovery_codes())
     });
     let recovery_codes = enabled.await?;
-    Ok(Json(OperatorLogin { token: sealer.seal(&Session::current(&app)?, now_ms()), recovery_codes }))
+    Ok(Json(OperatorLogin { token: signer.sign(&Session::current(&app)?, now_ms()), recovery_codes }))
 }
 
 pub(super) async fn disable(app: Data<App>) -> Result<HttpResponse, Problem> {
@@ -143,7 +143,7 @@ pub(super) async fn sign_in(app: Data<App>) -> Answer<OperatorLogin> {
     if !store::read::<Account>(&app, SignInOwner::Operator)?.record.factors.any() {
         return Err(Problem::refused("TOTP is off: use the admin password"));
     }
-    let token = store::sealer(&app).await?.seal(&Session::current(&app)?, now_ms());
+    let token = store::signer(&app).await?.sign(&Session::current(&app)?, now_ms());
     Ok(Json(OperatorLogin { token, recovery_codes: Vec::new() }))
 }
 

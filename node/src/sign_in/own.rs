@@ -19,7 +19,7 @@ use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
 use signin::factors::TotpSetup;
 use signin::passkey::PasskeyRegistration;
-use signin::seal::{Sealed, Sealer};
+use signin::signer::{Signed, Signer};
 use utoipa::ToSchema;
 
 /// An account without a password confirms with a login that is at most this old.
@@ -32,7 +32,7 @@ struct Confirmed {
     login: u64,
 }
 
-impl Sealed for Confirmed {
+impl Signed for Confirmed {
     const PURPOSE: &'static str = "confirmation";
     const VALID_MINUTES: u64 = 10;
 }
@@ -131,22 +131,22 @@ pub async fn confirm(
     } else if !check_password(&app, agent, &request, body.into_inner().password).await? {
         return Err(Problem::refused("password: the password is incorrect").of_kind("wrong-password"));
     }
-    let sealer = store::sealer(&app).await?;
-    let confirmation = sealer.seal(&Confirmed::of(&caller)?, now_ms());
+    let signer = store::signer(&app).await?;
+    let confirmation = signer.sign(&Confirmed::of(&caller)?, now_ms());
     Ok(Json(Confirmation {
-        totp: totp_setup(&app, &sealer, &confirmation, &row)?,
-        passkey_challenge: signin::encode(sealer.derive("passkey", &confirmation)),
+        totp: totp_setup(&app, &signer, &confirmation, &row)?,
+        passkey_challenge: signin::encode(signer.derive("passkey", &confirmation)),
         passkey_user: signin::encode(agent.to_string()),
         confirmation,
     }))
 }
 
-pub(super) async fn check_confirmation(app: &App, caller: &Caller, confirmation: &str) -> Result<Sealer, Problem> {
-    let sealer = store::sealer(app).await?;
-    if sealer.open(confirmation, now_ms()) != Some(Confirmed::of(caller)?) {
+pub(super) async fn check_confirmation(app: &App, caller: &Caller, confirmation: &str) -> Result<Signer, Problem> {
+    let signer = store::signer(app).await?;
+    if signer.verify(confirmation, now_ms()) != Some(Confirmed::of(caller)?) {
         return Err(Problem::refused("the confirmation has expired: confirm again").of_kind("confirmation-expired"));
     }
-    Ok(sealer)
+    Ok(signer)
 }
 
 /// Changes the caller's record if the confirmation is theirs.
@@ -154,10 +154,10 @@ async fn change(
     app: &App,
     caller: &Caller,
     confirmation: &str,
-    mut apply: impl FnMut(&Sealer, &mut Stored<Account>) -> Result<Vec<String>, Problem>,
+    mut apply: impl FnMut(&Signer, &mut Stored<Account>) -> Result<Vec<String>, Problem>,
 ) -> Answer<RecoveryCodes> {
-    let (sealer, owner) = (check_confirmation(app, caller, confirmation).await?, signed_in_agent(caller)?);
-    let recovery_codes = store::update(app, SignInOwner::Agent(owner), |stored| apply(&sealer, stored)).await?;
+    let (signer, owner) = (check_confirmation(app, caller, confirmation).await?, signed_in_agent(caller)?);
+    let recovery_codes = store::update(app, SignInOwner::Agent(owner), |stored| apply(&signer, stored)).await?;
     Ok(Json(RecoveryCodes { recovery_codes }))
 }
 
@@ -183,9 +183,9 @@ pub struct TotpBody {
 }
 
 pub async fn set_totp(app: Data<App>, caller: ReqData<Caller>, body: Json<TotpBody>) -> Answer<RecoveryCodes> {
-    change(&app, &caller, &body.confirmation, |sealer, stored| {
+    change(&app, &caller, &body.confirmation, |signer, stored| {
         let factors = &mut stored.record.factors;
-        stored.secret = factors.enable_totp(&sealer.derive("totp", &body.confirmation), &body.code, now_ms())?;
+        stored.secret = factors.enable_totp(&signer.derive("totp", &body.confirmation), &body.code, now_ms())?;
         Ok(factors.ensure_recovery_codes())
     })
     .await
@@ -201,8 +201,8 @@ pub struct NewPasskey {
 }
 
 pub async fn add_passkey(app: Data<App>, caller: ReqData<Caller>, body: Json<NewPasskey>) -> Answer<RecoveryCodes> {
-    change(&app, &caller, &body.confirmation, |sealer, stored| {
-        let passkey = body.passkey.verify(&sealer.derive("passkey", &body.confirmation), &body.name, now_ms())?;
+    change(&app, &caller, &body.confirmation, |signer, stored| {
+        let passkey = body.passkey.verify(&signer.derive("passkey", &body.confirmation), &body.name, now_ms())?;
         stored.record.factors.add_passkey(passkey)?;
         Ok(stored.record.factors.ensure_recovery_codes())
     })

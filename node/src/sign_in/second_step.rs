@@ -2,7 +2,7 @@
 //! Invariant: the outcome of a code is revealed only after its use or failure is committed, so parallel guesses all count.
 
 use super::expired;
-use super::gate::{Denied, Proof, Ticket, account_row, admit, check_passwords_allowed};
+use super::gate::{Denied, Proof, Ticket, account_row, admit, audit_step, check_passwords_allowed};
 use super::store::{self, Account};
 use crate::api::LoggedIn;
 use crate::app::App;
@@ -14,11 +14,12 @@ use actix_web::web::{Data, Json};
 use cluster::meta::AgentRow;
 use cluster::shard::now_ms;
 use proto::ids::AgentId;
+use proto::model::audit::AuditPhase;
 use proto::model::sign_in::SignInOwner;
 use serde::{Deserialize, Serialize};
-use signin::factors::TotpSetup;
+use signin::factors::{Rejected, TotpSetup};
 use signin::passkey::{Invalid, PasskeyAssertion};
-use signin::seal::{Sealed, Sealer};
+use signin::signer::{Signed, Signer};
 use utoipa::ToSchema;
 
 pub const CODE_PATH: &str = "/v1/agents/login/code";
@@ -27,7 +28,7 @@ pub const PASSKEY_PATH: &str = "/v1/agents/login/passkey";
 #[derive(Debug, Serialize, Deserialize)]
 struct Challenge;
 
-impl Sealed for Challenge {
+impl Signed for Challenge {
     const PURPOSE: &'static str = "challenge";
     const VALID_MINUTES: u64 = 5;
 }
@@ -50,23 +51,23 @@ pub struct SecondStep {
     setup: Option<TotpSetup>,
 }
 
-async fn open_ticket(app: &App, token: &str) -> Result<(Sealer, (AgentId, u32), AgentRow), Problem> {
-    let sealer = store::sealer(app).await?;
-    let Ticket { agent, generation } = sealer.open(token, now_ms()).ok_or_else(expired)?;
+async fn verify_ticket(app: &App, token: &str) -> Result<(Signer, (AgentId, u32), AgentRow), Problem> {
+    let signer = store::signer(app).await?;
+    let Ticket { agent, generation } = signer.verify(token, now_ms()).ok_or_else(expired)?;
     catch_up(app).await;
-    Ok((sealer, (AgentId(agent), generation), account_row(app, AgentId(agent), generation)?))
+    Ok((signer, (AgentId(agent), generation), account_row(app, AgentId(agent), generation)?))
 }
 
 /// What the authenticator app shows as the account's name, and the secret that belongs to `token`.
-pub(super) fn totp_setup(app: &App, sealer: &Sealer, token: &str, row: &AgentRow) -> Result<TotpSetup, Problem> {
+pub(super) fn totp_setup(app: &App, signer: &Signer, token: &str, row: &AgentRow) -> Result<TotpSetup, Problem> {
     let site = read_meta(app, |state| state.sites.get(&row.site).map(|site| site.name.clone()))?.unwrap_or_default();
-    Ok(TotpSetup::new(&sealer.derive("totp", token), &format!("{}@{site}", row.name)))
+    Ok(TotpSetup::new(&signer.derive("totp", token), &format!("{}@{site}", row.name)))
 }
 
 pub async fn options(app: Data<App>, body: Json<TicketBody>) -> Answer<SecondStep> {
-    let (sealer, (agent, _), row) = open_ticket(&app, &body.ticket).await?;
+    let (signer, (agent, _), row) = verify_ticket(&app, &body.ticket).await?;
     let factors = store::account(&app, agent)?.factors;
-    let setup = (!factors.any()).then(|| totp_setup(&app, &sealer, &body.ticket, &row)).transpose()?;
+    let setup = (!factors.any()).then(|| totp_setup(&app, &signer, &body.ticket, &row)).transpose()?;
     let passkeys = factors.passkeys.iter().map(|passkey| passkey.id.clone()).collect();
     Ok(Json(SecondStep { totp: factors.has_totp(), passkeys, setup }))
 }
@@ -90,7 +91,7 @@ pub struct CodeAccepted {
 
 pub async fn code(app: Data<App>, request: HttpRequest, body: Json<CodeBody>) -> Result<Json<CodeAccepted>, Denied> {
     let CodeBody { ticket, code } = body.into_inner();
-    let (sealer, login, _) = open_ticket(&app, &ticket).await?;
+    let (signer, login, row) = verify_ticket(&app, &ticket).await?;
     let checked = store::update::<Account, _>(&app, SignInOwner::Agent(login.0), |stored| {
         let (factors, now_ms) = (&mut stored.record.factors, now_ms());
         // A used ticket must not reveal whether a code is right.
@@ -101,16 +102,25 @@ pub async fn code(app: Data<App>, request: HttpRequest, body: Json<CodeBody>) ->
             }
             Vec::new()
         } else {
-            stored.secret = factors.enable_totp(&sealer.derive("totp", &ticket), &code, now_ms)?;
+            stored.secret = factors.enable_totp(&signer.derive("totp", &ticket), &code, now_ms)?;
             factors.renew_recovery_codes()
         };
         factors.spend(&ticket, now_ms)?;
         Ok(Ok(recovery_codes))
     });
-    let recovery_codes = checked.await?.map_err(|rejected| {
-        tracing::warn!(agent = %login.0, "login refused: {rejected}");
-        Problem::from(rejected)
-    })?;
+    let recovery_codes = match checked.await? {
+        Ok(recovery_codes) => recovery_codes,
+        Err(rejected) => {
+            tracing::warn!(agent = %login.0, "login refused: {rejected}");
+            let problem = Problem::from(rejected);
+            // Attempts during a block are not checked. Leaving them out limits how fast guessing fills the log.
+            if !matches!(rejected, Rejected::Blocked { .. }) {
+                let phase = AuditPhase::Refused { status: problem.status };
+                audit_step(&app, &request, (login.0, row.site, row.role), CODE_PATH, phase).await?;
+            }
+            return Err(problem.into());
+        }
+    };
     let LoggedIn { agent, token } = admit(&app, &request, login, Proof::Complete, CODE_PATH).await?;
     Ok(Json(CodeAccepted { agent, token, recovery_codes }))
 }
@@ -122,7 +132,7 @@ pub struct PasskeyChallenge {
 }
 
 pub async fn challenge(app: Data<App>) -> Answer<PasskeyChallenge> {
-    Ok(Json(PasskeyChallenge { challenge: signin::encode(store::sealer(&app).await?.seal(&Challenge, now_ms())) }))
+    Ok(Json(PasskeyChallenge { challenge: signin::encode(store::signer(&app).await?.sign(&Challenge, now_ms())) }))
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -137,14 +147,14 @@ pub struct PasskeyBody {
 pub async fn passkey(app: Data<App>, request: HttpRequest, body: Json<PasskeyBody>) -> Result<Json<LoggedIn>, Denied> {
     let PasskeyBody { ticket, passkey } = body.into_inner();
     let login = match &ticket {
-        Some(ticket) => open_ticket(&app, ticket).await?.1,
+        Some(ticket) => verify_ticket(&app, ticket).await?.1,
         None => owner_of(&app, &passkey)?,
     };
-    let sealer = store::sealer(&app).await?;
+    let signer = store::signer(&app).await?;
     store::update::<Account, _>(&app, SignInOwner::Agent(login.0), |stored| {
         let (factors, now_ms) = (&mut stored.record.factors, now_ms());
         let challenge = passkey.verify(&mut factors.passkeys, ticket.is_none(), now_ms)?;
-        sealer.open::<Challenge>(&challenge, now_ms).ok_or_else(expired)?;
+        signer.verify::<Challenge>(&challenge, now_ms).ok_or_else(expired)?;
         Ok(ticket.iter().chain([&challenge]).try_for_each(|token| factors.spend(token, now_ms))?)
     })
     .await?;

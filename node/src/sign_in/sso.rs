@@ -2,7 +2,7 @@
 //! Invariant: an identity is linked to an account by an invitation or by its signed-in owner, never by an email address.
 
 use super::expired;
-use super::gate::{Denied, Proof, admit, audit_new_agent};
+use super::gate::{Denied, Proof, SIGNED_IN, admit, audit_step};
 use super::own::{ConfirmedBody, check_confirmation};
 use super::provider::{self, failed};
 use super::site::{SsoSettings, redirect_uri};
@@ -24,7 +24,7 @@ use proto::model::sign_in::SignInOwner;
 use proto::peer::MetaReply;
 use serde::{Deserialize, Serialize};
 use signin::oidc::{self, Attempt, Client, Identity, Provider};
-use signin::seal::Sealed;
+use signin::signer::Signed;
 use std::sync::Arc;
 use std::time::Instant;
 use utoipa::ToSchema;
@@ -39,7 +39,7 @@ struct Flow {
     agent: Option<u64>,
 }
 
-impl Sealed for Flow {
+impl Signed for Flow {
     const PURPOSE: &'static str = "flow";
     const VALID_MINUTES: u64 = 15;
 }
@@ -72,9 +72,9 @@ impl Sso {
     }
 
     async fn start(&self, app: &App, agent: Option<AgentId>) -> Answer<SsoStarted> {
-        let sealer = store::sealer(app).await?;
-        let flow = sealer.seal(&Flow { site: self.site.0, agent: agent.map(|agent| agent.0) }, now_ms());
-        let url = self.provider.authorization_url(&self.client, &Attempt::of(&sealer, &flow)).map_err(failed)?;
+        let signer = store::signer(app).await?;
+        let flow = signer.sign(&Flow { site: self.site.0, agent: agent.map(|agent| agent.0) }, now_ms());
+        let url = self.provider.authorization_url(&self.client, &Attempt::of(&signer, &flow)).map_err(failed)?;
         provider::check_url(app, &self.site_name, url.as_str())?;
         Ok(Json(SsoStarted { url: url.into(), flow }))
     }
@@ -86,9 +86,9 @@ impl Sso {
         result: &SsoResult,
         agent: Option<AgentId>,
     ) -> Result<(Sso, Identity), Problem> {
-        let sealer = store::sealer(app).await?;
-        let flow: Flow = sealer.open(&result.flow, now_ms()).ok_or_else(expired)?;
-        let (attempt, site) = (Attempt::of(&sealer, &result.flow), SiteId(flow.site));
+        let signer = store::signer(app).await?;
+        let flow: Flow = signer.verify(&result.flow, now_ms()).ok_or_else(expired)?;
+        let (attempt, site) = (Attempt::of(&signer, &result.flow), SiteId(flow.site));
         // One site's provider could send its user on to another site's provider. That code must not reach the first one (RFC 9700, section 4.4).
         let is_same_site = site_named(app, &result.site)? == Some(site);
         if !is_same_site || attempt.state != result.state || flow.agent.map(AgentId) != agent {
@@ -206,7 +206,7 @@ pub async fn finish(app: Data<App>, request: HttpRequest, body: Json<SsoResult>)
         (None, Some(agent)) => agent,
         (None, None) => {
             let agent = sso.create_agent(&app, identity).await?;
-            audit_new_agent(&app, &request, (agent, sso.site), FINISH_PATH).await?;
+            audit_step(&app, &request, (agent, sso.site, AgentRole::Agent), FINISH_PATH, SIGNED_IN).await?;
             agent
         }
     };

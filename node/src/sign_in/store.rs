@@ -11,7 +11,7 @@ use proto::model::sign_in::{SignInOwner, SignInRow};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use signin::factors::Factors;
-use signin::seal::Sealer;
+use signin::signer::Signer;
 
 /// How often a change is computed again because another one came first.
 const ATTEMPTS_MAX: usize = 5;
@@ -105,16 +105,16 @@ where
 }
 
 /// The key for tickets and challenges. The first node that needs it creates it.
-pub async fn sealer(app: &App) -> Result<Sealer, Problem> {
+pub async fn signer(app: &App) -> Result<Signer, Problem> {
     let key = read::<()>(app, SignInOwner::Cluster)?.secret;
     if !key.is_empty() {
-        return Ok(Sealer::new(&key));
+        return Ok(Signer::new(&key));
     }
     update::<(), _>(app, SignInOwner::Cluster, |stored| {
         if stored.secret.is_empty() {
             stored.secret = signin::random().to_vec();
         }
-        Ok(Sealer::new(&stored.secret))
+        Ok(Signer::new(&stored.secret))
     })
     .await
 }

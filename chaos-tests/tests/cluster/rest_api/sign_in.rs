@@ -81,6 +81,21 @@ async fn a_code_works_once_in_the_whole_cluster() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn wrong_codes_are_audited_until_the_account_is_blocked() -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
+    let (ann, ..) = ann_with_totp(&cluster).await?;
+    let guess = json!({ "ticket": ticket(&cluster).await?, "code": "12345" });
+    for status in [422, 422, 422, 422, 422, 429] {
+        ensure!(post(&cluster, 1, CODE_PATH, guess.clone()).await?.0 == status);
+    }
+    let log = operate(&cluster, "GET", &format!("/admin/v1/sites/{SITE}/audit"), &Value::Null).await?;
+    let entries = log["entries"].as_array().context("no entries")?.iter().filter(|entry| entry["route"] == CODE_PATH);
+    let found: Vec<Value> = entries.map(|entry| json!([entry["who"], entry["phase"], entry["status"]])).collect();
+    ensure!(found == vec![json!([format!("agent:{ann}"), "refused", 422]); 5], "{log}");
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_password_link_skips_no_second_factor() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
