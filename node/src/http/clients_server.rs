@@ -1,12 +1,16 @@
 //! The HTTP server for clients: visitors, agents and their pages. Connections that become WebSockets go on in `upgraded`.
 
+mod paced;
+
 use super::body_budget::limit_body;
 use super::listener::{KEEP_ALIVE, protect};
 use super::upgraded::{self, Connection};
 use crate::app::App;
 use crate::bots::Bots;
 use crate::https::Https;
+use actix_codec::Framed;
 use actix_http::error::DispatchError;
+use actix_http::h1::Codec;
 use actix_http::{HttpService, Protocol, Request, Response};
 use actix_server::GracefulShutdownSignal;
 use actix_service::{ServiceFactoryExt, map_config};
@@ -16,6 +20,7 @@ use actix_web::middleware::from_fn;
 use actix_web::rt::net::TcpStream;
 use actix_web::web::Data;
 use actix_web::{App as HttpApp, Error, HttpRequest};
+use paced::Paced;
 use proto::client::limits::UNTAKEN_MAX;
 use std::net::{SocketAddr, TcpListener};
 use std::rc::Rc;
@@ -83,10 +88,12 @@ pub fn http1<C: Connection>(
         let routes = routes(for_sockets.clone()).new_service(());
         async move {
             let routes = Rc::new(routes.await?);
-            Ok::<_, ()>(fn_service(move |(request, framed)| upgraded::serve::<_, C>(routes.clone(), request, framed)))
+            Ok::<_, ()>(fn_service(move |(request, framed): (Request, Framed<Paced<C>, Codec>)| {
+                upgraded::serve(routes.clone(), request, framed.into_map_io(Paced::into_inner))
+            }))
         }
     });
-    HttpService::build()
+    let http = HttpService::build()
         .graceful_shutdown_signal(move || {
             let stops = stops.clone();
             async move { stops.notified().await }
@@ -94,7 +101,11 @@ pub fn http1<C: Connection>(
         .keep_alive(KEEP_ALIVE)
         .client_disconnect_timeout(DISCONNECT_TIMEOUT)
         .upgrade(sockets)
-        .finish(routes(listener))
+        .finish(routes(listener));
+    let pace = fn_service(|(client, protocol, peer): Accepted<C>| {
+        std::future::ready(Ok::<_, DispatchError>((Paced::new(client), protocol, peer)))
+    });
+    pace.and_then(http)
 }
 
 /// Sets up a new connection. It ends soon after the client has vanished, even if the network does not report it.

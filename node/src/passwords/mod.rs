@@ -40,9 +40,11 @@ pub async fn hash_for_site(
     (site, name): (&str, &str),
     password: String,
 ) -> Result<String, Problem> {
-    check(&password, [site, name]).map_err(Problem::refused)?;
+    let (site, name) = (site.to_owned(), name.to_owned());
     let turn = app.logins.turn(queue).await.ok_or_else(busy)?;
-    let hash = turn.run(move || secrets::hash_password(&password)).await;
+    // The check scans the list of common passwords, which is too slow for an HTTP thread.
+    let hash = turn.run(move || check(&password, [&site, &name]).map(|()| secrets::hash_password(&password))).await;
+    let hash = hash.transpose().map_err(Problem::refused)?;
     hash.and_then(Result::ok).ok_or_else(|| Problem::fault("the password could not be hashed"))
 }
 
