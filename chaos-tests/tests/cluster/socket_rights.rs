@@ -22,10 +22,17 @@ async fn the_leader_judges_a_cursor_for_a_session_that_the_socket_does_not_follo
     // No new socket follows a closed conversation, and its last agent may still mark it as read.
     ann.client.close_because(new.session, "solved").await?;
     let cursor = json!({ "id": 2, "cursor": { "session": new.session.to_string(), "read": 1 } });
-    for (token, expected) in [(of_ann, "\"read\":"), (of_bob, "forbidden")] {
-        let mut socket = Socket::hello(&cluster.node(1).client, &token, None).await?;
+    for (token, expected) in [(&of_ann, "\"read\":"), (&of_bob, "forbidden")] {
+        let mut socket = Socket::hello(&cluster.node(1).client, token, None).await?;
         let answer = socket.ask(&cursor, SOON, &mut Vec::new()).await?.to_string();
         ensure!(answer.contains(expected), "{answer}");
+    }
+    // These verbs also read the socket's own state.
+    let mut socket = Socket::hello(&cluster.node(1).client, &of_ann, None).await?;
+    for (verb, expected) in [("history", "hello"), ("close", "\"ok\"")] {
+        let frame = json!({ "id": 2, verb: { "session": new.session.to_string() } });
+        let answer = socket.ask(&frame, SOON, &mut Vec::new()).await?.to_string();
+        ensure!(answer.contains(expected), "{verb}: {answer}");
     }
     Ok(())
 }

@@ -5,6 +5,8 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use chaos_tests::cluster::{Cluster, SITE, Status, directory};
 use chaos_tests::faults::SmallDisk;
+use chaos_tests::lab::corrupt::{DamageKind, Kind, corrupt};
+use chaos_tests::person::Person;
 use chaos_tests::workload::{Shape, Workload};
 use chaos_tests::{oracle, wait};
 use everdesk_client::{ChatClient, Config, http};
@@ -109,5 +111,19 @@ async fn a_build_that_is_too_old_or_too_new_for_its_directory_ends_and_says_whic
     std::fs::write(&mark, right)?;
     cluster.restart(&[1]).await?;
     ensure!(client.send(new.session, "and goes on").await?.seq == 2, "what was acked is gone");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_node_names_the_log_with_a_damaged_record_type_and_starts() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start(1).await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    visitor.client.send(new.session, "before").await?;
+    cluster.kill(1);
+    let damage = corrupt(&cluster.node(1).data_dir, Kind::Wal, DamageKind::RecordType, 1)?;
+    cluster.restart(&[1]).await?;
+    let (log, file) = (std::fs::read_to_string(&cluster.node(1).log)?, damage.file.display().to_string());
+    ensure!(log.lines().any(|line| line.contains("damaged: check the disk") && line.contains(&file)), "{log}");
+    ensure!(visitor.client.send(new.session, "after").await?.seq == 2, "the first message is gone");
     Ok(())
 }

@@ -1,7 +1,9 @@
 //! Tests that callers without a token cannot hold a node's memory or its places for sockets.
 
 use super::*;
-use futures_util::future::join_all;
+use crate::rest_api::PASSWORD;
+use futures_util::future::{join_all, select_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 
 /// Sends most of a body, and waits for the answer.
 async fn stall(addr: &str, path: &str, headers: &str, length: usize) -> anyhow::Result<Answer> {
@@ -35,6 +37,39 @@ async fn bodies_that_never_end_are_refused_within_the_budget() -> anyhow::Result
             answer.text()
         );
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn profile_pictures_count_as_uploads() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    let (addr, (_, token)) = (&cluster.node(1).client, person(&cluster, SITE, "ann", "agent").await?);
+    let head =
+        format!("PUT /v1/me/picture HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {token}\r\nContent-Length: 9\r\n\r\n");
+    let unfinished = (0..9).map(|_| Box::pin(async { Connection::open(addr).await?.raw(head.as_bytes()).await }));
+    let ninth = select_all(unfinished).await.0?;
+    ensure!(ninth.status == 503 && ninth.text().contains("too many concurrent uploads"), "{}", ninth.text());
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_login_flood_from_one_address_does_not_keep_agents_out() -> anyhow::Result<()> {
+    let cluster = start().await?;
+    cluster.add_agent("ann", PASSWORD).await?;
+    let log_in = async |address: &str, name: String| {
+        let body = json!({ "site": SITE, "name": name, "password": PASSWORD }).to_string();
+        let headers = [("X-Forwarded-For", address), ("Content-Type", "application/json")];
+        let mut connection = Connection::open(&cluster.node(1).client).await?;
+        anyhow::Ok(connection.request("POST", "/v1/agents/login", &headers, body.as_bytes()).await?.status)
+    };
+    ensure!(log_in(ADDRESS, "ann".into()).await? == 200);
+    let mut flood: FuturesUnordered<_> = (0..300).map(|number| log_in(ADDRESS, format!("x{number}"))).collect();
+    while flood.next().await.context("the address was never limited")?? != 429 {}
+    for address in [ADDRESS, "203.0.113.8"] {
+        ensure!(log_in(address, "ann".into()).await? == 200, "from {address}");
+    }
+    let checked = cluster.figure(1, r#"chat_gateway_logins_total{outcome="unauthorized"}"#).await?;
+    ensure!(checked < 190.0, "ann waited behind {checked} of the 200 admitted guesses");
     Ok(())
 }
 

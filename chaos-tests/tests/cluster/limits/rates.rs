@@ -36,6 +36,22 @@ async fn a_new_cluster_limits_a_flood_and_a_reconnect_refills_no_bucket() -> any
 }
 
 #[tokio::test]
+async fn a_new_visitor_does_not_reset_the_upload_limits_of_an_address() -> anyhow::Result<()> {
+    for limit in ["address_uploads", "address_upload_mib"] {
+        let cluster = start().await?;
+        set(&cluster, &format!("{limit}_per_minute"), "1").await?;
+        set(&cluster, &format!("{limit}_burst"), "2").await?;
+        let mut statuses = Vec::new();
+        for _ in 0..5 {
+            let visitor = http::create_visitor(&cluster.node(1).client, SITE).await?;
+            statuses.push(upload(&cluster, &visitor.token, 10).await?.status);
+        }
+        ensure!(statuses[..2] == [200; 2] && statuses[4] == 429, "{limit}: {statuses:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_limited_send_arrives_once_and_in_order() -> anyhow::Result<()> {
     let cluster = start().await?;
     set(&cluster, "visitor_sends_burst", "2").await?;

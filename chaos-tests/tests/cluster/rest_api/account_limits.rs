@@ -112,9 +112,46 @@ async fn personal_replies_are_limited_and_end_with_their_agent() -> anyhow::Resu
 }
 
 #[tokio::test]
-async fn a_removed_agents_name_and_picture_are_not_public() -> anyhow::Result<()> {
+async fn each_agent_has_a_share_of_the_saved_views() -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
     let (_, owner) = person(&cluster, SITE, "olga", "owner").await?;
+    let put = async |token: &str, number: usize, mine: bool| {
+        let body = json!({ "filters": { "q": "refund" }, "mine": mine });
+        ask_any(&cluster, token, "PUT", &format!("/v1/views/v{number}"), Some(body)).await
+    };
+    let (_, anns) = person(&cluster, SITE, "ann", "agent").await?;
+    for number in 0..200 {
+        ensure!(put(&anns, number, true).await?.status == 200, "view {number}");
+    }
+    let refused = put(&anns, 200, true).await?;
+    ensure!(refused.status == 422 && refused.text().contains("200 personal entries"), "{}", refused.text());
+    ensure!(put(&owner, 0, true).await?.status == 200 && put(&owner, 0, false).await?.status == 200);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_removed_agents_name_and_picture_are_not_public() -> anyhow::Result<()> {
+    check_profile_ends(async |cluster, ann| {
+        let (_, owner) = person(cluster, SITE, "olga", "owner").await?;
+        done_by_any(cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await
+    })
+    .await
+}
+
+#[tokio::test]
+async fn an_erased_site_that_is_reopened_shows_no_former_agent() -> anyhow::Result<()> {
+    check_profile_ends(async |cluster, _| {
+        operate(cluster, "DELETE", &format!("/admin/v1/sites/{SITE}"), &Value::Null).await?;
+        operate(cluster, "PUT", &format!("/admin/v1/sites/{SITE}/closed"), &json!({ "closed": false })).await
+    })
+    .await
+}
+
+/// Checks that an agent's name and picture are public until `remove` has run.
+async fn check_profile_ends(
+    remove: impl AsyncFnOnce(&Cluster, AgentId) -> anyhow::Result<Value>,
+) -> anyhow::Result<()> {
+    let cluster = Cluster::start(1).await?;
     let (ann, anns) = person(&cluster, SITE, "ann", "agent").await?;
     done_by_any(&cluster, &anns, "PUT", "/v1/me/profile", Some(json!({ "name": "Fern" }))).await?;
     let bearer = format!("Bearer {anns}");
@@ -126,8 +163,9 @@ async fn a_removed_agents_name_and_picture_are_not_public() -> anyhow::Result<()
     let get = async |path: &str| ask_any(&cluster, "", "GET", path, None).await;
     ensure!(get(picture).await?.status == 200 && get(&widget).await?.text().contains("Fern"));
 
-    done_by_any(&cluster, &owner, "DELETE", &format!("/v1/agents/{ann}"), None).await?;
+    remove(&cluster, ann).await?;
     ensure!(get(picture).await?.status == 404, "the picture is still served");
-    let is_unnamed = async || json_of(&get(&widget).await.ok()?).ok()?["agents"].is_null().then_some(());
+    let is_unnamed =
+        async || get(&widget).await.ok().filter(|view| view.status == 200 && !view.text().contains("Fern")).map(drop);
     wait::until("the widget names nobody", SOON, is_unnamed).await
 }

@@ -52,6 +52,7 @@ fn read(came: &Came) -> anyhow::Result<Read> {
     let id = parsed.message_id().context("no Message-ID")?.to_owned();
     let text = parsed.body_text(0).context("no text")?.into_owned();
     ensure!(parsed.header("Auto-Submitted").is_some(), "nobody knows that a machine wrote it");
+    ensure!(parsed.header_raw("X-Auto-Response-Suppress").map(str::trim) == Some("All"), "Exchange would reply");
     Ok(Read { id, to: came.to.clone(), subject: parsed.subject().unwrap_or_default().to_owned(), text })
 }
 

@@ -98,6 +98,9 @@ async fn a_reply_is_stored_as_far_as_it_fits_and_erased_with_its_original() -> a
     let mailbox = Mailbox::start().await?;
     let label = mailbox.download(url_in(&mailbox.text, "/v1/files/")?).await?;
     ensure!(label.status == 200 && label.body == b"%PDF label", "the visitor gets the agent's file");
+    let until_s: u64 = url_in(&mailbox.text, "?until=")?.split(['=', '&']).nth(1).context("no expiry")?.parse()?;
+    let days = until_s.saturating_sub(std::time::UNIX_EPOCH.elapsed()?.as_secs()).div_ceil(86_400);
+    ensure!((14..=15).contains(&days), "the link lasts {days} days");
 
     let quoted =
         format!("\r\nBlue.\r\n\r\nVan: The shop <chat@everdesk.example>\r\nVerzonden: maandag\r\n\r\n{}", mailbox.text);
@@ -125,6 +128,24 @@ async fn a_reply_is_stored_as_far_as_it_fits_and_erased_with_its_original() -> a
         .done("DELETE", &format!("/v1/visitors/{}", view["visitor"].as_str().context("no visitor")?), None)
         .await?;
     ensure!(mailbox.download(original).await?.status == 401, "the original outlives the erasure");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn refused_and_automatic_replies_are_counted_and_not_stored() -> anyhow::Result<()> {
+    let mailbox = Mailbox::start().await?;
+    let cluster = &mailbox.post.cluster;
+    for (from, header, status, result) in [
+        ("noa@home.example", "X-QQ-AUTO-REPLY: true", 200, "ignored"),
+        ("noa@work.example", "Subject: Re", 403, "refused"),
+    ] {
+        let answer = mailbox.reply(from, &mailbox.reply_to, &format!("{header}\r\n\r\nI am on holiday")).await?;
+        let count = cluster.figure(1, &format!(r#"chat_email_received_total{{result="{result}"}}"#)).await?;
+        ensure!(answer.status == status && count > 0.0, "{result}: {count}, {}", answer.text());
+    }
+    let events = mailbox.events(mailbox.session).await?;
+    ensure!(events.contains("reply from noa@work.example was refused") && !events.contains("holiday"), "{events}");
+    ensure!(std::fs::read_to_string(&cluster.node(1).log)?.contains("refused an inbound email"));
     Ok(())
 }
 
