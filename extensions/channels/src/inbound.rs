@@ -8,6 +8,7 @@ use host::{Error, Host, Response};
 use proto::client::limits::{FACT_BYTES_MAX, TEXT_BYTES_MAX};
 use proto::ids::{AttachmentId, SessionId, VisitorId};
 use proto::log::command::{Command, Party, Target};
+use proto::model::action::Act;
 use proto::model::bot::HandoffReason;
 use proto::model::channel::{ChannelChange, DEVICE, DEVICE_WITHOUT_BOTS, Download, FailureReason, ReplyAddress};
 use proto::peer::{ShardCall, ShardReply};
@@ -90,6 +91,11 @@ pub enum Content {
     },
     /// A reply that staff sent from the platform's own app.
     Echo(String),
+    /// A private note in any session of the account's site, such as the result of an approval. It has no sender.
+    Note {
+        session: SessionId,
+        text: String,
+    },
     Receipt {
         of: Reference,
         is_read: bool,
@@ -122,7 +128,7 @@ pub enum Outcome {
     /// A new message of the visitor.
     Stored(SessionId),
     Duplicate,
-    /// An edit, a recall, an echo or a receipt.
+    /// An edit, a recall, an echo, a note or a receipt.
     Applied,
     /// One of the site's messages was not delivered.
     Undelivered {
@@ -233,6 +239,13 @@ async fn try_store(host: &impl Host, client: &Client<'_>, event: InboundEvent) -
         Content::Echo(text) => {
             let session = open(host, account, &from).await?;
             send_text(host, session, (Party::System, DEVICE), &id, &text).await.map(|_| Outcome::Applied)
+        }
+        Content::Note { session, text } => {
+            // The session refuses a note from another site.
+            let (site, act) = (Some(account.site), Act::Note { text, mentions: Vec::new() });
+            let (from, device, cid) = (Party::System, DEVICE.into(), cid_of(&id).into());
+            let note = Command::Act { session, site, from, device, n: 0, cid, act };
+            propose(host, session, note).await.map(|_| Outcome::Applied)
         }
         Content::Receipt { of, is_read } => {
             let receipt = ChannelChange::Receipt { seq: of.seq, is_read };

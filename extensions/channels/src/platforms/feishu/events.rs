@@ -1,13 +1,17 @@
-//! Reads Feishu's events: messages, recalls and clicks on cards.
+//! Reads Feishu's events: messages, recalls, clicks on cards and results of approvals.
 //! Invariant: a visitor is identified by their private chat with the bot, because a recall names only the chat.
 
-use crate::wire::{encode, text};
+use crate::wire::{encode, one_line, text};
 use crate::{Content, InboundEvent, Media, Sender};
 use serde_json::Value;
 
 /// `None`: the event is of another type, or is not a person's message in a private chat.
 pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
     let event = &body["event"];
+    // Approval events use Feishu's first schema, which has no header.
+    if event["type"] == "approval_instance" {
+        return parse_approval(event);
+    }
     let (id, from, at, content) = match body["header"]["event_type"].as_str()? {
         "im.message.receive_v1" => {
             let message = &event["message"];
@@ -32,6 +36,17 @@ pub(super) fn parse(body: &Value) -> Option<InboundEvent> {
         _ => return None,
     };
     Some(InboundEvent { id, from, at_ms: at.parse().unwrap_or(0), content })
+}
+
+/// `None`: the approval is pending, or its `uuid` is not the id of one of our events.
+fn parse_approval(event: &Value) -> Option<InboundEvent> {
+    // Feishu ignores the case of a `uuid`.
+    let uuid = event["uuid"].as_str()?.to_ascii_lowercase();
+    let (session, _) = uuid.split_once('-').filter(|(_, seq)| seq.parse::<u64>().is_ok())?;
+    let status = one_line(event["status"].as_str().filter(|&status| status != "PENDING")?, 32).to_ascii_lowercase();
+    let text = format!("Feishu approval {}: {status}", one_line(event["instance_code"].as_str()?, 64));
+    let content = Content::Note { session: session.parse().ok()?, text };
+    Some(InboundEvent { id: format!("approval/{uuid}/{status}"), from: Sender::default(), at_ms: 0, content })
 }
 
 fn sender(chat_id: &Value, user: &Value) -> Option<Sender> {
