@@ -3,7 +3,7 @@
 
 use super::*;
 use parking_lot::{Mutex, MutexGuard};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -37,6 +37,8 @@ pub struct State {
     pub stalled: usize,
     /// What WeCom returns to polls.
     pub history: Vec<Value>,
+    /// Fixed responses, by path.
+    pub pages: BTreeMap<&'static str, (u16, Value)>,
     keys: BTreeSet<String>,
     token: u32,
 }
@@ -148,6 +150,16 @@ impl Shared {
             let to = state.history.len().min(from + 2);
             let (page, has_more) = (&state.history[from..to], u8::from(to < state.history.len()));
             return reply(200, json!({ "msg_list": page, "next_cursor": to.to_string(), "has_more": has_more }));
+        }
+        if path.ends_with("/approval/v4/instances") {
+            let is_new = state.show(&body);
+            // Any fault loses the response after the approval is created.
+            let response =
+                if is_new { reply(200, json!({ "code": 0 })) } else { reply(400, json!({ "code": 60_012 })) };
+            return response.filter(|_| state.faults.pop_front().is_none());
+        }
+        if let Some((status, body)) = state.pages.get(path) {
+            return reply(*status, body.clone());
         }
         let is_repeat = is_send && !state.show(&body);
         let token = format!("{SECRET}-token-{}-", state.token);

@@ -1,7 +1,7 @@
 //! Tests of messaging channels on real nodes. Invariant: every platform is a mock on loopback that the test has started.
 
-mod callbacks;
-mod mock;
+pub mod callbacks;
+pub mod mock;
 
 /// Retries, order and files while nodes are killed.
 mod faults;
