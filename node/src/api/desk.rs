@@ -246,7 +246,7 @@ pub fn site_of(app: &App, name: &str) -> Result<SiteId, Problem> {
 /// Reads a desk at the leader of its shard.
 /// # Errors
 /// This node does not lead that shard.
-pub async fn inspect(node: &ClusterNode, site: SiteId) -> Result<DeskView, Problem> {
+pub async fn inspect(node: &ClusterNode, site: SiteId, only_seat: Option<AgentId>) -> Result<DeskView, Problem> {
     let shard = led(node, Target::Desk(site), "site")?;
     let view = read_as_leader(&shard, "site", |state, rows| state.desk(rows, site)).await?;
     let seat = |seat: chat::SeatView| SeatView {
@@ -260,7 +260,12 @@ pub async fn inspect(node: &ClusterNode, site: SiteId) -> Result<DeskView, Probl
     Ok(DeskView {
         site,
         teams: view.teams.into_iter().map(|(team, rules)| TeamView { team, rules: Team::of(rules) }).collect(),
-        seats: view.seats.into_iter().map(seat).collect(),
+        seats: view
+            .seats
+            .into_iter()
+            .filter(|one| only_seat.is_none_or(|agent| agent == one.agent))
+            .map(seat)
+            .collect(),
         rules: Rules::of(view.rules),
         queued: view.queue_len,
         aside: view.aside,
@@ -273,7 +278,14 @@ pub async fn inspect(node: &ClusterNode, site: SiteId) -> Result<DeskView, Probl
 /// Its shard has no leader just now.
 pub async fn desk_of(app: &App, site: SiteId) -> Result<DeskView, Problem> {
     let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
-    ask(app, leader, &Ask::Desk { site }).await
+    ask(app, leader, &Ask::Desk { site, only_seat: None }).await
+}
+
+/// Reads one seat, without sending the others between nodes.
+pub(super) async fn seat_of(app: &App, site: SiteId, agent: AgentId) -> Result<Option<Seat>, Problem> {
+    let leader = leader_of(app, app.cluster.router.shard_of(Target::Desk(site)))?;
+    let desk: DeskView = ask(app, leader, &Ask::Desk { site, only_seat: Some(agent) }).await?;
+    Ok(desk.seats.into_iter().find(|view| view.agent == agent).map(|view| view.rules))
 }
 
 pub async fn show(app: Data<App>, Tenant(site): Tenant) -> Answer<DeskView> {

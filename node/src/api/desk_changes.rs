@@ -2,7 +2,8 @@
 //! Invariant: what a request leaves out stays as it is. Operators replace all of it, as in the first release.
 
 use super::desk::{
-    ChannelLimit, OfAgent, Seat, Team, TeamPath, TeamView, agent_to_set, desk_of, put_seat, put_team, team_to_set,
+    ChannelLimit, OfAgent, Seat, Team, TeamPath, TeamView, agent_to_set, desk_of, put_seat, put_team, seat_of,
+    team_to_set,
 };
 use crate::app::App;
 use crate::http::extractors::Answer;
@@ -93,7 +94,7 @@ pub async fn set_seat(
     Named(body): Named<SeatChange>,
 ) -> Answer<Seat> {
     let agent = agent_to_set(&app, site, &of)?;
-    let seat = desk_of(&app, site).await?.seats.into_iter().find(|view| view.agent == agent).map(|view| view.rules);
+    let seat = seat_of(&app, site, agent).await?;
     let unset = || Seat { capacity: OPEN_MAX_PER_AGENT, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
     put_seat(&app, site, agent, body.apply_to(seat.unwrap_or_else(unset))).await
 }

@@ -62,6 +62,8 @@ pub enum Ask {
     /// A site's desk: its teams, seats and rules.
     Desk {
         site: SiteId,
+        /// Leaves out the other seats. Nodes of earlier versions ignore this.
+        only_seat: Option<AgentId>,
     },
     /// Who would get a conversation of a site.
     DryRun {

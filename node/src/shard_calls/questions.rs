@@ -56,7 +56,7 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
         Ask::Seat { agent } => told::<Seat>(&crate::admin::move_session::seat(node, agent).await?),
         Ask::Mine { agent } => told::<SeatOfMine>(&crate::api::local_seat(node, agent).await?),
         Ask::Logins { agent } => told::<Logins>(&crate::api::local_logins(node, agent).await?),
-        Ask::Desk { site } => told::<DeskView>(&crate::api::desk::inspect(node, site).await?),
+        Ask::Desk { site, only_seat } => told::<DeskView>(&crate::api::desk::inspect(node, site, only_seat).await?),
         Ask::DryRun { site, body } => told(&local_dry_run(node, site, body).await?),
         Ask::Picture { site, agent } => told(&crate::gateway::kept_picture(node, site, agent).await?),
         Ask::Frames { connection, n, frames } => {

@@ -18,7 +18,7 @@ impl SiteClock {
     /// Call it on the cluster's runtime.
     pub async fn of(node: &ClusterNode, site: SiteId) -> SiteClock {
         let desk: Option<DeskView> =
-            ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site }).await;
+            ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site, only_seat: None }).await;
         SiteClock(desk.and_then(|desk| desk.rules.hours).and_then(|hours| zone(&hours.zone)))
     }
 

@@ -105,7 +105,8 @@ async fn fetch(node: &Arc<ClusterNode>, site: SiteId) -> Option<SiteTriggers> {
 }
 
 async fn staff_of(node: &Arc<ClusterNode>, site: SiteId) -> Option<Staff> {
-    let desk: DeskView = ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site }).await?;
+    let desk: DeskView =
+        ask_leader(node, node.router.shard_of(Target::Desk(site)), &Ask::Desk { site, only_seat: None }).await?;
     let there = || desk.seats.iter().filter(|seat| matches!(seat.state, State::Online));
     Some(Staff {
         is_open: desk.closed_until_ms.is_none(),
