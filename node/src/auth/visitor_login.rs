@@ -3,11 +3,15 @@
 //! Invariant: removing an identity key ends the logins that it proved, at every node, unless the site says that they stay.
 
 use crate::app::App;
+use crate::attachments::{bearer, find_attachment};
+use crate::calls::meta::read_meta;
 use crate::http::problem::Problem;
 use crate::util::secrets::{self, Bearer, IdentityKey};
+use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
-use proto::ids::SessionId;
+use proto::ids::{AttachmentId, SessionId, SiteId};
 use proto::log::command::TokenHash;
 use std::time::Duration;
 
@@ -60,4 +64,28 @@ pub async fn of_token(app: &App, token: &str) -> Result<Option<(SessionId, Token
         }
     }
     Ok(Some((session, hash)))
+}
+
+/// The session of the visitor whose token the request has.
+/// # Errors
+/// 401: the token is missing or invalid. 503: it cannot be checked now.
+pub async fn authenticate(app: &App, request: &HttpRequest) -> Result<SessionId, Problem> {
+    let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is required");
+    let token = bearer(request.headers()).ok_or_else(unauthorized)?;
+    let (session, hash) = of_token(app, token).await?.ok_or_else(unauthorized)?;
+    // This attachment does not exist, but the session's leader checks the token before it says so.
+    find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
+        if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }
+    })?;
+    Ok(session)
+}
+
+/// Refuses a visitor's request to a closed site.
+/// # Errors
+/// 403: the site is closed.
+pub fn check_open(app: &App, site: SiteId) -> Result<(), Problem> {
+    match read_meta(app, |state| state.is_closed(site))? {
+        true => Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed")),
+        false => Ok(()),
+    }
 }

@@ -9,11 +9,12 @@ use crate::api::transcript::{
     Format, Reader, answer, clock_and_names, conversation, escaped, fact, newest, visitor_name,
 };
 use crate::app::App;
-use crate::attachments::{bearer, find_attachment, only};
-use crate::auth::visitor_login;
+use crate::attachments::only;
+use crate::auth::visitor_login::{authenticate, check_open};
 use crate::calls::meta::read_meta;
 use crate::calls::sessions::{SessionView, of};
 use crate::calls::shards::call_shard;
+use crate::http::compression::compressed;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::registry::register_public;
@@ -27,7 +28,7 @@ use chat::limits::EMAIL_SECRET_BYTES;
 use cluster::shard::now_ms;
 use lettre::Address;
 use parking_lot::Mutex;
-use proto::ids::{AttachmentId, SessionId, SiteId};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::{Command, Party, SecretBytes, Target};
 use proto::model::action::{Act, Whose};
 use proto::model::email::{EmailChange, EmailLanguage, EmailRules};
@@ -122,26 +123,6 @@ pub fn configure(config: &mut ServiceConfig) {
     register_public(config, confirm.route(web::post().to(confirmed)).default_service(web::to(refuse("GET or POST"))));
 }
 
-/// The session of the visitor whose token the request has.
-async fn visitor(app: &App, request: &HttpRequest) -> Result<SessionId, Problem> {
-    let unauthorized = || Problem::new(StatusCode::UNAUTHORIZED, "a visitor's bearer token is required");
-    let token = bearer(request.headers()).ok_or_else(unauthorized)?;
-    let (session, hash) = visitor_login::of_token(app, token).await?.ok_or_else(unauthorized)?;
-    // This attachment does not exist, but the session's leader checks the token before it says so.
-    find_attachment(app, session, AttachmentId(0), Some(hash)).await.map_err(|problem| {
-        if problem.status == StatusCode::UNAUTHORIZED.as_u16() { unauthorized() } else { problem }
-    })?;
-    Ok(session)
-}
-
-/// Refuses a visitor's request to a closed site.
-fn check_open(app: &App, site: SiteId) -> Result<(), Problem> {
-    match read_meta(app, |state| state.is_closed(site))? {
-        true => Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed")),
-        false => Ok(()),
-    }
-}
-
 fn limited() -> Problem {
     Problem::new(StatusCode::TOO_MANY_REQUESTS, "too many transcript requests: try again later")
 }
@@ -166,7 +147,7 @@ async fn transcript(
     request: HttpRequest,
     query: Query<TranscriptQuery>,
 ) -> Result<HttpResponse, Problem> {
-    let session = visitor(&app, &request).await?;
+    let session = authenticate(&app, &request).await?;
     if !app.downloads.may(session, Instant::now()) {
         return Err(limited());
     }
@@ -182,7 +163,7 @@ async fn transcript(
     let language = query.language.as_deref().or_else(|| fact(&view, "language"));
     let reader = Reader::new(language, query.zone.as_deref().or_else(|| fact(&view, "timezone")), rules.language);
     let transcript = compose::of_visitor(&site, (session, &events), cut, (&reader, visitor_name(&view)));
-    Ok(answer(&app, &transcript, (&reader, &clock), query.format).await)
+    Ok(compressed(&request, answer(&app, &transcript, (&reader, &clock), query.format).await).await)
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -193,7 +174,7 @@ struct TranscriptStatus {
 
 /// `GET /v1/visitors/transcript/status`
 async fn transcript_status(app: Data<App>, request: HttpRequest) -> Answer<TranscriptStatus> {
-    let view = of(&app, visitor(&app, &request).await?).await?;
+    let view = of(&app, authenticate(&app, &request).await?).await?;
     let can_send = app.mailer.is_some() && site_of(&app, view.site)?.1.on;
     Ok(Json(TranscriptStatus { can_email: can_send && verified_address(&view).is_some() }))
 }
@@ -221,7 +202,7 @@ struct MailBody {
 
 /// `POST /v1/visitors/transcript/mail`: sends the transcript to the visitor's address.
 async fn mail_transcript(app: Data<App>, request: HttpRequest, body: Json<MailBody>) -> Result<HttpResponse, Problem> {
-    let session = visitor(&app, &request).await?;
+    let session = authenticate(&app, &request).await?;
     let MailBody { to, conversation, whole } = body.into_inner();
     if to.is_some() {
         // Anybody can be a visitor, and could otherwise make the site's server write to any address.

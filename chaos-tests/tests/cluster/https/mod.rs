@@ -3,6 +3,7 @@
 mod acme;
 mod client;
 mod files;
+mod grpcurl;
 mod pebble;
 mod routes;
 

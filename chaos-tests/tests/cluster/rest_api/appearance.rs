@@ -183,5 +183,7 @@ async fn pages_are_found_below_any_path_and_run_no_foreign_script() -> anyhow::R
     let policy = header(&page.head, "content-security-policy").context("no policy")?;
     ensure!(page.status == 200 && policy.contains("script-src 'self';"), "{}", page.head);
     ensure!(policy.ends_with("frame-ancestors 'self'"), "{policy}");
+    let widget = plain(&addr, "GET", "/widget/", &[], b"").await?;
+    ensure!(widget.head.contains("script-src 'self' 'wasm-unsafe-eval';"), "{}", widget.head);
     Ok(())
 }
