@@ -38,11 +38,12 @@ impl tonic::codegen::Service<hyper::Request<Body>> for Channel {
     }
 }
 
-struct Client(
-    ConfigServiceClient<Channel>,
-    i32,
-    #[expect(dead_code, reason = "runs the connection")] tokio::task::JoinSet<hyper::Result<()>>,
-);
+struct Client {
+    service: ConfigServiceClient<Channel>,
+    channel: Channel,
+    scope: i32,
+    _connection: tokio::task::JoinSet<hyper::Result<()>>,
+}
 
 impl Client {
     async fn connect(cluster: &Cluster, node: u64, token: &str, scope: Scope) -> anyhow::Result<Client> {
@@ -51,26 +52,26 @@ impl Client {
         let socket = TokioIo::new(tokio::net::TcpStream::connect(address).await?);
         let (sender, connection) = http2::handshake(TokioExecutor::new(), socket).await?;
         let channel = Channel(sender, format!("Bearer {token}").parse()?);
-        let client = ConfigServiceClient::with_origin(channel, format!("http://{address}").parse()?);
-        Ok(Client(client, scope.into(), [connection].into_iter().collect()))
+        let service = ConfigServiceClient::with_origin(channel.clone(), format!("http://{address}").parse()?);
+        Ok(Client { service, channel, scope: scope.into(), _connection: [connection].into_iter().collect() })
     }
 
     async fn get(&self) -> Result<Config, Status> {
-        Ok(self.0.clone().get(GetRequest { scope: self.1 }).await?.into_inner())
+        Ok(self.service.clone().get(GetRequest { scope: self.scope }).await?.into_inner())
     }
 
     async fn put(&self, seen: &Config, values: &[(&str, &str)]) -> Result<Config, Status> {
         let values = values.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
         Ok(self
-            .0
+            .service
             .clone()
-            .put(PutRequest { scope: self.1, expected_revision: seen.revision.clone(), values })
+            .put(PutRequest { scope: self.scope, expected_revision: seen.revision.clone(), values })
             .await?
             .into_inner())
     }
 
     async fn watch(&self) -> Result<Streaming<Config>, Status> {
-        Ok(self.0.clone().watch(WatchRequest { scope: self.1 }).await?.into_inner())
+        Ok(self.service.clone().watch(WatchRequest { scope: self.scope }).await?.into_inner())
     }
 }
 
@@ -149,4 +150,17 @@ async fn calls_have_the_rights_and_the_audit_log_of_the_http_api() -> anyhow::Re
     ensure!(ask(node, &owner, "GET", "/v1/settings", None).await?.text().contains("required"));
     ensure!(ask(node, &owner, "GET", "/v1/audit", None).await?.text().contains("ConfigService/Put"));
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn deeply_nested_request_is_refused() -> anyhow::Result<()> {
+    let cluster = Cluster::start_with(1, &NODE_ARGS).await?;
+    let mut client = Client::connect(&cluster, 1, &cluster.admin_token()?, Scope::Cluster).await?;
+    // Each byte starts a group in an unknown field.
+    let message = [&[0][..], &60_000_u32.to_be_bytes(), &[0x7b; 60_000]].concat();
+    let body = Body::new(http_body_util::Full::new(bytes::Bytes::from(message)));
+    let request = hyper::Request::post("http://node/everdesk.config.v1.ConfigService/Get").body(body)?;
+    let status = Status::from_header_map(client.channel.0.send_request(request).await?.headers());
+    ensure!(status.as_ref().is_some_and(|status| status.message().contains("recursion limit")), "{status:?}");
+    Ok(client.get().await.map(drop)?)
 }
