@@ -12,7 +12,7 @@ pub const PASSWORD: &str = "correct horse battery staple";
 
 type MakeInput = fn(&Attacker) -> anyhow::Result<Input>;
 
-pub const INPUTS: [(&str, MakeInput); 11] = [
+pub const INPUTS: [(&str, MakeInput); 12] = [
     ("20 emails nested 40,000 deep", |by| {
         Ok(repeated(by.email(&"Content-Type: message/rfc822\r\n\r\n".repeat(40_000)), 1, 20))
     }),
@@ -41,7 +41,20 @@ pub const INPUTS: [(&str, MakeInput); 11] = [
         let body = |n| json!({ "name": format!("a{}-{n}", by.number), "password": PASSWORD });
         Ok(Input::Requests((0..50).map(|n| vec![by.json("POST /v1/agents", &by.agent, &body(n))]).collect()))
     }),
+    ("300 messages to an endless plug-in", |by| {
+        let upload =
+            by.request("PUT /v1/plugins/loop/module", &by.agent, "application/wasm", &wat::parse_str(ENDLESS)?);
+        let settings = by.json("PUT /v1/plugins/loop", &by.agent, &json!({ "filter": true, "events": ["note"] }));
+        let route = format!("POST /v1/conversations/{}/events", by.session);
+        let note = by.json(&route, &by.agent, &json!({ "note": { "text": "hello" } }));
+        let remove = by.request("DELETE /v1/plugins/loop", &by.agent, "text/plain", b"");
+        Ok(Input::Requests(vec![[vec![upload, settings], vec![note; 300], vec![remove]].concat()]))
+    }),
 ];
+
+const ENDLESS: &str = r#"(module (memory (export "memory") 1)
+    (func (export "alloc") (param i32) (result i32) i32.const 0)
+    (func (export "handle") (param i32 i32) (result i64) (loop br 0) i64.const 0))"#;
 
 /// The sender of one round, with the tokens of an admin and of a visitor.
 pub struct Attacker {

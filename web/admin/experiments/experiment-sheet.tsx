@@ -47,7 +47,7 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
           fault={isTaken(draft.name, taken) ? say('say.taken') : undefined}
           required
           maxLength={62}
-          pattern="[A-Za-z0-9._\-]+"
+          pattern="[\p{L}\p{N}._\-]+"
           disabled={experiment !== null}
           value={draft.name}
           onText={name => change({ name })}

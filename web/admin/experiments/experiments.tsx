@@ -49,7 +49,10 @@ export function Experiments() {
               />
             )}
           </SectionTitle>
-          <ExperimentReport name={shown.name} />
+          <ExperimentReport
+            name={shown.name}
+            hasGreeting={shown.variants.some(({ greeting }) => Object.keys(greeting).length > 0)}
+          />
         </section>
       )}
     </>

@@ -15,7 +15,7 @@ const METRICS: readonly MetricName[] = [
 ]
 
 /** The verdict, and a chart for each metric that has data. The node decides which differences are clear. */
-export function ExperimentReport({ name }: { name: string }) {
+export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreeting: boolean }) {
   const say = useExperimentWords()
   const path = `${experimentPath(name)}/report`
   const known = useResource<Report>(path)
@@ -38,6 +38,7 @@ export function ExperimentReport({ name }: { name: string }) {
             </div>
             {partial && <p class="hint">{say('rep.partial')}</p>}
             {measured.length > 0 && <p class="hint">{say('experiment.legend')}</p>}
+            {measured.length > 0 && hasGreeting && <p class="hint">{say('experiment.greeting_why')}</p>}
             {measured.map(metric => (
               <IntervalChart key={metric} metric={metric} variants={variants} />
             ))}

@@ -11,6 +11,7 @@ export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => vo
   const known = useResource<PluginStatus>(path)
   return (
     <Sheet title={say('plugin.errors_title', { name })} isWide onClose={onClose}>
+      <p class="hint">{say('plugin.errors_why')}</p>
       <AsyncContent path={path} known={known}>
         {({ errors }) => (
           <ul class="rows">

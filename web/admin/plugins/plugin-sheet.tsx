@@ -27,14 +27,17 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
   const [draft, setDraft] = useState(before)
   const [file, setFile] = useState<File | null>(null)
   const [fileFault, setFileFault] = useState<string | null>(null)
-  // The upload creates the plug-in, even if the node then rejects its settings.
-  const [exists, setExists] = useState(plugin !== null)
+  // The upload takes effect even if the node then rejects the settings.
+  const [isUploaded, setUploaded] = useState(false)
+  const exists = plugin !== null || isUploaded
   const change = (part: Partial<PluginDraft>) => setDraft({ ...draft, ...part })
   const taken = others.map(({ name }) => name)
+  const nameOf = ({ name }: File) => suggestName(name.replace(/\.wasm$/i, ''), taken)
   const choose = (chosen: File) => {
     setFile(chosen)
     setFileFault(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? say('kb.file_large', { n: MODULE_MIB_MAX }) : null)
-    change({ name: draft.name || suggestName(chosen.name.replace(/\.wasm$/i, ''), taken) })
+    const isSuggested = !exists && draft.name === (file ? nameOf(file) : '')
+    change({ name: isSuggested ? nameOf(chosen) : draft.name })
   }
   const save = async () => {
     const fault = exists || file ? fileFault : say('plugin.no_file')
@@ -43,7 +46,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
     const path = pluginPath(draft.name)
     if (file) {
       await slowRequest(site, 'PUT', `${path}/module`, new Blob([file], { type: 'application/wasm' }))
-      setExists(true)
+      setUploaded(true)
       await site.refresh(['plugins'])
     }
     return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
@@ -60,7 +63,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
           fault={!exists && isTaken(draft.name, taken) ? say('say.taken') : undefined}
           required
           maxLength={64}
-          pattern="[A-Za-z0-9._\-]+"
+          pattern="[\p{L}\p{N}._\-]+"
           disabled={exists}
           value={draft.name}
           onText={name => change({ name })}
@@ -68,6 +71,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
       )}
       <SettingFields savedHosts={plugin?.hosts ?? []} draft={draft} change={change} />
       <Alert text={fileFault} />
+      {isUploaded && <p role="status">{say('plugin.uploaded')}</p>}
     </Sheet>
   )
 }
@@ -119,7 +123,7 @@ function SettingFields({ savedHosts, draft, change }: FieldsProps) {
       <Foldout title={say('hook.kinds')} isOpen={draft.events.length > 0}>
         <CheckboxGroup
           label={say('plugin.events')}
-          options={EVENT_KINDS.map(kind => [kind, kind] as const)}
+          options={EVENT_KINDS.filter(kind => kind !== 'question').map(kind => [kind, kind] as const)}
           chosen={draft.events}
           onChange={events => change({ events })}
         />

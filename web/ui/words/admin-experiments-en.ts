@@ -21,9 +21,11 @@ export const adminExperimentsEn = {
   'experiment.report_title': 'Report for {name}',
   'experiment.no_clear_difference': 'No clear difference yet',
   'experiment.no_clear_difference_why':
-    'The differences so far could be due to chance. More visitors make the results more precise.',
+    'Any differences could be due to chance. More visitors make the results more precise.',
   'experiment.difference': 'There is a clear difference',
   'experiment.difference_why': 'Results that clearly differ from the control are marked below.',
+  'experiment.greeting_why':
+    'Conversions on later pages count only for visitors who wrote or signed in. If most visitors are anonymous, compare greetings by how many start a conversation.',
   'experiment.legend':
     'The dot is the measured value. The bar is its 95% confidence interval: the range in which the true value probably lies. The control’s interval is shaded.',
   'experiment.visitors': { one: '{n} visitor', other: '{n} visitors' },

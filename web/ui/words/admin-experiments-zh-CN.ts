@@ -22,9 +22,11 @@ export const adminExperimentsZhCN: Record<keyof typeof adminExperimentsEn, Word>
   'experiment.report': '查看报告',
   'experiment.report_title': '{name} 的实验报告',
   'experiment.no_clear_difference': '暂无明显差异',
-  'experiment.no_clear_difference_why': '目前的差异可能只是偶然，访客越多，结果越准确',
+  'experiment.no_clear_difference_why': '即使有差异，也可能只是偶然，访客越多，结果越准确',
   'experiment.difference': '存在明显差异',
   'experiment.difference_why': '与对照组有明显差异的结果已在下方标出',
+  'experiment.greeting_why':
+    '只有发过消息或已登录的访客，在其他页面的转化才会计入；如果访客大多匿名，请按发起会话的比例比较欢迎语',
   'experiment.legend': '圆点是实测值，横条是 95% 置信区间，即真实值很可能所在的范围；阴影是对照组的区间',
   'experiment.visitors': '{n} 位访客',
   'experiment.interval': '{low} 至 {high}',

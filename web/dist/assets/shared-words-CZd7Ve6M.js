@@ -1,1 +1,0 @@
-import{X as e}from"./admin-1Os8F0zT.js";var t=()=>e();export{t};

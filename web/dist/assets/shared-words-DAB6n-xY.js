@@ -1,0 +1,1 @@
+import{X as e}from"./admin-BCBq6FRf.js";var t=()=>e();export{t};
