@@ -64,8 +64,7 @@ const QUERIES: [&str; 15] = [
 ];
 
 /// Fields with a restricted form that the document does not state: ids, words of a list, times, e-mail addresses. Every other text is refused.
-const CLOSED: [&str; 47] = [
-    "experiments_set body variants[].greeting{name}",
+const CLOSED: [&str; 46] = [
     "plugins_set body events[]",
     "plugins_set body on_filter_error",
     "agents_add body role",

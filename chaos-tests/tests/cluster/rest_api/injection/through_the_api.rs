@@ -90,6 +90,8 @@ impl Site {
         let (name, team) = (format!("n{number}"), format!("t{}", 100 + number));
         let name = match field.operation.as_str() {
             "bots_test" => "demo-shop".to_owned(),
+            // The other plug-in gets the same texts as names of secrets, which responses list.
+            _ if field.name() == "plugins_set body secrets{value}" => "vault".to_owned(),
             "experiments_set" | "plugins_set" => "main".to_owned(),
             "channels_test" => "app".to_owned(),
             "mailboxes_open" => "support".to_owned(),
@@ -325,8 +327,10 @@ async fn every_text_of_the_api_is_kept_as_it_was_written_or_refused() -> anyhow:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_text_for_bots_is_kept_as_it_was_written_or_refused() -> anyhow::Result<()> {
     let site = Site::start(&["--webhook-allow", "127.0.0.0/8"]).await?;
-    crate::bots::plugins::upload(site.addr(), &site.owner, "main", &crate::bots::plugins::module("i64.const 0", &[])?)
-        .await?;
+    let module = crate::bots::plugins::module("i64.const 0", &[])?;
+    for name in ["main", "vault"] {
+        crate::bots::plugins::upload(site.addr(), &site.owner, name, &module).await?;
+    }
     // The custom bot takes every conversation, and its questions stay pending.
     for (path, body) in [
         ("/v1/connectors/main", json!({ "url": site.llm.url(), "model": "small", "assist": true })),
