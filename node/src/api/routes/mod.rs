@@ -408,7 +408,8 @@ mod tests {
                 "/v1/me/sign-in/confirm",
                 "/v1/sign-in",
                 "/v1/connectors/{name}",
-                "/v1/channel-accounts/{name}"
+                "/v1/channel-accounts/{name}",
+                "/v1/plugins/{name}"
             ],
             "their bodies are not hashed"
         );
