@@ -19,6 +19,8 @@ const REQUEST_BYTES_MAX: usize = 1 << 20;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
     Take,
+    /// Accepts with status 200 and this body.
+    Json(Value),
     /// Answers with this status and these header lines.
     Status(u16, String),
     /// Resets the connection after reading the request.
@@ -126,6 +128,12 @@ async fn connection(mut socket: TcpStream, shared: &Mutex<Shared>, decide: &Mute
         match answer {
             Answer::Take => {
                 socket.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await?;
+                shared.lock().deliveries[at].taken = true;
+            }
+            Answer::Json(body) => {
+                let body = body.to_string();
+                let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+                socket.write_all(response.as_bytes()).await?;
                 shared.lock().deliveries[at].taken = true;
             }
             Answer::Status(status, lines) => {
