@@ -3,7 +3,7 @@
 
 fn main() {
     println!("cargo:rerun-if-changed=build.rs");
-    // See storage/build.rs.
+    // See storage/rpath.rs.
     println!("cargo:rerun-if-env-changed=ROCKSDB_LIB_DIR");
     if let Ok(dir) = std::env::var("ROCKSDB_LIB_DIR") {
         println!("cargo:rustc-link-arg=-Wl,-rpath,{dir}");

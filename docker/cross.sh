@@ -102,12 +102,15 @@ run_under_qemu() {
   "$qemu" -L "$cache/arm64" "$cache/out/everdesk" --version
   data=$(mktemp -d "$cache/node.XXXXXX")
   port=$(python3 -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+  # With a key, the run also covers the C++ adapter for encrypted files.
+  "$qemu" -L "$cache/arm64" "$cache/out/everdesk" encryption keygen >"$data.key"
   # Emulation is slow: a leader gets more time.
   "$qemu" -L "$cache/arm64" "$cache/out/everdesk" start --data-dir "$data" --listen "127.0.0.1:$port" --peer-listen 127.0.0.1:0 \
+    --encryption-key-file "$data.key" \
     --admin-listen 127.0.0.1:0 --heartbeat-ms 500 --election-min-ms 2000 --election-max-ms 4000 >"$data.log" 2>&1 &
   node=$!
   # Runs after this function's own variables are gone: these two are not local.
-  trap 'kill -KILL "$node" 2>/dev/null || true; rm -rf "$data" "$data.log"' EXIT
+  trap 'kill -KILL "$node" 2>/dev/null || true; rm -rf "$data" "$data.log" "$data.key"' EXIT
   until "$qemu" -L "$cache/arm64" "$cache/out/everdesk" health --listen "127.0.0.1:$port" 2>/dev/null; do
     kill -0 "$node" 2>/dev/null && [ $SECONDS -lt $deadline ] || { tail -n 5 "$data.log" >&2; fail "the node is not ready under qemu"; }
     sleep 1

@@ -24,18 +24,24 @@ FUNCTION_LINES_MAX = 75  # "about 70"
 LADDER = ["proto", "chat", "storage", "cluster", "node"]
 BESIDE = {
     "web": [],
-    "client": ["proto"],
+    "aeads": [],
+    "at-rest": ["aeads"],
+    "end-to-end": ["proto", "aeads"],
+    "sm-tls": ["aeads"],
+    "client": ["proto", "end-to-end"],
+    "storage": ["at-rest"],
+    "cluster": ["at-rest", "sm-tls"],
     "encoder": [],
     "host": ["proto", "chat"],
     "channels": ["proto", "chat", "host", "knowledge"],
     "llm": [],
     "signin": [],
     "knowledge": [],
-    "matcher": ["encoder"],
+    "matcher": ["at-rest", "encoder"],
     "bots": ["proto", "knowledge", "matcher", "llm"],
     "plugins": ["proto", "host"],
     "grpc": [],
-    "node": ["web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc"],
+    "node": ["at-rest", "sm-tls", "web", "client", "host", "channels", "llm", "knowledge", "matcher", "encoder", "bots", "signin", "plugins", "grpc"],
 }
 # Extensions reach the node and the network only through `host`.
 NOT_IN_EXTENSIONS = ("actix", "reqwest", "rocksdb")

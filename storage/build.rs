@@ -1,10 +1,21 @@
-//! Lets programs find the RocksDB that they were linked with, when it was not compiled into them. Every crate whose tests or
-//! programs use `storage` has this build script.
+//! Compiles the adapter through which RocksDB reads and writes encrypted files.
+
+mod rpath;
+
+const ADAPTER: &str = "src/encrypted/file_system.cc";
 
 fn main() {
-    // No path: it would be looked for beside each crate, and a missing one makes cargo build the crate again every time.
-    println!("cargo:rerun-if-env-changed=ROCKSDB_LIB_DIR");
-    if let Ok(dir) = std::env::var("ROCKSDB_LIB_DIR") {
-        println!("cargo:rustc-link-arg=-Wl,-rpath,{dir}");
-    }
+    rpath::main();
+    // The packaged RocksDB has the same version as these headers (ADR 0030).
+    let sources = std::env::var("DEP_ROCKSDB_CARGO_MANIFEST_DIR").expect("librocksdb-sys names its directory");
+    println!("cargo:rerun-if-changed={ADAPTER}");
+    cc::Build::new()
+        .cpp(true)
+        .std("c++20")
+        .define("NDEBUG", None)
+        // This links whether or not RocksDB was built with type information.
+        .flag("-fno-rtti")
+        .flag(format!("-isystem{sources}/rocksdb/include"))
+        .file(ADAPTER)
+        .compile("encrypted_file_system");
 }

@@ -8,6 +8,7 @@ pub mod workload;
 
 pub mod oracle;
 pub mod person;
+pub mod plain_text;
 pub mod receiver;
 pub mod smtp;
 

@@ -10,6 +10,8 @@ use std::path::Path;
 
 /// Length of the checksum: the first bytes of the row's SHA-256.
 const CHECK_LEN: usize = 8;
+/// The one file with a private key. The others stay plain in an encrypted directory.
+pub const ENCRYPTED_FILE: &str = "tls";
 
 /// Why a file of the data directory cannot be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +36,8 @@ pub fn load<T: Frozen>(dir: &Path, file: &'static str) -> Result<Option<T>, File
 }
 
 fn read(dir: &Path, file: &'static str) -> Result<Option<Vec<u8>>, FileError> {
-    match std::fs::read(dir.join(file)) {
+    let path = dir.join(file);
+    match if file == ENCRYPTED_FILE { at_rest::read(&path) } else { std::fs::read(path) } {
         Ok(bytes) => checked(file, bytes).map(Some),
         Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(None),
         Err(cause) => Err(FileError::Io { what: "cannot read", file, cause }),
@@ -55,7 +58,9 @@ pub(crate) fn checked(file: &'static str, mut bytes: Vec<u8>) -> Result<Vec<u8>,
 /// The directory cannot be written.
 pub fn save<T: Frozen>(dir: &Path, file: &'static str, row: &T) -> Result<(), FileError> {
     let row = codec::encode(row);
-    replace(dir, file, &[&row, &check(&row)])
+    let bytes = [&row[..], &check(&row)].concat();
+    let store = |bytes: &[u8]| replace(dir, file, &[bytes]);
+    if file == ENCRYPTED_FILE { at_rest::replace(&dir.join(file), &bytes, store) } else { store(&bytes) }
 }
 
 /// Replaces a file by the joined `parts`, which include the checksum if there is one. The file is on the disk once this returns.

@@ -3,6 +3,7 @@
 
 pub mod admin;
 pub mod agent;
+mod alerts;
 pub mod api;
 pub mod app;
 mod archive;
@@ -16,6 +17,7 @@ mod channels;
 pub mod cli;
 pub mod connection;
 mod email;
+pub mod encryption;
 mod experiments;
 mod extensions;
 pub mod gateway;
@@ -33,6 +35,7 @@ pub mod rate_limits;
 pub mod search;
 pub mod session;
 pub mod shard_calls;
+mod shedding;
 mod sign_in;
 mod site;
 mod sla;

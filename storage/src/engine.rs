@@ -84,6 +84,18 @@ pub trait Engine: View + 'static {
     /// `NoSpace`, `Io`.
     fn flush_state(&self) -> Result<(), StorageError>;
 
+    /// Writes all rows that wait in memory to files, so that the current write-ahead logs are deleted.
+    /// # Errors
+    /// `NoSpace`, `Io`.
+    fn flush_all(&self) -> Result<(), StorageError> {
+        self.flush_state()
+    }
+
+    /// An estimate of the bytes that compactions must rewrite to catch up.
+    fn compaction_debt_bytes(&self) -> u64 {
+        0
+    }
+
     /// Writes the rows that wait in memory to files, unless they are few, and returns their memory to the system. Takes up to a few seconds.
     /// # Errors
     /// `NoSpace`, `Io`.

@@ -8,6 +8,7 @@
 
 mod batch;
 mod compression;
+mod encrypted;
 mod engine;
 mod error;
 #[doc(hidden)]
@@ -34,6 +35,7 @@ mod worker;
 mod writer;
 
 pub use batch::{Batch, Op};
+pub use encrypted::layout_of;
 pub use engine::{Durability, Engine, Family, NotCached, View, Visit};
 pub use error::StorageError;
 pub use inspect::{SalvagedReplica, StoppedNode};

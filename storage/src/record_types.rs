@@ -9,6 +9,8 @@ use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use at_rest::{Header, Keyring, Layout, file_name};
+
 use crate::error::StorageError;
 
 /// From RocksDB's `db/log_format.h`. A header has a checksum (4 bytes), a length (2) and a type (1).
@@ -48,7 +50,7 @@ fn find(db_dir: &Path) -> Result<Vec<(PathBuf, u64)>, StorageError> {
     let mut found = Vec::new();
     // A new node has no directory yet.
     for entry in std::fs::read_dir(db_dir).into_iter().flatten().flatten() {
-        if entry.file_name().to_str().is_some_and(|name| name.ends_with(".log") || name.starts_with("MANIFEST-")) {
+        if crate::layout_of(&entry.path()) == Some(Layout::Records) {
             let offsets = find_in(&entry.path()).map_err(|error| StorageError::io("check of the records", &error))?;
             found.extend(offsets.into_iter().map(|offset| (entry.path(), offset)));
         }
@@ -58,6 +60,11 @@ fn find(db_dir: &Path) -> Result<Vec<(PathBuf, u64)>, StorageError> {
 
 fn find_in(path: &Path) -> io::Result<Vec<u64>> {
     let (file, mut found) = (File::open(path)?, Vec::new());
+    // Damage in an encrypted file never reaches RocksDB's reader.
+    let is_refused_if_plain = Keyring::of(path).is_some_and(|keyring| !keyring.progress().allows_plain);
+    if is_refused_if_plain || Header::read(&file, file_name(path))?.is_some() {
+        return Ok(found);
+    }
     let (mut block, mut start) = (Vec::new(), 0);
     while (&file).take(BLOCK_BYTES).read_to_end(&mut block)? > 0 {
         let mut at = 0;

@@ -13,7 +13,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES;
+use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_PENDING_COMPACTION_BYTES};
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRawIterator,
     DBRecoveryMode, Env, ErrorKind, FlushOptions, Options, ReadOptions, ReadTier, WriteBatch, WriteOptions,
@@ -81,6 +81,7 @@ pub struct RocksEngine {
 
 impl RocksEngine {
     /// Opens the database in `dir`, or creates it. Only one process can use it at a time, because RocksDB locks the directory.
+    /// Its files are encrypted if `dir` is in a directory that [`at_rest::Keyring`] has unlocked.
     /// # Errors
     /// `Io` when the directory cannot be used or another process uses it. `Corrupt` when RocksDB refuses its files: the replicas of this node must then be
     /// rebuilt from their peers.
@@ -90,7 +91,7 @@ impl RocksEngine {
             .map(|family| ColumnFamilyDescriptor::new(name(family), family_options(family, &options, &cache)));
         start_compaction_thread()?;
         crate::record_types::repair(dir)?;
-        let db = DB::open_cf_descriptors(&db_options(&options), dir, families)
+        let db = DB::open_cf_descriptors(&db_options(dir, &options), dir, families)
             .map_err(|error| from_rocks("open", &error))?;
         Ok(Arc::new(RocksEngine::new(db)))
     }
@@ -104,7 +105,7 @@ impl RocksEngine {
         let cache = Cache::new_lru_cache(options.block_cache_bytes);
         let families = Family::ALL
             .map(|family| ColumnFamilyDescriptor::new(name(family), family_options(family, &options, &cache)));
-        let mut settings = db_options(&options);
+        let mut settings = db_options(dir, &options);
         settings.create_if_missing(false);
         settings.create_missing_column_families(false);
         let db = DB::open_cf_descriptors_read_only(&settings, dir, families, false)
@@ -199,6 +200,16 @@ impl Engine for RocksEngine {
         self.flush(&[self.handle(Family::State)])
     }
 
+    fn flush_all(&self) -> Result<(), StorageError> {
+        self.flush(&Family::ALL.map(|family| self.handle(family)))
+    }
+
+    fn compaction_debt_bytes(&self) -> u64 {
+        let debt =
+            |family| self.db.property_int_value_cf(self.handle(family), ESTIMATE_PENDING_COMPACTION_BYTES).ok()?;
+        Family::ALL.into_iter().filter_map(debt).sum()
+    }
+
     fn release_memory(&self) -> Result<(), StorageError> {
         let handles = Family::ALL.map(|family| self.handle(family));
         let mut buffered = 0;
@@ -208,7 +219,7 @@ impl Engine for RocksEngine {
         }
         if buffered >= RELEASED_BYTES_MIN {
             // All families together, so that the write-ahead log is deleted, too, and the next start does not read it.
-            self.flush(&handles)?;
+            self.flush_all()?;
         }
         trim_c_heap();
         Ok(())
@@ -322,8 +333,11 @@ fn name(family: Family) -> &'static str {
     }
 }
 
-fn db_options(options: &RocksOptions) -> Options {
+fn db_options(dir: &Path, options: &RocksOptions) -> Options {
     let mut db = Options::default();
+    if at_rest::Keyring::of(dir).is_some() {
+        db.set_env(&crate::encrypted::env());
+    }
     db.create_if_missing(true);
     db.create_missing_column_families(true);
     db.set_max_total_wal_size(options.wal_bytes_max);

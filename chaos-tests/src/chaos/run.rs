@@ -110,7 +110,29 @@ fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::R
             () = stop.wanted() => stop.check(),
         }
     })?;
-    note_hashes(stage)
+    note_hashes(stage)?;
+    check_encryption(stage, runtime)
+}
+
+/// If the nodes inherit a master key, no message may be readable on their disks or in a backup.
+fn check_encryption(stage: &mut Stage, runtime: &Runtime) -> anyhow::Result<()> {
+    if std::env::var_os("EVERDESK_ENCRYPTION_KEY_FILE").is_none() {
+        return Ok(());
+    }
+    let (backup, admin, address) = (tempfile::tempdir()?, stage.admin.clone(), stage.machine(1).admin.clone());
+    let backups = |method, body| runtime.block_on(admin.done(&address, method, "/admin/v1/backups", body));
+    let order = serde_json::json!({ "to": backup.path() });
+    backups("POST", Some(&order))?;
+    stage.until("a backup is done", COME_WITHIN, |_| {
+        backups("GET", None).ok().filter(|last| last["backup"]["state"] == "done")
+    })?;
+    let disks: Vec<_> = stage.numbers().into_iter().map(|number| stage.machine(number).data_dir.clone()).collect();
+    for dir in disks.into_iter().chain([backup.path().to_owned()]) {
+        let readable = crate::plain_text::readable_files(&dir, &["device-"])?;
+        anyhow::ensure!(readable.is_empty(), "messages are readable in {readable:?}");
+    }
+    stage.say("no message is readable on a disk or in a backup");
+    Ok(())
 }
 
 /// Sets up the bot, and returns the access to the nodes.

@@ -60,7 +60,7 @@ impl Node {
 pub struct Cluster {
     nodes: Vec<Node>,
     binary: PathBuf,
-    args: Vec<String>,
+    pub args: Vec<String>,
     /// A command before the node's program that replaces itself by it, such as `env`.
     prefix: Vec<String>,
     /// The network in which each node has its own address. `None`: all nodes listen on 127.0.0.1.

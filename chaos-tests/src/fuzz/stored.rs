@@ -39,8 +39,9 @@ pub fn watermark_slot(bytes: &[u8]) {
     let _ = storage::fuzzing::slot(&storage::fuzzing::with_slot_sum(bytes.to_vec()));
 }
 
-/// A file of the data directory with a checksum, and the file with the version.
+/// A file of the data directory with a checksum, the file with the version, and an encrypted file.
 pub fn checked_file(bytes: &[u8]) {
+    encrypted_file(bytes);
     cluster::fuzzing::file(bytes);
     if let Ok(text) = std::str::from_utf8(bytes)
         && let Some(version) = cluster::fuzzing::version_mark(text)
@@ -110,6 +111,18 @@ fn install(chunk: &[u8]) {
         .expect("read as it was written");
     }
     assert_eq!(again, rows, "read as it was installed");
+}
+
+/// Nothing that was written without the key may be accepted, even after a valid header.
+fn encrypted_file(bytes: &[u8]) {
+    let key = at_rest::Key::generate();
+    let _ = at_rest::Header::parse(&[b"EVENC1", bytes].concat(), "file");
+    let stored = at_rest::encrypt(&key, at_rest::Cipher::Aes, "file", bytes);
+    let decryptor = at_rest::Header::parse(&stored, "file").expect("it was just written").decryptor(&key);
+    assert!(decryptor.whole([&stored[..at_rest::HEADER_BYTES], bytes].concat()).is_err());
+    assert_eq!(decryptor.whole(stored).ok().as_deref(), Some(bytes));
+    let log = std::io::copy(&mut at_rest::RecordReader::new(bytes, decryptor), &mut std::io::sink());
+    assert!(matches!(log, Ok(0) | Err(_)));
 }
 
 /// Votes have their own checksum.

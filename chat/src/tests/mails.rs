@@ -285,6 +285,7 @@ impl Cluster {
                     EventBody::Gone | EventBody::Erased { .. } => panic!("nothing was erased"),
                     EventBody::BotRecord { .. } | EventBody::Delivery(_) => panic!("there are no bots or channels"),
                     EventBody::Private(_) => panic!("there are no notes"),
+                    EventBody::Encrypted(_) => panic!("nothing is encrypted"),
                     EventBody::Closed { conversation, .. } => {
                         assert_eq!(*conversation, closed + 1);
                         (owner, closed, aside) = (None, *conversation, false);

@@ -161,6 +161,7 @@ impl Told {
             | EventBody::Erased { .. }
             | EventBody::BotRecord { .. }
             | EventBody::Private(_)
+            | EventBody::Encrypted(_)
             | EventBody::Delivery(_) => {}
         }
     }

@@ -8,6 +8,7 @@ mod handover;
 mod identity;
 mod inbound;
 pub(crate) mod join;
+mod load;
 mod members;
 mod meta_calls;
 mod quiet;
@@ -26,7 +27,7 @@ pub use meta_calls::UPGRADE_PENDING_TEXT;
 pub use start::{Join, NodeConfig, StartError, Storage};
 pub use status::{ClusterStatus, NodeStatus, ReplicaStatus, ShardStatus};
 pub(crate) use versions::put_mark;
-pub use versions::{FINALIZE_AFTER, UpgradeStatus};
+pub use versions::{FINALIZE_AFTER, UpgradeStatus, check_mark};
 
 use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};
@@ -202,6 +203,11 @@ impl ClusterNode {
     /// The directory with all data of this node.
     pub fn data_dir(&self) -> &std::path::Path {
         &self.data_dir
+    }
+
+    /// The database that all replicas on this node share.
+    pub fn engine(&self) -> &dyn Engine {
+        &*self.engine
     }
 
     /// Whether this process is the first that runs from its data directory.

@@ -36,7 +36,7 @@ pub struct UpgradeStatus {
 /// Reads the version of a data directory; `None` when it has no mark yet.
 /// # Errors
 /// The mark cannot be read or contains no version, or `Version`: this build does not speak it.
-pub(super) fn check_mark(data_dir: &Path) -> Result<Option<u16>, StartError> {
+pub fn check_mark(data_dir: &Path) -> Result<Option<u16>, StartError> {
     let text = match std::fs::read_to_string(data_dir.join(FILE)) {
         Ok(text) => text,
         Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(None),

@@ -246,14 +246,14 @@ fn wait(write: impl FnOnce(Done)) -> Result<(), OfflineError> {
     Ok(rx.recv().unwrap_or(Err(StorageError::Stopped))?)
 }
 
-/// Checks that the directory is new, or contains only this process's lock file and the mark that it is being filled.
+/// Checks that the directory is new, or contains only this process's lock file, its data keys and the mark that it is being filled.
 fn check_empty(dir: &Path) -> Result<(), OfflineError> {
     let refused = |why: &str| Err(OfflineError::Refused(format!("{} {why}", dir.display())));
     let Ok(entries) = std::fs::read_dir(dir) else {
         return if dir.exists() { refused("is not a directory") } else { Ok(()) };
     };
     for entry in entries.flatten() {
-        if entry.file_name() != "everdesk.lock" && entry.file_name() != UNFINISHED {
+        if !["everdesk.lock", UNFINISHED, at_rest::KEYS_FILE].iter().any(|name| entry.file_name() == *name) {
             return refused("is not empty: specify a new directory");
         }
     }

@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 use proto::ids::{ClusterId, NodeId};
 use std::path::Path;
 
-const FILE: &str = "tls";
+const FILE: &str = atomic_file::ENCRYPTED_FILE;
 
 /// The content of the file `tls`. All fields are DER.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]

@@ -4,7 +4,7 @@
 //! vector. Vectors are stored unrounded, so a model is the same with and without the cache.
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -47,11 +47,8 @@ impl VectorCache {
         }
         let directory = self.file.parent().filter(|parent| parent != &Path::new("")).unwrap_or(Path::new("."));
         std::fs::create_dir_all(directory)?;
-        let mut temporary = tempfile::NamedTempFile::new_in(directory)?;
-        temporary.write_all(&checksum(&body, self.encoder.hash()))?;
-        temporary.write_all(&body)?;
-        temporary.persist(&self.file)?;
-        Ok(())
+        body.splice(..0, checksum(&body, self.encoder.hash()));
+        at_rest::write(&self.file, &body)
     }
 }
 
@@ -76,7 +73,7 @@ fn read(file: &Path, encoder_hash: &str) -> Option<BTreeMap<u128, Cached>> {
     if file.metadata().ok()?.len() > FILE_BYTES_MAX {
         return None;
     }
-    let bytes = std::fs::read(file).ok()?;
+    let bytes = at_rest::read(file).ok()?;
     let (stored, body) = bytes.split_first_chunk()?;
     if *stored != checksum(body, encoder_hash) {
         return None;

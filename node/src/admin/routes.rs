@@ -22,6 +22,8 @@ pub fn table() -> Vec<Route> {
     table.extend(cluster_routes::onboarding_routes());
     table.extend(account_routes());
     table.extend(quota_routes());
+    table.push(crate::health::load::route());
+    table.extend(crate::alerts::routes());
     table.extend(agent_routes::agent_account_routes());
     table.extend(crate::sign_in::operator_routes());
     table.extend(session_routes());
@@ -31,6 +33,7 @@ pub fn table() -> Vec<Route> {
     table.extend(diagnostic_routes());
     table.extend(setting_and_drill_routes());
     table.extend(backup_and_upgrade_routes());
+    table.extend(crate::encryption::routes());
     table.extend(audit_routes());
     table
 }

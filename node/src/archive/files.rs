@@ -3,7 +3,6 @@
 
 use super::mover::{CHECK_INTERVAL, MoveError, Rules, Turn, attempt, discard_objects, log, rules};
 use super::{Archive, ArchiveError};
-use crate::backup::Place;
 use crate::node_handle::NodeHandle;
 use actix_web::web::Bytes;
 use chat::LocalFile;
@@ -209,27 +208,34 @@ fn pack(name: String, bytes: Vec<u8>, sha256: Option<[u8; 32]>) -> Option<(FileO
 impl Archive {
     /// Writes an object and reads it back.
     async fn store_file(&self, object: &FileObject, bytes: Vec<u8>) -> Result<(), ArchiveError> {
-        let place = self.place()?;
         let write = async {
-            place.put(&object.name, bytes).await?;
+            self.put(&object.name, bytes).await?;
             for part in 0..object.parts.len() {
-                read_part(place, object, part).await?;
+                self.read_part(object, part).await?;
             }
             Ok(())
         };
         tokio::time::timeout(super::WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
     }
-}
 
-pub(super) async fn read_part(place: &Place, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
-    let outside = || ArchiveError::Damaged("the requested part is out of range".into());
-    let (sha256, from) = (object.parts.get(part).copied().ok_or_else(outside)?, part * FILE_PART_BYTES);
-    let upto = (object.bytes as usize).min(from + FILE_PART_BYTES);
-    let bytes = place.get_part(&object.name, from as u64..upto as u64).await?.ok_or(ArchiveError::Missing)?;
-    let is_right =
-        move |bytes: Vec<u8>| (<[u8; 32]>::from(Sha256::digest(&bytes)) == sha256).then_some(Bytes::from(bytes));
-    let checked = cluster::blocking(move || is_right(bytes)).await.ok().flatten();
-    checked.ok_or_else(|| ArchiveError::Damaged("SHA-256 checksum mismatch".into()))
+    pub(super) async fn read_part(&self, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
+        match self.read_part_once(object, part).await {
+            // The object may have been encrypted again between the requests for its header and for the part.
+            Err(ArchiveError::Damaged(_)) => self.read_part_once(object, part).await,
+            read => read,
+        }
+    }
+
+    async fn read_part_once(&self, object: &FileObject, part: usize) -> Result<Bytes, ArchiveError> {
+        let outside = || ArchiveError::Damaged("the requested part is out of range".into());
+        let (sha256, from) = (object.parts.get(part).copied().ok_or_else(outside)?, part * FILE_PART_BYTES);
+        let upto = (object.bytes as usize).min(from + FILE_PART_BYTES);
+        let bytes = self.get_range(object, from as u64..upto as u64).await?;
+        let is_right =
+            move |bytes: Vec<u8>| (<[u8; 32]>::from(Sha256::digest(&bytes)) == sha256).then_some(Bytes::from(bytes));
+        let checked = cluster::blocking(move || is_right(bytes)).await.ok().flatten();
+        checked.ok_or_else(|| ArchiveError::Damaged("SHA-256 checksum mismatch".into()))
+    }
 }
 
 #[cfg(test)]

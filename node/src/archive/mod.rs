@@ -1,8 +1,8 @@
 //! Stores old events and files in the archive: a directory or an S3-compatible store.
 //! Invariant: no reader waits for it longer than `FETCH_WITHIN`, and an object is used only if its checksum is right.
 
-mod cache;
 mod cleanup;
+mod encrypted;
 mod files;
 mod marker;
 mod mover;
@@ -12,9 +12,9 @@ pub(crate) mod retention;
 mod tests;
 
 use crate::backup::{BackupError, Place};
+use crate::util::byte_cache::Cache;
 use crate::util::circuit_breaker::{Breaker, State};
 use actix_web::web::Bytes;
-use cache::Cache;
 use chat::Archived;
 use cluster::shard::ObjectEvents;
 use parking_lot::Mutex;
@@ -53,6 +53,9 @@ pub struct Archive {
     /// Objects that were already reported as lost.
     lost: Mutex<BTreeSet<String>>,
     fetches: Semaphore,
+    keys: encrypted::Keys,
+    /// Held while an object is deleted or rewritten.
+    deleting: tokio::sync::Mutex<()>,
 }
 
 /// Why the archive could not do what was asked.
@@ -71,6 +74,10 @@ pub enum ArchiveError {
     /// The object differs from what was stored: restore it from a copy of the archive.
     #[error("an object is damaged: {0}")]
     Damaged(String),
+    #[error("the object is encrypted, and no master key of this node opens its data key {0}")]
+    NoKey(at_rest::KeyId),
+    #[error("cannot read the archive's data key {0}")]
+    Key(String),
     /// The archive works, but does not have this object.
     #[error("the object was not found")]
     Missing,
@@ -94,9 +101,11 @@ impl Archive {
             is_store,
             events: Mutex::new(Cache::new(CACHE_BYTES_MAX)),
             files: Mutex::new(Cache::new(CACHE_BYTES_MAX)),
-            breaker: Mutex::default(),
+            breaker: Mutex::new(Breaker::default().named("the archive")),
             lost: Mutex::default(),
             fetches: Semaphore::new(FETCHES_MAX),
+            keys: Default::default(),
+            deleting: Default::default(),
         }))
     }
 
@@ -111,7 +120,7 @@ impl Archive {
         if let Some(known) = self.events.lock().get(&object.name) {
             return Ok(known);
         }
-        let events = self.fetch_within(&object.name, async |place| read(place, &object).await).await?;
+        let events = self.fetch_within(&object.name, self.read(&object)).await?;
         self.events.lock().put(object.name, object.plain_bytes as usize, events.clone());
         Ok(events)
     }
@@ -133,7 +142,7 @@ impl Archive {
         if let Some(known) = self.files.lock().get(&key) {
             return Ok(known);
         }
-        let bytes = self.fetch_within(&object.name, async |place| files::read_part(place, object, part).await).await?;
+        let bytes = self.fetch_within(&object.name, self.read_part(object, part)).await?;
         self.files.lock().put(key, bytes.len(), bytes.clone());
         Ok(bytes)
     }
@@ -142,10 +151,10 @@ impl Archive {
     async fn fetch_within<T>(
         &self,
         name: &str,
-        read: impl AsyncFnOnce(&Place) -> Result<T, ArchiveError>,
+        read: impl Future<Output = Result<T, ArchiveError>>,
     ) -> Result<T, ArchiveError> {
         let started = Instant::now();
-        let fetched = match tokio::time::timeout(FETCH_WITHIN, self.fetch_guarded(read)).await {
+        let fetched = match tokio::time::timeout(FETCH_WITHIN, self.fetch_guarded(Box::pin(read))).await {
             Ok(fetched) => fetched,
             Err(_) => {
                 self.breaker.lock().record_result(Instant::now(), false, false);
@@ -172,11 +181,8 @@ impl Archive {
         }
     }
 
-    async fn fetch_guarded<T>(
-        &self,
-        read: impl AsyncFnOnce(&Place) -> Result<T, ArchiveError>,
-    ) -> Result<T, ArchiveError> {
-        let place = self.place()?;
+    async fn fetch_guarded<T>(&self, read: impl Future<Output = Result<T, ArchiveError>>) -> Result<T, ArchiveError> {
+        self.place()?;
         let _turn = self.fetches.acquire().await.map_err(|_| ArchiveError::CircuitOpen)?;
         let is_trial = match self.breaker.lock().state(Instant::now()) {
             State::Open(_) => return Err(ArchiveError::CircuitOpen),
@@ -186,22 +192,22 @@ impl Archive {
         if is_trial && !self.breaker.lock().try_once(Instant::now(), FETCH_WITHIN) {
             return Err(ArchiveError::CircuitOpen);
         }
-        let mut read = read(place).await;
+        let mut read = read.await;
         if matches!(read, Err(ArchiveError::Missing)) && !self.has_marker().await.unwrap_or(false) {
             read = Err(ArchiveError::WrongLocation);
         }
         // One damaged or missing object does not mean that the others cannot be read.
-        let is_well = matches!(read, Ok(_) | Err(ArchiveError::Damaged(_) | ArchiveError::Missing));
+        let is_well =
+            matches!(read, Ok(_) | Err(ArchiveError::Damaged(_) | ArchiveError::Missing | ArchiveError::NoKey(_)));
         self.breaker.lock().record_result(Instant::now(), is_well, is_trial);
         read
     }
 
     /// Writes an object and reads it back.
     async fn store(&self, object: &ArchivedObject, bytes: Vec<u8>) -> Result<(), ArchiveError> {
-        let place = self.place()?;
         let write = async {
-            place.put(&object.name, bytes).await?;
-            read(place, object).await.map(drop)
+            self.put(&object.name, bytes).await?;
+            self.read(object).await.map(drop)
         };
         tokio::time::timeout(WRITE_WITHIN, write).await.map_err(|_| ArchiveError::Timeout)?
     }
@@ -216,6 +222,7 @@ impl Archive {
             if !self.has_marker().await? {
                 return Err(ArchiveError::WrongLocation);
             }
+            let _deleting = self.deleting.lock().await;
             Ok(place.delete(std::iter::once(name.to_owned())).await?)
         };
         tokio::time::timeout(WRITE_WITHIN, delete).await.map_err(|_| ArchiveError::Timeout)?
@@ -235,9 +242,9 @@ impl Archive {
         let text = b"Events of conversations. See docs/ARCHIVE.md of Everdesk.\n".to_vec();
         Ok(self.place()?.put(MARKER, text).await?)
     }
-}
 
-async fn read(place: &Place, object: &ArchivedObject) -> Result<ObjectEvents, ArchiveError> {
-    let bytes = place.get(&object.name, pack::PACKED_BYTES_MAX).await?.ok_or(ArchiveError::Missing)?;
-    pack::unpack(object, &bytes).map(Arc::new).map_err(ArchiveError::Damaged)
+    async fn read(&self, object: &ArchivedObject) -> Result<ObjectEvents, ArchiveError> {
+        let bytes = self.get(&object.name, pack::PACKED_BYTES_MAX).await?;
+        pack::unpack(object, &bytes).map(Arc::new).map_err(ArchiveError::Damaged)
+    }
 }

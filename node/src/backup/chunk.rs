@@ -2,9 +2,10 @@
 //! Invariant: where a chunk ends depends only on its own rows. So a changed row changes only the chunk that it is in.
 //!
 //! Rows of a chunk: key length u32, key, value length u32, value, little-endian, in the order of keys. The chunk's name is the SHA-256
-//! of these bytes. They are stored as one zstd frame.
+//! of these bytes. They are stored as one zstd frame. In an encrypted backup, the name is an HMAC, so that it cannot confirm a guess.
 
 use super::BackupError;
+use at_rest::{Header, Key};
 use sha2::{Digest, Sha256};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -50,6 +51,11 @@ impl Chunk {
         hex::encode(Sha256::digest(&self.bytes))
     }
 
+    /// The name in a backup with this master key.
+    pub fn name_under(&self, master: Option<&Key>) -> String {
+        master.map_or_else(|| self.name(), |master| master.mac("everdesk chunk name", &self.bytes))
+    }
+
     /// The chunk in the compressed form in which it is stored.
     pub fn pack(&self) -> Vec<u8> {
         let mut packed = vec![0; zstd_safe::compress_bound(self.bytes.len())];
@@ -62,6 +68,19 @@ impl Chunk {
     /// # Errors
     /// Says how the bytes differ from what was stored.
     pub fn unpack(name: &str, packed: &[u8]) -> Result<Chunk, String> {
+        Chunk::unpack_under(None, name, packed)
+    }
+
+    /// Like [`Chunk::unpack`], for a backup with this master key.
+    /// # Errors
+    /// Says how the bytes differ from what was stored.
+    pub fn open(master: Option<&Key>, name: &str, stored: Vec<u8>) -> Result<Chunk, String> {
+        let Some(key) = master else { return Chunk::unpack(name, &stored) };
+        let header = Header::parse(&stored, &path(name)).ok_or("it has no valid encryption header")?;
+        Chunk::unpack_under(master, name, &header.decryptor(key).whole(stored).map_err(|error| error.to_string())?)
+    }
+
+    fn unpack_under(master: Option<&Key>, name: &str, packed: &[u8]) -> Result<Chunk, String> {
         let len = zstd_safe::get_frame_content_size(packed).ok().flatten().ok_or("the data is not compressed")?;
         if len > UNPACKED_BYTES_MAX {
             return Err(format!("invalid uncompressed size of {len} bytes"));
@@ -70,7 +89,7 @@ impl Chunk {
         let got = zstd_safe::decompress(&mut bytes[..], packed).map_err(|_| "the data cannot be decompressed")?;
         bytes.truncate(got);
         let mut chunk = Chunk { rows: 0, bytes };
-        if chunk.name() != name {
+        if chunk.name_under(master) != name {
             return Err("its SHA-256 does not match its name".into());
         }
         let mut rows = 0;

@@ -5,6 +5,8 @@ use super::chunk::{self, Chunk};
 use super::manifest::{self, ChunkRef, FORMAT, Group, Manifest};
 use super::work::{Job, Progress, Work, mark, unmark};
 use super::{BackupError, Place};
+use crate::encryption::Encryption;
+use at_rest::{Cipher, Key};
 use cluster::meta::SECRET_KINDS;
 use cluster::node::{ClusterNode, CutError, OpenCut};
 use cluster::shard::now_ms;
@@ -75,13 +77,14 @@ async fn run(
         job: job.clone(),
         order,
         begun: Instant::now(),
+        key: Encryption::get().map(|on| (on.keyring.master(), on.keyring.current().cipher)),
     };
     let mut groups = Vec::new();
     // The meta group comes last, so that it has every site and account that the shards refer to.
     for shard in (1..=node.shards).map(ShardId).chain([META_SHARD]) {
         groups.push(maker.group(shard).await?);
     }
-    let manifest = Manifest {
+    let mut manifest = Manifest {
         format: FORMAT,
         id: job.id.clone(),
         started_ms,
@@ -92,7 +95,11 @@ async fn run(
         name,
         shards: node.shards,
         groups,
+        encryption: None,
     };
+    if let Some((master, _)) = &maker.key {
+        manifest.sign(master);
+    }
     manifest.write(place).await?;
     Ok(manifest)
 }
@@ -119,6 +126,8 @@ struct BackupWriter {
     job: Arc<Job>,
     order: BackupOptions,
     begun: Instant,
+    /// The master key as of the start of the backup.
+    key: Option<(Key, Cipher)>,
 }
 
 type Upload = BoxFuture<'static, Result<(), BackupError>>;
@@ -145,7 +154,7 @@ impl BackupWriter {
         let shard = cut.shard;
         let gone = |reason: &str| CutError { shard, reason: reason.into() };
         let at = cut.applied.applied.ok_or_else(|| gone("no log entries have been applied yet"))?;
-        let mut packer = Packer { shard, known: self.known.clone(), ..Packer::default() };
+        let mut packer = Packer { shard, known: self.known.clone(), key: self.key.clone(), ..Packer::default() };
         let mut uploads = FuturesUnordered::<Upload>::new();
         loop {
             let page = self.node.next_chunk(cut).await?;
@@ -210,6 +219,7 @@ struct Packer {
     known: Arc<Mutex<HashSet<String>>>,
     /// Chunks that this attempt stores. If it fails, some may be missing, so the next attempt stores them again.
     fresh: HashSet<String>,
+    key: Option<(Key, Cipher)>,
     open: Chunk,
     chunks: Vec<ChunkRef>,
     rows: u64,
@@ -251,7 +261,8 @@ impl Packer {
 
     fn seal(&mut self, out: &mut Vec<(String, Vec<u8>)>) {
         let chunk = std::mem::take(&mut self.open);
-        let (name, rows, bytes) = (chunk.name(), chunk.rows, chunk.bytes.len() as u64);
+        let name = chunk.name_under(self.key.as_ref().map(|(master, _)| master));
+        let (rows, bytes) = (chunk.rows, chunk.bytes.len() as u64);
         self.rows += rows;
         self.bytes += bytes;
         self.rows_new += rows;
@@ -259,7 +270,11 @@ impl Packer {
         self.chunks_new += 1;
         let is_stored = self.known.lock().contains(&name);
         if !is_stored && self.fresh.insert(name.clone()) {
-            out.push((name.clone(), chunk.pack()));
+            let stored = match &self.key {
+                Some((master, cipher)) => at_rest::encrypt(master, *cipher, &chunk::path(&name), &chunk.pack()),
+                None => chunk.pack(),
+            };
+            out.push((name.clone(), stored));
         }
         self.chunks.push(ChunkRef { name, rows, bytes });
     }

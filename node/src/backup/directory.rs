@@ -18,7 +18,7 @@ const STALE_AFTER: Duration = Duration::from_secs(86_400);
 /// Directories that are remembered as synced. Above it, the list is emptied and they are synced again.
 const KNOWN_MAX: usize = 16_384;
 
-/// The same permissions as in the data directory, because backups and the archive contain conversations without encryption.
+/// The same permissions as in the data directory, because backups and the archive may contain conversations without encryption.
 const FILE_MODE: u32 = 0o600;
 const DIR_MODE: u32 = 0o700;
 

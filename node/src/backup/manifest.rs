@@ -2,12 +2,15 @@
 
 use super::chunk::{hash_of, is_name};
 use super::{BackupError, Place};
+use at_rest::{Key, KeyId, MasterKeys};
 use proto::ids::{ClusterId, NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-/// The format that this build writes, and the newest that it can read.
+/// The format of a plain backup.
 pub const FORMAT: u16 = 1;
+/// The format of an encrypted backup, and the newest that this build can read.
+const FORMAT_ENCRYPTED: u16 = 2;
 /// Longest manifest, in bytes. This is enough for 2 TiB of rows.
 const BYTES_MAX: u64 = 512 << 20;
 
@@ -30,6 +33,17 @@ pub struct Manifest {
     pub shards: u32,
     /// The data shards in the order in which they were read, then the meta group, which so has everything that they refer to.
     pub groups: Vec<Group>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encryption: Option<Encrypted>,
+}
+
+/// Marks a backup whose chunks are encrypted. The manifest stays readable, so that listing and pruning need no key.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Encrypted {
+    pub master_key: KeyId,
+    /// Authenticates the other fields of the manifest.
+    hmac: String,
 }
 
 /// The rows of one group at one moment.
@@ -89,6 +103,27 @@ fn seal(manifest: &Manifest) -> String {
 }
 
 impl Manifest {
+    /// Records that the chunks are encrypted with `master`.
+    pub fn sign(&mut self, master: &Key) {
+        (self.format, self.encryption) = (FORMAT_ENCRYPTED, None);
+        let hmac = master.mac("everdesk manifest", &serde_json::to_vec(self).expect("plain fields become JSON"));
+        self.encryption = Some(Encrypted { master_key: master.id(), hmac });
+    }
+
+    /// The key of the chunks. `None`: the backup is plain.
+    /// # Errors
+    /// `Key`: it is not among `masters`. `Damaged`: someone without the key has changed the manifest.
+    pub fn key(&self, masters: &MasterKeys) -> Result<Option<Key>, BackupError> {
+        let Some(encrypted) = &self.encryption else { return Ok(None) };
+        let master = masters.find(encrypted.master_key, &format!("backup {}", self.id))?;
+        let mut signed = self.clone();
+        signed.sign(master);
+        if signed != *self {
+            return Err(BackupError::Damaged(format!("the manifest of {} is damaged: its HMAC is wrong", self.id)));
+        }
+        Ok(Some(master.clone()))
+    }
+
     /// # Errors
     /// `Place`.
     pub async fn write(&self, place: &Place) -> Result<(), BackupError> {
@@ -116,9 +151,9 @@ impl Manifest {
         let damaged = |why: String| BackupError::Damaged(format!("the manifest of {id} is damaged: {why}"));
         let format = serde_json::from_slice::<serde_json::Value>(bytes).map_err(|error| damaged(error.to_string()))?;
         let format = format["manifest"]["format"].as_u64().unwrap_or(0);
-        if format > u64::from(FORMAT) {
+        if format > u64::from(FORMAT_ENCRYPTED) {
             let text = format!(
-                "backup {id} has format {format}, but this build reads up to {FORMAT}: use a newer version of Everdesk"
+                "backup {id} has format {format}, but this build reads up to {FORMAT_ENCRYPTED}: use a newer version of Everdesk"
             );
             return Err(BackupError::Damaged(text));
         }
@@ -211,6 +246,7 @@ mod tests {
         let id = "20251121T000000Z-00000000".to_owned();
         let groups = vec![group(1), group(0)];
         Manifest {
+            encryption: None,
             format: FORMAT,
             id,
             started_ms: 1,
@@ -222,6 +258,19 @@ mod tests {
             shards: 1,
             groups,
         }
+    }
+
+    #[test]
+    fn an_encrypted_manifest_cannot_be_changed_without_its_key() {
+        let (mut signed, masters) = (manifest(), MasterKeys(vec![Key::generate()]));
+        signed.sign(&masters.0[0]);
+        let key =
+            |manifest: &Manifest, masters| Manifest::parse(&manifest.id, &manifest.sealed()).unwrap().key(masters);
+        let none = MasterKeys::default();
+        assert!(matches!(key(&signed, &masters), Ok(Some(_))));
+        assert!(matches!(key(&signed, &none), Err(BackupError::Key(_))));
+        signed.started_ms += 1;
+        assert!(matches!(key(&signed, &masters), Err(BackupError::Damaged(_))));
     }
 
     #[tokio::test]
@@ -243,7 +292,7 @@ mod tests {
             std::fs::write(&file, text.replacen(from, to, 1)).unwrap();
             assert!(matches!(Manifest::read(&place, &manifest.id).await, Err(BackupError::Damaged(_))), "{from}");
         }
-        std::fs::write(&file, text.replacen("\"format\":1", "\"format\":2", 1)).unwrap();
+        std::fs::write(&file, text.replacen("\"format\":1", "\"format\":3", 1)).unwrap();
         let told = Manifest::read(&place, &manifest.id).await.unwrap_err().to_string();
         assert!(told.contains("use a newer version"), "{told}");
     }

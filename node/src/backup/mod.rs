@@ -40,6 +40,8 @@ pub enum BackupError {
     /// Restore another backup, or make a new one.
     #[error("{0}")]
     Damaged(String),
+    #[error(transparent)]
+    Key(#[from] at_rest::KeyError),
     /// Try again later.
     #[error("{0}")]
     Busy(String),

@@ -86,12 +86,9 @@ impl Place {
     /// # Errors
     /// `Place`; `Damaged` if it has more than `bytes_max` bytes.
     pub async fn get(&self, path: &str, bytes_max: u64) -> Result<Option<Vec<u8>>, BackupError> {
-        let stat = match self.store.stat(path).await {
-            Err(cause) if cause.kind() == ErrorKind::NotFound => return Ok(None),
-            stat => stat.map_err(|cause| self.failed("read", path, cause))?,
-        };
-        if stat.content_length() > bytes_max {
-            return Err(BackupError::Damaged(format!("{path} is too large: {} bytes", stat.content_length())));
+        let Some(size) = self.size(path).await? else { return Ok(None) };
+        if size > bytes_max {
+            return Err(BackupError::Damaged(format!("{path} is too large: {size} bytes")));
         }
         match self.store.read(path).await {
             Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(None),
@@ -109,10 +106,35 @@ impl Place {
         }
     }
 
+    /// The first `bytes_max` bytes of an object; `None` if it does not exist.
+    /// # Errors
+    /// `Place`.
+    pub async fn get_start(&self, path: &str, bytes_max: u64) -> Result<Option<Vec<u8>>, BackupError> {
+        match self.size(path).await? {
+            Some(size) => self.get_part(path, 0..size.min(bytes_max)).await,
+            None => Ok(None),
+        }
+    }
+
+    async fn size(&self, path: &str) -> Result<Option<u64>, BackupError> {
+        match self.store.stat(path).await {
+            Err(cause) if cause.kind() == ErrorKind::NotFound => Ok(None),
+            stat => Ok(Some(stat.map_err(|cause| self.failed("read", path, cause))?.content_length())),
+        }
+    }
+
     /// The names of all objects below `folder`, which must end in `/`, in no particular order.
     /// # Errors
     /// `Place`.
     pub async fn list(&self, folder: &str) -> Result<Vec<String>, BackupError> {
+        let paths = self.list_paths(folder).await?;
+        Ok(paths.iter().filter_map(|path| path.rsplit('/').next()).map(str::to_owned).collect())
+    }
+
+    /// Like [`Place::list`], but with the whole paths.
+    /// # Errors
+    /// `Place`.
+    pub async fn list_paths(&self, folder: &str) -> Result<Vec<String>, BackupError> {
         let error = |cause| self.failed("list", folder, cause);
         let mut found = Vec::new();
         let mut entries = match self.store.lister_with(folder).recursive(true).await {
@@ -121,7 +143,7 @@ impl Place {
         };
         loop {
             match entries.try_next().await {
-                Ok(Some(entry)) if entry.metadata().is_file() => found.push(entry.name().to_owned()),
+                Ok(Some(entry)) if entry.metadata().is_file() => found.push(entry.path().to_owned()),
                 Ok(Some(_)) => {}
                 Ok(None) => return Ok(found),
                 // A directory that does not exist contains no objects.

@@ -74,6 +74,7 @@ mod tests {
         let everdesk = String::new();
         let (started_ms, finished_ms) = (at_ms, at_ms);
         let manifest = Manifest {
+            encryption: None,
             format: 1,
             id,
             started_ms,
@@ -99,7 +100,7 @@ mod tests {
         let pruned = prune(&place, 1, 10_000).await.unwrap();
         assert_eq!((pruned.deleted, pruned.kept), (vec![old.id], vec![new.id]));
         assert_eq!((pruned.chunks_deleted, pruned.chunks_kept), (1, 2));
-        let verified = verify(&place, None).await.unwrap();
+        let verified = verify(&place, None, &Default::default()).await.unwrap();
         assert_eq!((verified.backups, verified.chunks, verified.damage.len()), (1, 2, 0));
     }
 
@@ -116,11 +117,11 @@ mod tests {
         *bytes.last_mut().unwrap() ^= 1;
         std::fs::write(&file, bytes).unwrap();
         std::fs::remove_file(dir.path().join(chunk::path(&lost))).unwrap();
-        let damage = verify(&place, None).await.unwrap().damage;
+        let damage = verify(&place, None, &Default::default()).await.unwrap().damage;
         assert_eq!(damage.len(), 2, "{damage:?}");
         let of = |name: &str| damage.iter().find(|line| line.contains(name)).unwrap();
         assert!(of(&shared).contains(&first.id) && of(&shared).contains(&second.id));
         assert!(of(&lost).contains("missing") && !of(&lost).contains(&first.id));
-        assert_eq!(verify(&place, Some(&first.id)).await.unwrap().damage.len(), 1);
+        assert_eq!(verify(&place, Some(&first.id), &Default::default()).await.unwrap().damage.len(), 1);
     }
 }

@@ -6,6 +6,7 @@ use super::manifest::{self, Group, Manifest};
 use super::verify::{READS_MAX, fetch};
 use super::{BackupError, Place, since};
 use crate::startup::setup_link;
+use at_rest::{Key, MasterKeys};
 use cluster::meta::{MetaState, NewClusterParams};
 use cluster::offline::{Draft, ErasureOutcome, OfflineError, RestoreSummary};
 use futures_util::StreamExt;
@@ -37,6 +38,7 @@ pub struct Restored {
 pub async fn restore(
     place: &Place,
     id: Option<&str>,
+    masters: &MasterKeys,
     dir: &Path,
     fresh: &NewClusterParams,
 ) -> Result<Restored, BackupError> {
@@ -48,13 +50,14 @@ pub async fn restore(
             .ok_or_else(|| BackupError::Damaged(format!("there is no backup at {}", place.text())))?,
     };
     let manifest = Manifest::read(place, &id).await?;
+    let master = manifest.key(masters)?;
     let of_meta = manifest.groups.iter().find(|group| group.shard == META_SHARD);
     let of_meta = of_meta.ok_or_else(|| BackupError::Damaged(format!("{id} is missing the meta group")))?;
     let mut state = MetaState::default();
     let load = |key: &[u8], value: &[u8]| {
         state.load(key, value).map_err(|error| BackupError::Damaged(format!("the meta group of {id}: {error}")))
     };
-    rows(place, of_meta, load).await?;
+    rows(place, master.as_ref(), of_meta, load).await?;
     let since = since(place, manifest.name, manifest.started_ms).await?;
     let agents_out = state.reapply_suspensions(&since.agents.removed, &since.agents.suspended);
     let agents_demoted =
@@ -74,7 +77,7 @@ pub async fn restore(
         let group = manifest.groups.iter().find(|group| group.shard == shard);
         let group = group.ok_or_else(|| BackupError::Damaged(format!("{id} is missing {shard}")))?;
         let mut filling = draft.shard(shard)?;
-        rows(place, group, |key, value| Ok(filling.put(key, value)?)).await?;
+        rows(place, master.as_ref(), group, |key, value| Ok(filling.put(key, value)?)).await?;
         for (session, erasure) in erasures.iter().filter(|(id, _)| Target::Session(*id).shard(manifest.shards) == shard)
         {
             match filling.erase(*session, *erasure, fresh.at_ms)? {
@@ -96,10 +99,11 @@ fn at(group: &Group) -> LogPoint {
 /// Calls `row` for every row of a group, in order.
 async fn rows(
     place: &Place,
+    master: Option<&Key>,
     group: &Group,
     mut row: impl FnMut(&[u8], &[u8]) -> Result<(), BackupError>,
 ) -> Result<(), BackupError> {
-    let reads = group.chunks.iter().map(|chunk| async move { (chunk, fetch(place, &chunk.name).await) });
+    let reads = group.chunks.iter().map(|chunk| async move { (chunk, fetch(place, master, &chunk.name).await) });
     let mut reads = futures_util::stream::iter(reads).buffered(READS_MAX);
     let mut count = 0;
     while let Some((known, chunk)) = reads.next().await {

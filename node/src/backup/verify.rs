@@ -4,6 +4,7 @@
 use super::chunk::{self, Chunk, UNPACKED_BYTES_MAX};
 use super::manifest::{self, Manifest};
 use super::{BackupError, Place};
+use at_rest::{Key, MasterKeys};
 use futures_util::StreamExt;
 use std::collections::BTreeMap;
 
@@ -27,6 +28,7 @@ pub struct Verified {
 struct Needed {
     rows: u64,
     bytes: u64,
+    key: Option<Key>,
     by: Vec<String>,
     is_in_newest: bool,
 }
@@ -34,7 +36,7 @@ struct Needed {
 /// Checks one backup, or all of them.
 /// # Errors
 /// `Place`: the place cannot be read. `Damaged`: there is no such backup. Damage inside a backup is in the result, not an error.
-pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupError> {
+pub async fn verify(place: &Place, id: Option<&str>, masters: &MasterKeys) -> Result<Verified, BackupError> {
     let ids = match id {
         Some(id) => vec![id.to_owned()],
         None => manifest::ids(place).await?,
@@ -46,13 +48,14 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
     let mut needed: BTreeMap<String, Needed> = BTreeMap::new();
     for (at, id) in ids.into_iter().enumerate() {
         let is_newest = at + 1 == verified.backups;
-        match Manifest::read(place, &id).await {
-            Ok(manifest) => {
+        match Manifest::read(place, &id).await.and_then(|manifest| Ok((manifest.key(masters)?, manifest))) {
+            Ok((key, manifest)) => {
                 for (shard, chunk) in manifest.chunks() {
                     let entry = needed.entry(chunk.name.clone());
                     let needed = entry.or_insert(Needed {
                         rows: chunk.rows,
                         bytes: chunk.bytes,
+                        key: key.clone(),
                         by: Vec::new(),
                         is_in_newest: false,
                     });
@@ -60,7 +63,7 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
                     needed.is_in_newest |= is_newest;
                 }
             }
-            Err(error @ BackupError::Place { .. }) => return Err(error),
+            Err(error @ (BackupError::Place { .. } | BackupError::Key(_))) => return Err(error),
             Err(error) => {
                 verified.damage.push(error.to_string());
                 verified.is_newest_damaged |= is_newest;
@@ -69,7 +72,7 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
     }
     verified.chunks = needed.len();
     let reads = needed.into_iter().map(|(name, needed)| async move {
-        let found = fetch(place, &name).await;
+        let found = fetch(place, needed.key.as_ref(), &name).await;
         (name, needed, found)
     });
     let mut reads = futures_util::stream::iter(reads).buffer_unordered(READS_MAX);
@@ -95,11 +98,12 @@ pub async fn verify(place: &Place, id: Option<&str>) -> Result<Verified, BackupE
 /// Reads one chunk and checks it against its name.
 /// # Errors
 /// `Place`; `Damaged`: missing or changed.
-pub async fn fetch(place: &Place, name: &str) -> Result<Chunk, BackupError> {
-    let packed = place.get(&chunk::path(name), UNPACKED_BYTES_MAX).await?;
+pub async fn fetch(place: &Place, master: Option<&Key>, name: &str) -> Result<Chunk, BackupError> {
+    // Rows that do not compress grow by less than 1%.
+    let packed = place.get(&chunk::path(name), UNPACKED_BYTES_MAX * 101 / 100).await?;
     let packed = packed.ok_or_else(|| BackupError::Damaged(format!("chunk {name} is missing")))?;
-    let owned = name.to_owned();
-    let read = tokio::task::spawn_blocking(move || Chunk::unpack(&owned, &packed)).await;
+    let (owned, master) = (name.to_owned(), master.cloned());
+    let read = tokio::task::spawn_blocking(move || Chunk::open(master.as_ref(), &owned, packed)).await;
     let read = read.map_err(|error| BackupError::Damaged(error.to_string()))?;
     read.map_err(|why| BackupError::Damaged(format!("chunk {name} is damaged: {why}")))
 }

@@ -164,7 +164,7 @@ impl Bots {
             return Some(known.clone());
         }
         let file = self.model_dir(site)?.join(file_name(key));
-        let model = self.compute(move || Model::from_bytes(&std::fs::read(file).ok()?).ok()).await??;
+        let model = self.compute(move || Model::from_bytes(&at_rest::read(&file).ok()?).ok()).await??;
         Some(ModelState { key, model: Some(Arc::new(model)), error: None })
     }
 
@@ -203,7 +203,7 @@ impl Bots {
         let made = self.compute(move || {
             let model = make()?;
             let save = |dir: &PathBuf| {
-                std::fs::create_dir_all(dir).and_then(|()| std::fs::write(dir.join(file_name(key)), model.to_bytes()))
+                std::fs::create_dir_all(dir).and_then(|()| at_rest::write(&dir.join(file_name(key)), &model.to_bytes()))
             };
             if let Some(Err(error)) = dir.as_ref().map(save) {
                 tracing::warn!(%error, "cannot cache a bot's model");

@@ -30,12 +30,17 @@ pub enum Ask {
     Encoder,
     /// Which HTTPS certificate the node serves.
     Https,
+    Encryption(crate::encryption::Request),
     /// The nodes that it does not hear.
     Unheard,
     /// The node's time, in milliseconds since 1970.
     Clock,
     /// The node's figures of the last ten minutes.
     Figures,
+    /// The node's load and diagnostics.
+    Load,
+    /// The node's problems that cause alerts.
+    AlertReport,
     /// Who led each shard, as that node saw it.
     Leaders,
     /// Hand over a shard that the node leads to another node.
@@ -172,7 +177,13 @@ pub async fn ask<T: DeserializeOwned>(app: &App, to: NodeId, ask: &Ask) -> Resul
     ask_within(app, to, ask, RESPONSE_TIMEOUT).await
 }
 
-async fn ask_within<T: DeserializeOwned>(app: &App, to: NodeId, ask: &Ask, within: Duration) -> Result<T, Problem> {
+/// Like `ask`, with another time limit.
+pub(crate) async fn ask_within<T: DeserializeOwned>(
+    app: &App,
+    to: NodeId,
+    ask: &Ask,
+    within: Duration,
+) -> Result<T, Problem> {
     let question = encode_request(ask)?;
     let cluster = app.cluster.clone();
     let answer = app.on_raft(async move { cluster.ask_node(to, question, within).await }).await;

@@ -74,6 +74,7 @@ fn with_verbs(noun: Command) -> Command {
         "events" => "A site's event stream",
         "seats" => "Agents' teams, skills and capacity",
         "profiles" => "CPU and heap profiles",
+        "encryption" => "Encryption at rest",
         "drills" => "Failure drills",
         "upgrade" => "Rolling upgrades",
         "audit" => "Audit logs",

@@ -3,9 +3,11 @@
 use super::new_directory::NewDirectory;
 use super::{Target, call};
 use crate::backup::{self, Manifest, Place, Restored};
+use crate::encryption::{EncryptionSettings, KeySource};
 use crate::startup::founding::password_line;
 use crate::util::secrets::{self, Secret};
 use anyhow::{Context, bail};
+use at_rest::MasterKeys;
 use cluster::meta::{Ended, NewClusterParams};
 use cluster::shard::now_ms;
 use serde_json::{Value, json};
@@ -36,7 +38,12 @@ pub enum BackupCommand {
     /// List the backups at a location, oldest first.
     List { place: String },
     /// Read every chunk of one backup, or of all backups, and report any damage.
-    Verify { place: String, id: Option<String> },
+    Verify {
+        place: String,
+        id: Option<String>,
+        #[command(flatten)]
+        keys: KeySource,
+    },
     /// Delete all but the newest backups, along with any data that is no longer referenced.
     Prune {
         place: String,
@@ -54,19 +61,26 @@ pub enum BackupCommand {
         /// Keep the backup's API tokens, site API keys, agent logins and admin password valid, even if they were revoked later. Password links are always revoked.
         #[arg(long)]
         keep_credentials: bool,
+        #[command(flatten)]
+        encryption: EncryptionSettings,
     },
 }
 
 pub fn main(command: BackupCommand) -> anyhow::Result<()> {
+    let masters = match &command {
+        BackupCommand::Verify { keys, .. } => keys.load()?,
+        BackupCommand::Restore { encryption, .. } => encryption.source.load()?,
+        _ => MasterKeys::default(),
+    };
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     runtime.block_on(async {
         match command {
             BackupCommand::Create { place, full, rate, target } => create(&target, &place, full, rate).await,
             BackupCommand::List { place } => list(&place).await,
-            BackupCommand::Verify { place, id } => verify(&place, id.as_deref()).await,
+            BackupCommand::Verify { place, id, .. } => verify(&place, id.as_deref(), &masters).await,
             BackupCommand::Prune { place, keep } => prune(&place, keep as usize).await,
-            BackupCommand::Restore { place, id, data_dir, keep_credentials } => {
-                restore(&place, id.as_deref(), data_dir, keep_credentials).await
+            BackupCommand::Restore { place, id, data_dir, keep_credentials, encryption } => {
+                restore(&place, id.as_deref(), data_dir, keep_credentials, &encryption, &masters).await
             }
         }
     })
@@ -120,12 +134,17 @@ async fn list(place: &str) -> anyhow::Result<()> {
     for id in backup::ids(&place).await? {
         match Manifest::read(&place, &id).await {
             Ok(manifest) => println!(
-                "{id:<26} {:<20} {:>7} {:>12} {:>10.1}  {}",
+                "{id:<26} {:<20} {:>7} {:>12} {:>10.1}  {}{}",
                 time(manifest.started_ms),
                 manifest.shards,
                 manifest.rows(),
                 manifest.bytes() as f64 / MIB,
-                manifest.name
+                manifest.name,
+                manifest
+                    .encryption
+                    .as_ref()
+                    .map(|with| format!("  master key {}", with.master_key))
+                    .unwrap_or_default()
             ),
             Err(error) => {
                 damaged += 1;
@@ -139,9 +158,9 @@ async fn list(place: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn verify(place: &str, id: Option<&str>) -> anyhow::Result<()> {
+async fn verify(place: &str, id: Option<&str>, masters: &MasterKeys) -> anyhow::Result<()> {
     let place = Place::open(place, false)?;
-    let verified = backup::verify(&place, id).await?;
+    let verified = backup::verify(&place, id, masters).await?;
     verified.damage.iter().for_each(|line| println!("{line}"));
     let (backups, chunks) = (verified.backups, verified.chunks);
     if !verified.damage.is_empty() {
@@ -170,10 +189,24 @@ async fn prune(place: &str, keep: usize) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn restore(place: &str, id: Option<&str>, dir: PathBuf, keeps_credentials: bool) -> anyhow::Result<()> {
+async fn restore(
+    place: &str,
+    id: Option<&str>,
+    dir: PathBuf,
+    keeps_credentials: bool,
+    encryption: &EncryptionSettings,
+    masters: &MasterKeys,
+) -> anyhow::Result<()> {
     let place = Place::open(place, false)?;
     let new = NewDirectory::make(&dir)?;
-    let (restored, password) = new.finish(restore_into(&place, id, &dir, keeps_credentials).await)?;
+    let filled = async {
+        encryption.open(&dir, masters)?;
+        restore_into(&place, id, masters, &dir, keeps_credentials).await
+    };
+    let (restored, password) = new.finish(filled.await)?;
+    if restored.manifest.encryption.is_none() && !masters.0.is_empty() {
+        println!("This backup is not encrypted, so the master key cannot confirm that it is authentic.");
+    }
     println!("restored {} of {} into {}", restored.manifest.id, time(restored.manifest.started_ms), dir.display());
     super::print_new_cluster(&restored.drafted, &dir);
     print_reapplied(&restored);
@@ -218,6 +251,7 @@ fn print_reapplied(restored: &Restored) {
 async fn restore_into(
     place: &Place,
     id: Option<&str>,
+    masters: &MasterKeys,
     dir: &Path,
     keeps_credentials: bool,
 ) -> anyhow::Result<(Restored, Option<Secret>)> {
@@ -231,7 +265,7 @@ async fn restore_into(
         admin_password: password.as_ref().map(|password| secrets::hash_password(password.expose())).transpose()?,
         ends_credentials: !keeps_credentials,
     };
-    let restored = backup::restore(place, id, dir, &fresh).await?;
+    let restored = backup::restore(place, id, masters, dir, &fresh).await?;
     crate::startup::save_credential(dir, "", &token)?;
     Ok((restored, password))
 }

@@ -9,6 +9,7 @@ mod config;
 mod configuration_tests;
 #[cfg(test)]
 mod docs_tests;
+mod encryption;
 mod health;
 mod https;
 mod knowledge;
@@ -80,6 +81,11 @@ enum Command {
         command: backup::BackupCommand,
     },
     Recover(recover::RecoverArgs),
+    /// Generate and identify master keys. To manage a running cluster, use `everdesk admin encryption`.
+    Encryption {
+        #[command(subcommand)]
+        command: encryption::EncryptionCommand,
+    },
     /// List, export and verify the audit log.
     Audit {
         #[command(subcommand)]
@@ -183,7 +189,7 @@ fn full_command() -> clap::Command {
     Cli::command().mut_subcommand("admin", |admin| admin.subcommands(admin::commands()))
 }
 
-/// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage or an invalid configuration file, 3 a broken audit log, 75 a full disk.
+/// Runs the command. Exit status: 0 done, 1 failed, 2 wrong usage, an invalid configuration file or a wrong master key, 3 a broken audit log, 75 a full disk.
 pub fn main() -> ExitCode {
     output::install_broken_pipe_hook();
     match parse_and_run() {
@@ -228,7 +234,7 @@ fn exit_code(error: &anyhow::Error) -> ExitCode {
     match () {
         () if error.is::<DiskFull>() => ExitCode::from(storage::EXIT_DISK),
         () if error.is::<Broken>() => ExitCode::from(audit::BROKEN),
-        () if error.is::<FileError>() => ExitCode::from(EXIT_USAGE),
+        () if error.is::<FileError>() || error.is::<at_rest::KeyError>() => ExitCode::from(EXIT_USAGE),
         () => ExitCode::FAILURE,
     }
 }
@@ -255,6 +261,7 @@ fn run(line: Cli, matches: &ArgMatches, file: Option<&ConfigFile>) -> anyhow::Re
         Command::Status { target, json } => status(&target, json),
         Command::Backup { command } => backup::main(command),
         Command::Recover(args) => recover::main(args),
+        Command::Encryption { command } => encryption::main(command),
         Command::Audit { command } => audit::main(command),
         Command::Knowledge { command } => knowledge::main(command),
         Command::Plugin { command } => plugin::main(command),
@@ -359,6 +366,7 @@ fn status(target: &Target, json: bool) -> anyhow::Result<()> {
         );
     }
     https::print_certificates(&body["https"]);
+    encryption::print_status(target);
     knowledge::print_encoders(&body["encoders"]);
     Ok(())
 }
@@ -384,7 +392,10 @@ fn print_new_cluster(drafted: &RestoreSummary, dir: &Path) {
     if !drafted.unknown_agents.is_empty() {
         println!("conversations are assigned to these agents, who have no account: {:?}", drafted.unknown_agents);
     }
-    println!("Start the node with `everdesk start --data-dir {}`, then add more nodes.", dir.display());
+    let key = at_rest::Keyring::of(dir)
+        .map(|keyring| format!(" and the master key {}", keyring.master().id()))
+        .unwrap_or_default();
+    println!("Start the node with `everdesk start --data-dir {}`{key}, then add more nodes.", dir.display());
 }
 
 #[cfg(test)]

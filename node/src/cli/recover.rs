@@ -3,6 +3,7 @@
 
 use super::new_directory::NewDirectory;
 use super::{print_new_cluster, time_text};
+use crate::encryption::{self, EncryptionSettings};
 use crate::startup::data_dir::DataDir;
 use anyhow::{Context, bail};
 use cluster::meta::NewClusterParams;
@@ -31,11 +32,17 @@ pub struct RecoverArgs {
     /// Use the readable part of this shard's log even though entries are missing, e.g. g3.
     #[arg(long, value_name = "SHARD")]
     accept_damaged: Vec<ShardId>,
+    #[command(flatten)]
+    encryption: EncryptionSettings,
 }
 
 pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
     // No node may start from these directories while they are read.
     let held = args.data_dirs.iter().map(|dir| DataDir::lock_for_reading(dir)).collect::<Result<Vec<_>, _>>()?;
+    let masters = args.encryption.source.load()?;
+    for dir in &args.data_dirs {
+        encryption::unlock(dir, &masters)?;
+    }
     let survivors = Survivors::read(&args.data_dirs)?;
     let accepted =
         Accepted { empty: args.accept_empty.into_iter().collect(), damaged: args.accept_damaged.into_iter().collect() };
@@ -51,7 +58,8 @@ pub fn main(args: RecoverArgs) -> anyhow::Result<()> {
         admin_password: None,
         ends_credentials: false,
     };
-    let recovered = survivors.recover(&args.into, &accepted, &fresh).map_err(anyhow::Error::from);
+    let recovered =
+        args.encryption.open(&args.into, &masters).and_then(|_| Ok(survivors.recover(&args.into, &accepted, &fresh)?));
     let (drafted, credential) =
         into.finish(recovered.and_then(|drafted| Ok((drafted, copy_credential(&args.data_dirs, &args.into)?))))?;
     drop(held);

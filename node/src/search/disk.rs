@@ -1,6 +1,11 @@
 //! Reads and writes the files of an index without syncing them, because the disk's syncs are needed for the log.
 //! Invariant: an index that a power loss has damaged is detected by its checksums and rebuilt.
 
+mod encrypted;
+
+use at_rest::{Keyring, Layout};
+use encrypted::{Decrypted, Encrypting};
+use std::collections::HashSet;
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -11,7 +16,7 @@ use tantivy::directory::{
     WatchHandle, WritePtr,
 };
 
-/// A directory whose files are mapped into memory for reading, and written without a sync.
+/// A directory whose files are mapped into memory for reading unless they are encrypted, and written without a sync.
 #[derive(Debug, Clone)]
 pub struct Unsynced {
     mapped: MmapDirectory,
@@ -23,6 +28,33 @@ impl Unsynced {
     /// There is no such directory.
     pub fn open(path: &Path) -> Result<Unsynced, OpenDirectoryError> {
         Ok(Unsynced { mapped: MmapDirectory::open(path)?, path: path.to_owned() })
+    }
+}
+
+/// The files of the index in `dir` that differ from what was written.
+/// # Errors
+/// A file is missing or cannot be read.
+pub fn damaged_files(index: &tantivy::Index, dir: &Path) -> tantivy::Result<HashSet<PathBuf>> {
+    // Tantivy's own check would decrypt each file into memory at once. Only plain files need it.
+    let Some(keyring) = Keyring::of(dir).filter(|keyring| !keyring.progress().allows_plain) else {
+        return index.validate_checksum();
+    };
+    let verify = |file: &Path| keyring.open_pages(&dir.join(file))?.pieces().try_for_each(|piece| piece.map(drop));
+    let segments: Vec<String> = index.searchable_segment_ids()?.iter().map(|id| id.uuid_string()).collect();
+    // Lists of deletions have a longer stem. They are read whole when a segment opens.
+    let is_used = |file: &Path| segments.iter().any(|id| file.file_stem() == Some(id.as_ref()));
+    Ok(index
+        .directory()
+        .list_managed_files()
+        .into_iter()
+        .filter(|file| is_used(file) && verify(file).is_err())
+        .collect())
+}
+
+fn read_error(error: io::Error, path: &Path) -> OpenReadError {
+    match error.kind() {
+        ErrorKind::NotFound => OpenReadError::FileDoesNotExist(path.to_owned()),
+        _ => OpenReadError::wrap_io_error(error, path.to_owned()),
     }
 }
 
@@ -46,11 +78,13 @@ impl TerminatingWrite for Plain {
 
 impl Directory for Unsynced {
     fn get_file_handle(&self, path: &Path) -> Result<Arc<dyn FileHandle>, OpenReadError> {
-        self.mapped.get_file_handle(path)
+        let Some(keyring) = Keyring::of(&self.path) else { return self.mapped.get_file_handle(path) };
+        let file = keyring.open_pages(&self.path.join(path)).map_err(|error| read_error(error, path))?;
+        Ok(Arc::new(Decrypted::new(file)))
     }
 
     fn delete(&self, path: &Path) -> Result<(), DeleteError> {
-        self.mapped.delete(path)
+        at_rest::remove(&self.path, || self.mapped.delete(path))
     }
 
     fn exists(&self, path: &Path) -> Result<bool, OpenReadError> {
@@ -59,7 +93,10 @@ impl Directory for Unsynced {
 
     fn open_write(&self, path: &Path) -> Result<WritePtr, OpenWriteError> {
         match OpenOptions::new().write(true).create_new(true).open(self.path.join(path)) {
-            Ok(file) => Ok(BufWriter::new(Box::new(Plain(file)))),
+            Ok(file) => Ok(BufWriter::new(match Keyring::of(&self.path) {
+                Some(keyring) => Box::new(Encrypting::new(file, keyring.encryptor(path, Layout::Pages))),
+                None => Box::new(Plain(file)),
+            })),
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {
                 Err(OpenWriteError::FileAlreadyExists(path.to_owned()))
             }
@@ -68,14 +105,11 @@ impl Directory for Unsynced {
     }
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
-        self.mapped.atomic_read(path)
+        at_rest::read(&self.path.join(path)).map_err(|error| read_error(error, path))
     }
 
     fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
-        let target = self.path.join(path);
-        let draft = target.with_extension("draft");
-        std::fs::write(&draft, data)?;
-        std::fs::rename(draft, target)
+        at_rest::write(&self.path.join(path), data)
     }
 
     fn sync_directory(&self) -> io::Result<()> {

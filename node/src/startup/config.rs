@@ -2,6 +2,7 @@
 //! Invariant: settings that passed `validate` need no second check, and the debug output shows no secret.
 
 use crate::email::SmtpSettings;
+use crate::encryption::EncryptionSettings;
 use crate::https::HttpsSettings;
 use crate::telemetry::LogConfig;
 use crate::util::addresses::{listen_address, network};
@@ -55,6 +56,16 @@ pub struct Config {
         default_value = "enforce"
     )]
     pub rate_limits: crate::rate_limits::Mode,
+    /// Load shedding level of this node: measured (auto), or pinned. The setting `load_shedding` overrides it.
+    #[arg(
+        long,
+        env = "EVERDESK_LOAD_SHEDDING",
+        help_heading = "Tuning",
+        value_name = "LEVEL",
+        value_parser = crate::shedding::MODES,
+        default_value = "auto"
+    )]
+    pub load_shedding: String,
     /// Interval between leader heartbeats, in milliseconds.
     #[arg(long, env = "EVERDESK_HEARTBEAT_MS", help_heading = "Tuning", default_value_t = 100)]
     pub heartbeat_ms: u64,
@@ -127,6 +138,8 @@ pub struct Config {
     pub retention_day_s: u64,
     #[command(flatten, next_help_heading = "HTTPS")]
     pub https: HttpsSettings,
+    #[command(flatten, next_help_heading = "Encryption")]
+    pub encryption: EncryptionSettings,
     #[command(flatten, next_help_heading = "Email")]
     pub smtp: SmtpSettings,
     #[command(flatten, next_help_heading = "Logging")]
@@ -290,12 +303,14 @@ mod tests {
 
     #[test]
     fn incomplete_https_flags_name_what_is_missing() {
-        let faulty: [(&[&str], &str); 6] = [
+        let faulty: [(&[&str], &str); 8] = [
             (&["--domain", "chat.example", "--tls-cert", "c.pem", "--tls-key", "k.pem"], "cannot be combined"),
             (&["--https-listen", "127.0.0.1:8443"], "--https-listen requires"),
             (&["--redirect-listen", "127.0.0.1:8000"], "--redirect-listen requires"),
             (&["--tls-cert", "c.pem"], "--tls-key"),
             (&["--tls-key", "k.pem"], "--tls-cert"),
+            (&["--sm-cert", "c.pem"], "--sm-key"),
+            (&["--sm-only"], "--sm-cert"),
             (&["--tls-cert", "c.pem", "--tls-key", "k.pem", "--https-listen", "127.0.0.1:8080"], "two listeners"),
         ];
         for (flags, part) in faulty {

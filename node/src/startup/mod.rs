@@ -64,8 +64,7 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     proto::testing::failpoints::arm_from_environment().map_err(anyhow::Error::msg)?;
     crate::telemetry::init(&config.log).map_err(anyhow::Error::msg)?;
     // Locked before the ports are opened: a second node that is started by mistake is told about the directory, not about a port.
-    let _claim = DataDir::claim(&config.data_dir)?;
-    founding::check(&config)?;
+    let _claim = open_data_dir(&config)?;
     tracing::debug!(?config, "starting");
     let capacity = capacity();
     let metrics = crate::telemetry::metrics::install()?;
@@ -130,6 +129,14 @@ pub fn run(config: Config) -> anyhow::Result<()> {
     let reason = app.cluster.watch_end().borrow().clone();
     runtime.shutdown_timeout(Duration::from_secs(1));
     reason.map_or(Ok(()), |reason| Err(anyhow::Error::msg(reason)))
+}
+
+fn open_data_dir(config: &Config) -> anyhow::Result<DataDir> {
+    let masters = crate::encryption::check(config)?;
+    let claim = DataDir::claim(&config.data_dir)?;
+    founding::check(config)?;
+    crate::encryption::start(config, masters)?;
+    Ok(claim)
 }
 
 /// Opens a port.
@@ -268,7 +275,7 @@ fn serve(
         let admin = admin_server(app.clone(), admin)?;
         let (stop_clients, stop_admin) = (server.handle(), admin.handle());
         let follower = actix_web::rt::spawn(watch_desired_state(app.clone()));
-        tasks::start_on_main_thread(&app, data_dir);
+        tasks::start_on_main_thread(&app, data_dir, config.load_shedding.clone());
         let stopping = async {
             tokio::select! {
                 () = signalled => tracing::info!("stopping"),

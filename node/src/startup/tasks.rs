@@ -78,6 +78,7 @@ pub fn start_with_hooks(
 pub(super) fn start_watchers(app: &Data<App>) {
     crate::channels::start(app);
     app.runtime.spawn(backup::watch(Arc::downgrade(&app.cluster)));
+    app.runtime.spawn(crate::encryption::maintain(Arc::downgrade(&app.cluster), app.archive.clone()));
     app.runtime.spawn(health::peer_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(health::disk_watch::watch(Arc::downgrade(&app.cluster)));
     app.runtime.spawn(rate_limits::follow_settings(Arc::downgrade(&app.hub)));
@@ -86,7 +87,9 @@ pub(super) fn start_watchers(app: &Data<App>) {
 }
 
 /// Starts the tasks of the main thread. Call it inside the actix system.
-pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf) {
+pub(super) fn start_on_main_thread(app: &Data<App>, data_dir: PathBuf, load_shedding: String) {
+    actix_web::rt::spawn(crate::shedding::watch(app.clone(), load_shedding));
+    actix_web::rt::spawn(crate::alerts::watch(app.clone()));
     actix_web::rt::spawn(admin::settings::watch_log_filter(app.clone()));
     actix_web::rt::spawn(setup_link::revoke_after_first_owner(app.clone(), data_dir.clone()));
     actix_web::rt::spawn(founding::watch_credential(app.clone(), data_dir));

@@ -3,6 +3,7 @@
 pub(crate) mod actors;
 pub(crate) mod addresses;
 pub(crate) mod background;
+pub(crate) mod byte_cache;
 pub(crate) mod circuit_breaker;
 pub(crate) mod client_address;
 pub(crate) mod egress;

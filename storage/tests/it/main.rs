@@ -22,4 +22,7 @@ mod survey;
 #[cfg(target_os = "linux")]
 mod wal_length;
 
+#[cfg(target_os = "linux")]
+mod encrypted;
+
 mod writer;

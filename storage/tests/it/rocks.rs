@@ -4,6 +4,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use at_rest::{KEYS_FILE, Keyring, MasterKeys};
 use storage::{Batch, Durability, Family, NotCached, RocksEngine, RocksOptions, StateTable};
 
 use crate::support::{DEADLINE, LogExt, Node, REPLICA, amnesia, entries, intact, rows_of};
@@ -40,18 +41,22 @@ pub fn crashed(from: &Path) -> tempfile::TempDir {
         let file = file.unwrap();
         std::fs::copy(file.path(), to.join("db").join(file.file_name())).unwrap();
     }
+    if let Some(keyring) = Keyring::of(from) {
+        std::fs::copy(from.join(KEYS_FILE), to.join(KEYS_FILE)).unwrap();
+        Keyring::unlock(to, &MasterKeys(vec![keyring.master()])).unwrap();
+    }
     copied
 }
 
 #[test]
-fn a_closed_node_opens_again() {
+pub fn a_closed_node_opens_again() {
     let dir = used();
     let log = Node::rocks(dir.path()).log();
     assert_eq!((log.all().len(), log.vote().as_deref()), (50, Some(&b"vote"[..])));
 }
 
 #[test]
-fn a_killed_node_opens_again_with_all_it_acknowledged() {
+pub fn a_killed_node_opens_again_with_all_it_acknowledged() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let log = node.log();
@@ -65,7 +70,7 @@ fn a_killed_node_opens_again_with_all_it_acknowledged() {
 }
 
 #[test]
-fn an_emptied_write_ahead_log_is_noticed() {
+pub fn an_emptied_write_ahead_log_is_noticed() {
     let dir = used();
     for file in wal_files(dir.path()) {
         std::fs::File::options().write(true).open(file).unwrap().set_len(0).unwrap();
@@ -74,7 +79,7 @@ fn an_emptied_write_ahead_log_is_noticed() {
 }
 
 #[test]
-fn a_deleted_write_ahead_log_is_noticed() {
+pub fn a_deleted_write_ahead_log_is_noticed() {
     let dir = used();
     for file in wal_files(dir.path()) {
         std::fs::remove_file(file).unwrap();
@@ -83,7 +88,7 @@ fn a_deleted_write_ahead_log_is_noticed() {
 }
 
 #[test]
-fn a_shortened_write_ahead_log_is_noticed() {
+pub fn a_shortened_write_ahead_log_is_noticed() {
     let dir = used();
     let longest = wal_files(dir.path()).into_iter().max_by_key(|file| file.metadata().unwrap().len()).unwrap();
     let len = longest.metadata().unwrap().len();
@@ -100,7 +105,7 @@ fn a_deleted_watermark_file_is_noticed() {
 }
 
 #[test]
-fn buffered_state_is_lost_unless_flushed_and_the_log_is_not() {
+pub fn buffered_state_is_lost_unless_flushed_and_the_log_is_not() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let log = node.log();
@@ -122,7 +127,7 @@ pub fn wal_bytes(dir: &Path) -> u64 {
 }
 
 #[test]
-fn release_memory_flushes_many_rows_but_not_a_few() {
+pub fn release_memory_flushes_many_rows_but_not_a_few() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let log = node.log();
@@ -152,7 +157,7 @@ fn release_memory_flushes_many_rows_but_not_a_few() {
 }
 
 #[test]
-fn cached_read_gives_the_true_value_or_none_at_all() {
+pub fn cached_read_gives_the_true_value_or_none_at_all() {
     let dir = tempfile::tempdir().unwrap();
     let key = |number: u32| number.to_be_bytes().to_vec();
     let value = |number: u32| Some(number.to_string().repeat(100).into_bytes());

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::Duration;
 
+use at_rest::{Cipher, Key, Keyring};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use proto::ids::ReplicaId;
@@ -52,6 +53,11 @@ pub struct Node {
     pub fatals: Fatals,
 }
 
+thread_local! {
+    /// If set, `Node::rocks` encrypts its directory.
+    pub static CIPHER: std::cell::Cell<Option<Cipher>> = const { std::cell::Cell::new(None) };
+}
+
 impl Node {
     pub fn start(engine: Arc<dyn Engine>, watermarks: Watermarks) -> Node {
         Node::with(engine, watermarks, WriterOptions::default())
@@ -70,6 +76,9 @@ impl Node {
     }
 
     pub fn rocks(dir: &std::path::Path) -> Node {
+        if let Some(cipher) = CIPHER.get().filter(|_| Keyring::of(dir).is_none()) {
+            Keyring::create(dir, &Key::generate(), cipher, dir.join("db").exists(), 0).unwrap();
+        }
         let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default()).unwrap();
         Node::start(engine, Watermarks::open(dir).unwrap())
     }

@@ -36,7 +36,7 @@ fn zero(file: &Path, range: std::ops::Range<u64>) {
 }
 
 #[test]
-fn appends_fill_the_zeros_and_survive_a_crash() {
+pub fn appends_fill_the_zeros_and_survive_a_crash() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     node.engine.extend_wal().unwrap();
@@ -67,7 +67,7 @@ fn a_file_of_half_the_length_is_not_extended() {
 }
 
 #[test]
-fn zeros_in_an_older_file_do_not_hide_a_newer_one() {
+pub fn zeros_in_an_older_file_do_not_hide_a_newer_one() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::rocks(dir.path());
     let (log, (table, _)) = (node.log(), node.table());
@@ -88,7 +88,7 @@ fn zeros_in_an_older_file_do_not_hide_a_newer_one() {
 }
 
 #[test]
-fn a_torn_last_write_is_dropped_whichever_part_is_missing() {
+pub fn a_torn_last_write_is_dropped_whichever_part_is_missing() {
     let dir = tempfile::tempdir().unwrap();
     let (_node, log, start) = extended_after_ten(dir.path());
     let marks = std::fs::read(dir.path().join("watermarks")).unwrap();
@@ -111,7 +111,7 @@ fn a_torn_last_write_is_dropped_whichever_part_is_missing() {
 }
 
 #[test]
-fn acknowledged_entries_that_became_zeros_are_noticed() {
+pub fn acknowledged_entries_that_became_zeros_are_noticed() {
     let dir = tempfile::tempdir().unwrap();
     let (node, log, start) = extended_after_ten(dir.path());
     log.append_wait(entries(10..20, 1)).unwrap();

@@ -17,6 +17,10 @@ mod channels;
 /// Customers, notes, and what supervisors do with the conversations of others.
 mod customers;
 mod desk;
+/// Encryption at rest.
+mod encryption;
+/// End-to-end encrypted conversations.
+mod end_to_end;
 /// Filters of the search.
 mod filters;
 /// The examples of the guides.

@@ -1,4 +1,4 @@
-//! Keeps the archived events and parts of files that were read last. Invariant: it holds a limited number of bytes.
+//! Keeps the values that were used last. Invariant: it holds a limited number of bytes.
 
 use lru::LruCache;
 use std::hash::Hash;

@@ -1,0 +1,19 @@
+//! Looks for what encryption at rest must hide.
+
+use at_rest::StoredFile;
+use std::path::{Path, PathBuf};
+
+/// The files below `dir` that contain one of `texts`, or that begin with a zstd frame, in which a text would not be found.
+/// # Errors
+/// The directory cannot be read.
+pub fn readable_files(dir: &Path, texts: &[&str]) -> anyhow::Result<Vec<PathBuf>> {
+    let is_readable = |path: &PathBuf| {
+        // A running node may have deleted the file.
+        let bytes = std::fs::read(path).unwrap_or_default();
+        let content = String::from_utf8_lossy(&bytes);
+        bytes.starts_with(b"\x28\xb5\x2f\xfd") || texts.iter().any(|text| content.contains(text))
+    };
+    let files = StoredFile::list(dir)?;
+    anyhow::ensure!(!files.is_empty(), "{} has no files", dir.display());
+    Ok(files.into_iter().map(|file| file.path).filter(is_readable).collect())
+}

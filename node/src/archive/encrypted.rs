@@ -1,0 +1,205 @@
+//! Encrypts the archive's objects with the data key of the node that writes them.
+//! Invariant: that key is in the archive, under the master key, before any object uses it. So the archive and the master key suffice for reading.
+//!
+//! The log has the checksums of the plaintext, so an object can be encrypted in place, and older backups still find it.
+
+use super::{Archive, ArchiveError, cleanup};
+use crate::encryption::Encryption;
+use at_rest::{DataKey, HEADER_BYTES, Header, KeyId};
+use cluster::node::ClusterNode;
+use parking_lot::Mutex;
+use proto::ids::ShardId;
+use proto::model::archive::FileObject;
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+const KEY_BYTES_MAX: u64 = 4 << 10;
+/// Above the largest attachment.
+const OBJECT_BYTES_MAX: u64 = 256 << 20;
+
+/// The data keys that are known to be in the archive. Each node adds about one a week.
+#[derive(Default)]
+pub(super) struct Keys {
+    fetched: Mutex<HashMap<KeyId, DataKey>>,
+    /// The names of those that this process stored. A rotation waits for this lock, so that it misses none.
+    stored: tokio::sync::Mutex<HashSet<String>>,
+}
+
+/// A key's name begins with the cluster whose folder has the object.
+fn key_name(object: &str, key: KeyId) -> String {
+    format!("{}-{key}", object.split('/').next().unwrap_or_default())
+}
+
+fn damaged(error: impl ToString) -> ArchiveError {
+    ArchiveError::Damaged(error.to_string())
+}
+
+impl Archive {
+    /// Writes an object, encrypted if this node has a key.
+    pub(super) async fn put(&self, name: &str, plain: Vec<u8>) -> Result<(), ArchiveError> {
+        let stored = self.encrypt(name, plain).await?;
+        Ok(self.place()?.put(name, stored).await?)
+    }
+
+    async fn encrypt(&self, name: &str, plain: Vec<u8>) -> Result<Vec<u8>, ArchiveError> {
+        let Some(encryption) = Encryption::get() else { return Ok(plain) };
+        let key = encryption.keyring.current();
+        let (key_name, name) = (key_name(name, key.key.id()), name.to_owned());
+        let mut stored = self.keys.stored.lock().await;
+        if !stored.contains(&key_name) {
+            self.put_key(encryption, &key_name, &key).await?;
+            stored.insert(key_name);
+        }
+        drop(stored);
+        cluster::blocking(move || key.encrypt(&name, &plain)).await.map_err(damaged)
+    }
+
+    /// The plaintext of an object. The caller verifies its checksum, because a plain object is not authenticated.
+    pub(super) async fn get(&self, name: &str, bytes_max: u64) -> Result<Vec<u8>, ArchiveError> {
+        let stored = self.place()?.get(name, bytes_max).await?.ok_or(ArchiveError::Missing)?;
+        let Some(header) = Header::parse(&stored, name) else { return Ok(stored) };
+        let key = header.decryptor(&self.key(name, header.key).await?.key);
+        cluster::blocking(move || key.whole(stored)).await.map_err(damaged)?.map_err(damaged)
+    }
+
+    /// Like [`Archive::get`], for a range of a file.
+    pub(super) async fn get_range(&self, object: &FileObject, range: Range<u64>) -> Result<Vec<u8>, ArchiveError> {
+        let (place, name) = (self.place()?, &object.name);
+        let header = if Encryption::get().is_some() { self.header(name).await? } else { None };
+        let Some(header) = header else { return place.get_part(name, range).await?.ok_or(ArchiveError::Missing) };
+        let key = header.decryptor(&self.key(name, header.key).await?.key);
+        let pages = at_rest::page_range(&range, object.bytes.into());
+        let stored = place.get_part(name, pages).await?.ok_or(ArchiveError::Missing)?;
+        cluster::blocking(move || key.range(range, stored)).await.map_err(damaged)?.map_err(damaged)
+    }
+
+    async fn header(&self, name: &str) -> Result<Option<Header>, ArchiveError> {
+        let start = self.place()?.get_start(name, HEADER_BYTES as u64).await?.ok_or(ArchiveError::Missing)?;
+        Ok(Header::parse(&start, name))
+    }
+
+    async fn key(&self, object: &str, id: KeyId) -> Result<DataKey, ArchiveError> {
+        if let Some(known) = self.keys.fetched.lock().get(&id) {
+            return Ok(known.clone());
+        }
+        let encryption = Encryption::get().ok_or(ArchiveError::NoKey(id))?;
+        // Oldest first, because a rotation stores the new copy before it deletes the old one.
+        for master in encryption.masters().0.iter().rev() {
+            if let Some(key) = self.get_key(encryption, master.id(), &key_name(object, id)).await? {
+                self.keys.fetched.lock().insert(id, key.clone());
+                return Ok(key);
+            }
+        }
+        Err(ArchiveError::NoKey(id))
+    }
+
+    async fn get_key(
+        &self,
+        encryption: &Encryption,
+        master: KeyId,
+        name: &str,
+    ) -> Result<Option<DataKey>, ArchiveError> {
+        let path = format!("keys/{master}/{name}");
+        let Some(stored) = self.place()?.get(&path, KEY_BYTES_MAX).await? else { return Ok(None) };
+        let opened = encryption.masters().decrypt(&path, stored, "it").map(|(_, plain)| plain);
+        let plain = opened.map_err(|error| ArchiveError::Key(format!("{path}: {error}")))?;
+        serde_json::from_slice(&plain).map(Some).map_err(|_| ArchiveError::Key(path))
+    }
+
+    async fn put_key(&self, encryption: &Encryption, name: &str, key: &DataKey) -> Result<(), ArchiveError> {
+        let master = encryption.keyring.master();
+        let path = format!("keys/{}/{name}", master.id());
+        let plain = serde_json::to_vec(key).expect("a key has only plain fields");
+        Ok(self.place()?.put(&path, at_rest::encrypt(&master, key.cipher, &path, &plain)).await?)
+    }
+
+    /// Moves the data keys from under an old master key to the current one.
+    /// # Errors
+    /// The archive is unavailable, or the old master key is not loaded.
+    pub async fn rewrap_keys(
+        &self,
+        encryption: &Encryption,
+        node: &ClusterNode,
+        old: KeyId,
+    ) -> Result<(), ArchiveError> {
+        let _stored = self.keys.stored.lock().await;
+        if !self.is_in_use(node).await? {
+            return Ok(());
+        }
+        let folders = cleanup::folders(node);
+        for name in self.place()?.list(&format!("keys/{old}/")).await? {
+            let Some(key) = self.get_key(encryption, old, &name).await? else { continue };
+            self.put_key(encryption, &name, &key).await?;
+            // A restored copy must not lock the original cluster out of its objects.
+            let is_own = folders.iter().any(|folder| key_name(folder, key.key.id()) == name);
+            if is_own && encryption.keyring.master().id() != old {
+                self.delete(&format!("keys/{old}/{name}")).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The objects that this cluster wrote, in order.
+    /// # Errors
+    /// The archive is unavailable.
+    pub async fn own_objects(&self, node: &ClusterNode) -> Result<Vec<(ShardId, String)>, ArchiveError> {
+        let mut objects = Vec::new();
+        if self.is_in_use(node).await? {
+            for folder in cleanup::folders(node) {
+                for shard in (1..=node.shards).map(ShardId) {
+                    let names = self.place()?.list_paths(&format!("{folder}{}/", shard.0)).await?;
+                    objects.extend(names.into_iter().map(|name| (shard, name)));
+                }
+            }
+        }
+        objects.sort_unstable();
+        Ok(objects)
+    }
+
+    /// A disk that is not mounted must not count as an archive with nothing left to do.
+    async fn is_in_use(&self, node: &ClusterNode) -> Result<bool, ArchiveError> {
+        if self.place.is_some() {
+            super::marker::MarkerCheck::new(self, node).pass().await?;
+        }
+        Ok(self.place.is_some())
+    }
+
+    /// Whether an object is plain, or has a data key from before this time.
+    /// # Errors
+    /// The archive is unavailable.
+    pub async fn is_outdated(&self, name: &str, before_ms: u64) -> Result<bool, ArchiveError> {
+        match self.header(name).await {
+            Ok(Some(header)) => Ok(self.key(name, header.key).await?.created_ms < before_ms),
+            Ok(None) => Ok(true),
+            Err(ArchiveError::Missing) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Encrypts an object with the current key, and returns its size. `None`: another node leads the shard.
+    /// Only the leader deletes a shard's objects, so only the leader can avoid writing a deleted one back.
+    /// # Errors
+    /// The archive is unavailable, or the object is damaged.
+    pub async fn rewrite(&self, node: &ClusterNode, shard: ShardId, name: &str) -> Result<Option<usize>, ArchiveError> {
+        let _deleting = self.deleting.lock().await;
+        let epoch = || node.router.led().find(|led| led.id == shard).and_then(|led| led.serving());
+        let Some(began) = epoch() else { return Ok(None) };
+        let stored = match self.get(name, OBJECT_BYTES_MAX).await {
+            Err(ArchiveError::Missing) => return Ok(Some(0)),
+            Err(ArchiveError::Damaged(why)) => return Err(damaged(format!("{name}: {why}"))),
+            plain => self.encrypt(name, plain?).await?,
+        };
+        if epoch() != Some(began) {
+            return Ok(None);
+        }
+        let bytes = stored.len();
+        self.place()?.put(name, stored).await?;
+        if epoch() != Some(began) {
+            tracing::warn!(
+                object = name,
+                "the leader changed during a rewrite: if this session was just erased, delete the object"
+            );
+        }
+        Ok(Some(bytes))
+    }
+}
