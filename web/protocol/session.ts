@@ -44,6 +44,7 @@ export class Session {
   /** The newest page of the history has come. */
   hasHistory = false
   #events: SessionEvents
+  #loading = Promise.resolve()
   #seen: number | null = null
   #wantsHandoff = false
   #handoffTimer: ReturnType<typeof setTimeout> | undefined
@@ -109,8 +110,14 @@ export class Session {
   }
 
   /** Loads the page before the first event. Resolves when it is there, or when it will not come now. */
-  async load(): Promise<void> {
-    if (this.isLoading || (this.hasHistory && this.log.first <= 1)) return
+  load(): Promise<void> {
+    // The log asks again as soon as this resolves, so resolving early would freeze the page in a loop.
+    if (!this.isLoading) this.#loading = this.#loadPage()
+    return this.#loading
+  }
+
+  async #loadPage(): Promise<void> {
+    if (this.hasHistory && this.log.first <= 1) return
     const before = this.log.cursor === undefined ? undefined : this.log.first
     this.isLoading = true
     this.#events.onChange()
