@@ -64,6 +64,7 @@ const PAGES: Record<string, readonly string[]> = {
   retention: ['GET /v1/settings', 'PUT /v1/settings', 'GET /v1/storage'],
   visitors: ['GET /v1/inbox', 'GET /v1/visitors/{visitor}/export', 'DELETE /v1/visitors/{visitor}'],
   blocklist: ['GET /v1/blocklist', 'PUT /v1/blocklist/{name}', 'DELETE /v1/blocklist/{name}'],
+  encryption: ['* /v1/end-to-end*'],
   audit: ['GET /v1/audit'],
   experiments: [
     ...['GET /v1/experiments', 'PUT /v1/experiments/{name}', 'DELETE /v1/experiments/{name}'],
@@ -104,6 +105,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ...[
       'POST /v1/sites/{site}/visitors',
       'GET /v1/sites/{site}/widget',
+      'GET /v1/sites/{site}/end-to-end',
       'GET /v1/sites/{site}',
       'POST /v1/attachments',
     ],

@@ -124,6 +124,9 @@ export const pages: readonly [Page, ...Page[]] = [
     sections: [
       section('audit', 'tab.audit', () => import('./data/audit.tsx').then(file => file.Audit)),
       section('retention', 'tab.retention', () => import('./data/retention.tsx').then(file => file.Retention)),
+      section('encryption', 'tab.encryption', () =>
+        import('./encryption/encryption.tsx').then(file => file.Encryption),
+      ),
       section('visitors', 'tab.visitors', () => import('./data/visitors.tsx').then(file => file.Visitors)),
       section(
         'blocklist',

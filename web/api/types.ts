@@ -41,7 +41,7 @@ export type ConversationView = SiteResponse<
   | 'visitor_cursor'
   | 'agent_cursor'
 > &
-  Pick<SiteSchema<'Conversation'>, 'bot' | 'link'>
+  Pick<SiteSchema<'Conversation'>, 'bot' | 'link' | 'encrypted'>
 
 /** The account through which a visitor writes, and the platform's limits on replies. */
 export type ChannelLink = SiteSchema<'ChannelLinkView'>
@@ -71,3 +71,6 @@ export type AttributeView = Override<SiteResponse<'AttributeView'>, { whose: key
 export type OnlineView = Omit<SiteResponse<'Online'>, 'campaign' | 'tabs'>
 export type SuggestedReply = SiteSchema<'SuggestedReply'>
 export type AssistRequest = SiteSchema<'AssistBody'>
+
+/** The site's keys and devices for end-to-end encryption. */
+export type EndToEndView = SiteSchema<'Keyring'>

@@ -236,7 +236,11 @@ function update(changes: Partial<BootOptions>) {
 
 function boot(given: BootOptions) {
   if (options) return update(given)
-  options = { locale: document.documentElement.lang || navigator.language, ...given }
+  options = {
+    locale: document.documentElement.lang || navigator.language,
+    fingerprint: script?.dataset.fingerprint,
+    ...given,
+  }
   look = {}
   unread = 0
   root = document.createElement('div')

@@ -3,6 +3,8 @@
 export interface BootOptions {
   /** Your site's name, such as `demo`. */
   site: string
+  /** The site's fingerprint for end-to-end encryption. The chat stops if the server's key does not match it. */
+  fingerprint?: string
   /** The widget's language, such as `en` or `zh-CN`. Default: the page's language, or else the browser's. */
   locale?: string
   theme?: 'light' | 'dark' | 'auto'
@@ -85,6 +87,7 @@ export interface Events {
     reason:
       | 'identity_required'
       | 'no_site'
+      | 'encryption'
       | 'identity_refused'
       | 'message_refused'
       | 'unavailable'

@@ -63,10 +63,3 @@ export interface ChatActions {
   /** Sends it to the visitor's verified address. */
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'>
 }
-
-const isWithin = (item: { at: number }, minutes: number, now: number) => now - item.at < minutes * 60_000
-type Editable = { at: number; delivery: string | null; isRecalled: boolean }
-const isOwnDelivered = (item: Editable) =>
-  (item.delivery === 'delivered' || item.delivery === 'read') && !item.isRecalled
-export const canEdit = (item: Editable, now = Date.now()) => isOwnDelivered(item) && isWithin(item, 15, now)
-export const canRecall = (item: Editable, now = Date.now()) => isOwnDelivered(item) && isWithin(item, 2, now)

@@ -98,6 +98,7 @@ export async function loadSite(nodes: readonly string[], site: string, init: Req
     replyMinutes: told.reply_minutes ?? null,
     isAvailable: told.available,
     hasBot: told.bot,
+    isEncrypted: told.end_to_end,
     hasTriggers: told.triggers,
     hasGreetingExperiments: told.greeting_experiments,
     canChooseTeam: told.choose_team,

@@ -9,6 +9,7 @@ export function readChatLink({ origin, pathname, search, hash }: Location) {
     locale: query.get('locale') ?? query.get('lang') ?? undefined,
     theme: (['light', 'dark'] as const).find(theme => theme === query.get('theme')),
     team: query.get('team') ?? undefined,
+    fingerprint: query.get('fingerprint') ?? undefined,
     proactive: false,
     // In memory, so that a link with someone else's token cannot take over this device's conversations.
     ...(token && { identity: { token }, storage: 'memory' }),

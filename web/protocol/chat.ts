@@ -24,6 +24,8 @@ export interface ChatOptions {
   /** Other nodes to go on with when this one does not answer. */
   nodes?: readonly string[]
   locale?: string
+  /** The site's fingerprint. With it, the chat is end-to-end encrypted or does not work at all. */
+  fingerprint?: string
   /** `device` keeps what is needed to go on after a reload; `memory` keeps nothing. Falls back to `memory` where browsers forbid it. */
   storage?: 'device' | 'memory'
   /** Connects before the visitor acts, so that triggers and invitations reach them. Default: if the site has triggers. */
@@ -46,8 +48,6 @@ export interface AccountBackup {
 
 /** Messages that may wait for a network. */
 const UNSENT_MAX = 500
-/** Of a draft nodes take 1,024 bytes. */
-const DRAFT_CHARS_MAX = 256
 const TYPING_EVERY_MS = 1000
 const AGAIN_MS = 2000
 const SITE_STALE_MS = 60_000
@@ -122,7 +122,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       this.#setOnline = resolve
     })
     this.#outbox = new Outbox(this.#store, site, {
-      request: (body, onAnswer) => this.#online?.request('send', body, onAnswer) ?? false,
+      request: (body, onAnswer) => this.#online?.send(body, onAnswer) ?? false,
       onAck: (entry, ack) => this.#online?.handleAck(entry, ack),
       onChange: () => this.#changed(),
       onSpeaker: () => this.#online?.restart(),
@@ -135,7 +135,13 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#stopWaking = onWake(() => this.#wake())
     void this.#loadSite()
     const { Online } = await loadOnline()
-    const parts = { ...this.#options, nodes: this.#nodes, store: this.#store, outbox: this.#outbox }
+    const parts = {
+      ...this.#options,
+      nodes: this.#nodes,
+      store: this.#store,
+      outbox: this.#outbox,
+      siteInfo: () => this.#site,
+    }
     const online = new Online(parts, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
     this.#draft ||= (await this.#store.get<string>(this.#draftKey).catch(() => undefined)) ?? ''
     if (this.#isStopped) return
@@ -249,9 +255,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     const tell = () => {
       this.#typingTimer = undefined
       this.#store.write([[this.#draftKey, this.#draft || undefined]]).catch(() => {})
-      const session = this.#online?.session?.id
-      const shown = [...this.#draft].slice(0, DRAFT_CHARS_MAX).join('')
-      if (session) this.#online?.request('typing', { session, on: shown !== '', ...(shown && { draft: shown }) })
+      this.#online?.sendTyping(this.#draft)
     }
     if (draft) this.#typingTimer ??= setTimeout(tell, TYPING_EVERY_MS)
     else {

@@ -26,6 +26,8 @@ export interface ConnectionEvents {
   heads(): { session: string; seq: number }[]
   onWelcome(welcome: NonNullable<ServerFrame['welcome']>): void
   onPush(frame: ServerFrame): void
+  /** Undefined if the frame needs no decryption. Later frames wait for the result. It must not reject. */
+  decrypt?(frame: ServerFrame): Promise<ServerFrame> | undefined
   /** The token is not, or no longer, good. The connection has ended and does not come back by itself. */
   onUnauthorized(): void
   onStatus(status: 'connecting' | 'online' | 'offline'): void
@@ -57,6 +59,8 @@ export class Connection {
   /** Rate-limited requests, by the timer that sends them again. */
   #delayed = new Map<ReturnType<typeof setTimeout>, PendingRequest['onAnswer']>()
   #lastAbout: unknown
+  /** Resolves when all frames received so far have been handled. Null if none is waiting. */
+  #backlog: Promise<void> | null = null
   #receivedAt = 0
   #roundTrip = 0
   #pingEvery = 15_000
@@ -167,7 +171,7 @@ export class Connection {
           this.#handleWelcome(frame)
         })
       },
-      onFrame: text => this.#handleFrame(text),
+      onFrame: text => this.#receive(text),
       onClose: () => this.#handleDisconnect(),
     })
     this.#transport = transport
@@ -191,9 +195,22 @@ export class Connection {
     else this.#watch = setTimeout(() => this.#checkTimeout(since), left)
   }
 
-  #handleFrame(text: string) {
+  #receive(text: string) {
     this.#receivedAt = Date.now()
     const frame = JSON.parse(text) as ServerFrame
+    const decrypted = this.#events.decrypt?.(frame)
+    if (!decrypted && !this.#backlog) return this.#handleFrame(frame)
+    const transport = this.#transport
+    const backlog: Promise<void> = Promise.all([decrypted ?? frame, this.#backlog?.catch(console.error)]).then(
+      ([ready]) => {
+        if (this.#backlog === backlog) this.#backlog = null
+        if (this.#transport === transport) this.#handleFrame(ready)
+      },
+    )
+    this.#backlog = backlog
+  }
+
+  #handleFrame(frame: ServerFrame) {
     const ask = this.#asks.get(frame.id ?? -1)
     if (frame.id !== undefined) this.#asks.delete(frame.id)
     if (frame.error?.code === 'unauthorized') {
@@ -256,7 +273,7 @@ export class Connection {
     const asks = this.#asks
     const delayed = this.#delayed
     this.#transport?.close()
-    this.#transport = null
+    this.#transport = this.#backlog = null
     this.#isReady = this.#isToRestart = false
     this.#asks = new Map()
     this.#delayed = new Map()

@@ -32,9 +32,19 @@ export interface TypingFrame {
   bot?: Bot
 }
 
+/** An end-to-end encrypted message or note. See docs/END-TO-END.md. */
+export interface Encrypted {
+  key: number
+  wrapped?: string
+  data: string
+  note?: boolean
+  mentions?: readonly string[]
+}
+
 /** One thing that a `send` holds. */
 export interface SendBody {
   text?: string
+  encrypted?: Encrypted
   reply_to?: number
   attachments?: readonly string[]
   edit?: { of: number; text: string }
@@ -78,6 +88,8 @@ export interface WireFile {
   width?: number
   height?: number
   thumbnail?: string
+  /** The key of an encrypted file. The client adds it, and nodes never receive it. */
+  key?: string
 }
 
 /** An event of a session. Kinds that are not listed are counted and passed over. */
@@ -90,6 +102,10 @@ export interface SessionEvent {
   by?: Party
   cid?: string
   text?: string
+  /** It stays when the client converts the event to a message or a note. */
+  encrypted?: Encrypted
+  /** Added by the client if decryption failed: the event as it arrived, for another attempt. */
+  unreadable?: SessionEvent
   attachments?: readonly WireFile[]
   reply_to?: number
   choices?: readonly string[]

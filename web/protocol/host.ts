@@ -94,7 +94,7 @@ function startChat(
   hasPendingLogout = false,
   storedVisitor?: string | null,
 ): { chat: Chat; host: Host } {
-  const { nodes, storage, proactive, facts, team, identity } = options
+  const { nodes, storage, proactive, facts, team, identity, fingerprint } = options
   const site = siteFromUrl()
   const onLogoutFinished = hasPendingLogout ? () => host.post('logged out', chat.isStoreUnavailable) : undefined
   const locale = options.locale || navigator.language
@@ -104,7 +104,17 @@ function startChat(
     storedVisitor === undefined || isEphemeral
       ? undefined
       : { saved: storedVisitor, save: (account?: string | null) => host.post('visitor', account) }
-  const chat: Chat = new Chat({ base, site, nodes, storage, locale, isProactive: proactive, onLogoutFinished, backup })
+  const chat: Chat = new Chat({
+    base,
+    site,
+    nodes,
+    storage,
+    locale,
+    isProactive: proactive,
+    onLogoutFinished,
+    backup,
+    fingerprint,
+  })
   const host: Host = new Host(chat, port, { locale, theme: options.theme ?? 'auto', isEphemeral })
   // Transcripts and emails use the visitor's clock.
   chat.about({ timezone: Intl.DateTimeFormat().resolvedOptions().timeZone, ...facts })

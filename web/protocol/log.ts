@@ -1,4 +1,6 @@
 // The events of one session that this page holds.
+
+import { hideForgeries } from './end-to-end/events.ts'
 import type { SessionEvent } from './frames.ts'
 
 export class EventLog {
@@ -12,7 +14,7 @@ export class EventLog {
   get events(): SessionEvent[] {
     const found: SessionEvent[] = []
     for (let seq = this.first; seq <= (this.cursor ?? 0); seq++) found.push(this.#events.get(seq) as SessionEvent)
-    return found
+    return hideForgeries(found)
   }
 
   get(seq: number): SessionEvent | undefined {

@@ -4,7 +4,7 @@ import { type Account, keyOf, type OutboxEntry } from './outbox.ts'
 import type { Store } from './store.ts'
 
 /** What the device stores for each site, apart from unsent messages. */
-const STORED = ['account', 'earlier', 'about', 'visit', 'begun', 'draft']
+const STORED = ['account', 'earlier', 'about', 'visit', 'begun', 'draft', 'conversation-keys']
 
 /** Deletes the visitor's stored data, and revokes the stored token and `token`. `revoked` resolves when the node has answered or cannot be reached. */
 export async function clearVisitor(

@@ -4,21 +4,23 @@ import { AccountStore } from './account-store.ts'
 import { ApiError, retryAfterMs } from './api.ts'
 import type { AccountBackup } from './chat.ts'
 import { Connection } from './connection.ts'
+import { decryptFrame } from './end-to-end/events.ts'
+import { VisitorEncryption } from './end-to-end/visitor.ts'
 import { Fallback } from './fallback.ts'
 import type { ServerFrame, SessionEvent } from './frames.ts'
-import { withLock } from './locks.ts'
 import { clearVisitor } from './logout.ts'
 import { onNetworkChange } from './network.ts'
-import type { Account, Outbox, OutboxEntry } from './outbox.ts'
+import type { Account, Outbox, OutboxEntry, OutboxEvents } from './outbox.ts'
 import { Profile } from './profile.ts'
 import { type SendRequest, Session } from './session.ts'
-import type { Agent, ChatState, Identity } from './state.ts'
+import type { Agent, ChatState, Identity, SiteInfo } from './state.ts'
 import type { Store } from './store.ts'
 import { withStoredText } from './stored-text.ts'
 import { buildTimeline, eventOf, type MergedHistory } from './timeline.ts'
 import type { Connect } from './transport.ts'
 import { Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
+import { withLock } from './with-lock.ts'
 
 // The first screen needs none of these, so they load with this module.
 export { loadGreeting, reportConversion } from './experiments.ts'
@@ -26,6 +28,8 @@ export { reportEvents } from './host-events.ts'
 export { clearVisitor }
 
 const AGAIN_MS = 2000
+/** Nodes accept drafts of up to 1,024 bytes. */
+const DRAFT_CHARS_MAX = 256
 const LONG_WAIT_MS = 10_000
 const SENT_LOOK_MS = 100
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
@@ -43,6 +47,8 @@ export interface OnlineOptions {
   site: string
   store: Store
   outbox: Outbox
+  siteInfo(): SiteInfo
+  fingerprint?: string
   storage?: 'device' | 'memory'
   connect?: Connect
   backup?: AccountBackup
@@ -66,6 +72,8 @@ export class Online {
   #events: OnlineEvents
   #accounts: AccountStore
   #fallback: Fallback
+  #encryption: VisitorEncryption
+  #hasWaitingUploads = false
   #connection: Connection
   #stopNetwork = () => {}
   #identity: Identity | undefined
@@ -89,6 +97,12 @@ export class Online {
     this.#events = events
     this.api = new VisitorApi(nodes, site)
     this.#accounts = new AccountStore(store, site, parts.backup)
+    this.#encryption = new VisitorEncryption({
+      ...parts,
+      session: () => this.session,
+      send: (body, onAnswer) => this.request('send', body, onAnswer),
+      onChange: events.onChange,
+    })
     this.#fallback = new Fallback({
       mayStore: () => this.profile.isPersistent && storage !== 'memory',
       onBetter: () => this.#connection.restartWhenIdle(),
@@ -102,18 +116,26 @@ export class Online {
       heads: () => this.#heads(),
       onWelcome: ({ sessions }) => this.#handleWelcome(sessions),
       onPush: frame => this.#handleFrame(frame),
+      decrypt: frame => decryptFrame(frame, this.#encryption.decrypt),
       onUnauthorized: () => void this.#handleUnauthorized(),
       onStatus: status => this.#setStatus(status),
     })
     this.profile = new Profile(store, site, this.request)
-    const target = () => this.account && { base: this.#connection.base, token: this.account.token }
-    this.uploads = new Uploads(target, events.onChange)
+    this.uploads = new Uploads(() => this.#uploadTarget(), events.onChange)
+  }
+
+  #uploadTarget() {
+    const { isEncrypted } = this.#encryption
+    this.#hasWaitingUploads ||= isEncrypted === undefined
+    if (!this.account || isEncrypted === undefined) return null
+    return { base: this.#connection.base, token: this.account.token, isEncrypted }
   }
 
   /** Goes on as the visitor whom the device knows, and with what other pages left unsent. */
   async start(): Promise<void> {
     this.#stopNetwork = onNetworkChange(slept_ms => this.#connection.wake(slept_ms))
     this.#ready = this.#resume()
+    this.#events.onChange()
     await this.#ready
     if (this.#options.outbox.unsent.length) this.activate()
   }
@@ -125,6 +147,7 @@ export class Online {
       store.get<MergedHistory>(['earlier', site]).catch(() => undefined),
       this.profile.load(),
       outbox.adopt(),
+      this.#encryption.load(),
     ])
     this.#earlier = earlier
     if (!account) return
@@ -155,6 +178,15 @@ export class Online {
   }
 
   request: SendRequest = (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer)
+
+  send: OutboxEvents['request'] = (body, onAnswer) =>
+    this.#connection.isReady && this.#encryption.gate.request(body, onAnswer)
+
+  /** Agents see the draft, unless the chat may be encrypted. */
+  sendTyping(text: string): void {
+    const draft = this.#encryption.isEncrypted === false && [...text].slice(0, DRAFT_CHARS_MAX).join('')
+    if (this.session) this.request('typing', { session: this.session.id, on: text !== '', ...(draft && { draft }) })
+  }
 
   /** Connects anew, because somebody else is to speak, or to be told what is missing. */
   restart(): void {
@@ -378,8 +410,13 @@ export class Online {
   runDeferred(): void {
     const { session } = this
     const { outbox } = this.#options
+    void this.#encryption.checkSite()
     if (!session) return
     this.#gateTriggers()
+    if (this.#hasWaitingUploads && this.#encryption.isEncrypted !== undefined) {
+      this.#hasWaitingUploads = false
+      this.uploads.wake()
+    }
     if (this.#isEnding && !outbox.unsent.length) {
       this.#isEnding = false
       session.end()
@@ -411,7 +448,8 @@ export class Online {
     return {
       ...shown,
       connection: status,
-      refused,
+      refused: this.#encryption.isStopped ? ('encryption' as const) : refused,
+      isEncrypted: this.#encryption.isEncrypted,
       isUnavailable: this.#isUnavailable,
       visitor: account && { visitor: account.visitor, session: account.session },
       isIdentified: account?.user !== undefined,
@@ -449,8 +487,9 @@ export class Online {
 
   // --- the node and the device
 
-  handleAck({ body, cid, files }: OutboxEntry, ack: NonNullable<ServerFrame['ack']>): void {
-    this.#handleFrame({ event: withStoredText(eventOf(body, { ...ack, cid }, files), ack.text) })
+  handleAck({ body, cid, files, sealed }: OutboxEntry, ack: NonNullable<ServerFrame['ack']>): void {
+    const event = { ...eventOf(body, { ...ack, cid }, files), encrypted: sealed?.encrypted }
+    this.#handleFrame({ event: withStoredText(event, ack.text) })
   }
 
   #handleFrame(frame: ServerFrame) {

@@ -34,6 +34,10 @@ export interface OutboxEntry {
   who: Account | null
   /** The files behind `body.attachments`, to be shown meanwhile. */
   files?: readonly WireFile[]
+  /** It was written in an encrypted conversation, so no later page may send it as text. */
+  mustEncrypt?: boolean
+  /** Sent in place of `body`. It is stored, because every retry must have the same bytes. */
+  sealed?: SendBody & { session: string }
   /** Why it will never be sent. */
   failure?: 'refused' | 'forbidden' | 'too_long'
 }
@@ -156,6 +160,10 @@ export class Outbox {
     this.#events.onChange()
     this.flush()
     return entry
+  }
+
+  async update(entry: OutboxEntry, change: Pick<OutboxEntry, 'mustEncrypt' | 'sealed'>): Promise<void> {
+    if (this.unsent.includes(entry)) await this.#save([Object.assign(entry, change)])
   }
 
   discard(cid: string): OutboxEntry | undefined {

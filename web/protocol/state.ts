@@ -8,8 +8,10 @@ export interface ChatState {
    * `offline`: longer than that. Writing goes on in every state.
    */
   connection: 'idle' | 'connecting' | 'online' | 'offline'
-  /** Why there will be no connection: the site wants a proof of who its visitors are, or there is no such site. */
-  refused: 'identity_required' | 'no_site' | null
+  /** Why the chat cannot be used: the site requires a verified visitor, does not exist, or has no trusted key. */
+  refused: 'identity_required' | 'no_site' | 'encryption' | null
+  /** New messages are end-to-end encrypted. */
+  isEncrypted?: boolean | undefined
   /** The server accepts no new visitors for now. Unsent messages are kept, and sent when it does again. */
   isUnavailable: boolean
   site: SiteInfo
@@ -69,6 +71,7 @@ export interface SiteInfo {
   isAvailable?: boolean
   /** A bot answers first. */
   hasBot?: boolean
+  isEncrypted?: boolean
   hasTriggers?: boolean
   hasGreetingExperiments?: boolean
   /** The site has listed teams for visitors to choose from. */
@@ -158,6 +161,8 @@ export interface MessageItem extends Item {
   files: readonly FileInfo[]
   /** The seq of the message that this one answers. */
   replyTo: number | null
+  /** Set if it is end-to-end encrypted. */
+  encryption?: 'decrypted' | 'unreadable'
   isEdited: boolean
   isRecalled: boolean
   reactions: readonly Reaction[]
@@ -211,6 +216,8 @@ export interface FileInfo {
   /** Whole addresses, good for at least an hour. Images are shown, everything else is only ever saved. */
   url: string
   image: { width: number; height: number; thumbnail: string } | null
+  /** Set if the content at `url` is encrypted. */
+  secret?: string
 }
 
 export interface Upload {

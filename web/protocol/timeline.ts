@@ -1,6 +1,7 @@
 // Turns the events of a session, and what is not sent yet, into what a screen shows. Pure: the same events make the same
 // timeline, in whatever order they came.
 import { plainTextOf } from '../ui/markdown-parser.ts'
+import { encryptionOf } from './end-to-end/events.ts'
 import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
 import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
@@ -51,7 +52,7 @@ export function fileInfo(base: string, file: WireFile): FileInfo {
   const whole = (path: string) => new URL(path.replace(/^\//, ''), base).href
   const url = whole(file.url)
   const image = width && height ? { width, height, thumbnail: thumbnail ? whole(thumbnail) : url } : null
-  return { id, name, type, bytes, url, image }
+  return { id, name, type, bytes, url, image, ...(file.key && { secret: file.key }) }
 }
 
 export function buildTimeline(facts: TimelineInput): Timeline {
@@ -177,6 +178,7 @@ class TimelineBuilder {
       from,
       agent: this.#agent(event.from),
       ...(event.bot && { bot: event.bot }),
+      ...encryptionOf(event),
       text,
       files: attachments.map(file => fileInfo(this.#facts.base, file)),
       replyTo: event.reply_to ?? null,

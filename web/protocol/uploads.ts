@@ -1,5 +1,6 @@
 // Files on their way to the node, each under a key of its own: so it may be tried again, and is kept once.
 import { retryAfterMs } from './api.ts'
+import type { EncryptedFile } from './end-to-end/files.ts'
 import type { WireFile } from './frames.ts'
 import type { Upload } from './state.ts'
 import { fileInfo } from './timeline.ts'
@@ -16,6 +17,8 @@ type Entry = { -readonly [K in keyof Upload]: Upload[K] }
 
 interface ActiveUpload {
   source: File
+  /** Kept for retries, which must send the same bytes. */
+  encrypted?: EncryptedFile
   shown: Entry
   sent: WireFile | null
   request: XMLHttpRequest | null
@@ -29,6 +32,7 @@ export interface UploadTarget {
   token: string
   /** Of agents, who say in which conversation. */
   path?: string
+  isEncrypted?: boolean
 }
 
 export class Uploads {
@@ -84,10 +88,12 @@ export class Uploads {
     const target = this.#target()
     shown.state = target ? 'uploading' : 'waiting'
     if (!target) return
+    if (target.isEncrypted && !upload.encrypted) return void this.#encrypt(upload)
+    const file = upload.encrypted?.upload ?? source
     // fetch() does not tell how far an upload is.
     const request = new XMLHttpRequest()
     upload.request = request
-    request.open('POST', `${target.base}v1/${target.path ?? 'attachments'}?name=${encodeURIComponent(shown.name)}`)
+    request.open('POST', `${target.base}v1/${target.path ?? 'attachments'}?name=${encodeURIComponent(file.name)}`)
     request.setRequestHeader('Authorization', `Bearer ${target.token}`)
     request.setRequestHeader('Idempotency-Key', key)
     request.upload.onprogress = ({ loaded, total }) => {
@@ -99,7 +105,17 @@ export class Uploads {
       this.#end(upload, request, target.base)
       this.#onChange()
     }
-    request.send(source)
+    request.send(file)
+  }
+
+  async #encrypt(upload: ActiveUpload) {
+    try {
+      upload.encrypted = await (await import('./end-to-end/files.ts')).encryptFile(upload.source)
+      this.#start(upload.shown.key)
+    } catch {
+      Object.assign(upload.shown, { state: 'failed', failure: 'refused' })
+    }
+    this.#onChange()
   }
 
   /** Goes on with a smaller photo in the place of the one that was chosen. */
@@ -133,7 +149,11 @@ export class Uploads {
     const status = isPage && !isRejected() ? 0 : request.status
     upload.request = null
     if (status === 200) {
-      upload.sent = JSON.parse(request.responseText) as WireFile
+      const stored = JSON.parse(request.responseText) as WireFile
+      const { encrypted, source } = upload
+      upload.sent = encrypted
+        ? { ...stored, name: source.name, type: source.type, bytes: source.size, key: encrypted.key }
+        : stored
       Object.assign(shown, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
     } else if (status === 429) {
       this.#wait(upload, retryDelayMs(request.responseText))

@@ -32,3 +32,4 @@ export const stop = 'M2.8 10a7.2 7.2 0 1 0 14.4 0 7.2 7.2 0 1 0-14.4 0M7 10h6'
 export const robot =
   'M5.6 6.6h8.8a2 2 0 0 1 2 2v5.6a2 2 0 0 1-2 2H5.6a2 2 0 0 1-2-2V8.6a2 2 0 0 1 2-2ZM10 6.6V3.6M7.6 10.2v1.4M12.4 10.2v1.4M1.6 10.4v2M18.4 10.4v2'
 export const warn = 'M10 3.4 2.6 16.2h14.8ZM10 8.4v3.4M10 13.9v.01'
+export const lock = 'M4.8 9h10.4v7.6H4.8ZM7 9V6.4a3 3 0 0 1 6 0V9'

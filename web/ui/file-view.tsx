@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { FileInfo } from '../protocol/state.ts'
 import { file as fileIcon } from './action-icons.ts'
+import { saveFile } from './save-file.ts'
 import './file-view.css'
 import { Icon } from './icon.tsx'
 import { ImageViewer, type ViewedImage } from './image-viewer.tsx'
@@ -21,6 +22,8 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   const [viewed, setViewed] = useState<{ images: ViewedImage[]; first: number } | null>(null)
   const href = safeHref(file.url) ?? undefined
   const name = sanitizeName(file.name)
+  const details = [fileKind(name), fileSize(file.bytes, say.locale)].filter(Boolean).join(' · ')
+  if (file.secret) return <EncryptedFile url={file.url} secret={file.secret} name={name} details={details} />
   if (file.image && href && !isBroken) {
     const { width, height, thumbnail } = file.image
     // Its room is kept before it arrives, so that nothing moves while somebody reads.
@@ -59,11 +62,36 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   }
   return (
     <a class="document" href={href} target="_blank" rel="noopener noreferrer" download={name}>
-      <DocumentLines
-        name={name}
-        below={[fileKind(name), fileSize(file.bytes, say.locale)].filter(Boolean).join(' · ')}
-      />
+      <DocumentLines name={name} below={details} />
     </a>
+  )
+}
+
+/** It is only ever saved, because no node has checked its content. */
+function EncryptedFile({ url, secret, name, details }: Record<'url' | 'secret' | 'name' | 'details', string>) {
+  const say = useTranslator()
+  const [state, setState] = useState<'idle' | 'busy' | 'failed'>('idle')
+  const download = async () => {
+    if (state === 'busy') return
+    setState('busy')
+    try {
+      const [{ decryptFile }, response] = await Promise.all([import('../protocol/end-to-end/files.ts'), fetch(url)])
+      saveFile(name, await decryptFile(await response.blob(), secret))
+      setState('idle')
+    } catch {
+      setState('failed')
+    }
+  }
+  return (
+    <button
+      type="button"
+      class="document"
+      title={say('file.download', { name })}
+      aria-busy={state === 'busy'}
+      onClick={() => void download()}
+    >
+      <DocumentLines name={name} below={state === 'failed' ? say('end.later') : details} />
+    </button>
   )
 }
 

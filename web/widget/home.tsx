@@ -14,6 +14,7 @@ const Opening = lazy(() => import('./opening.ts').then(file => file.Opening))
 
 const FACES_MAX = 3
 const TOPICS_MAX = 4
+const REFUSALS = { no_site: 'net.no_site', identity_required: 'net.identity', encryption: 'e2e.stopped' } as const
 
 interface HomeProps {
   state: ChatState
@@ -88,7 +89,7 @@ export function Home(props: HomeProps) {
 function Start({ state, onStart }: HomeProps) {
   const say = useTranslator()
   const { site, refused } = state
-  if (refused) return <p class="card start">{say(refused === 'no_site' ? 'net.no_site' : 'net.identity')}</p>
+  if (refused) return <p class="card start">{say(REFUSALS[refused])}</p>
   const minutes = replyMinutes(site)
   const away = isAway(site)
   return (

@@ -7,6 +7,7 @@ import { Code } from '../components/code.tsx'
 import { SelectField } from '../components/form.tsx'
 import { SectionTitle } from '../components/section.tsx'
 import { Warning } from '../components/warning.tsx'
+import { useFingerprint } from '../encryption/use-fingerprint.ts'
 import { external } from '../icons.ts'
 import type { Desk } from '../people/people-data.ts'
 import { useResource, useSite } from '../site/use-site.ts'
@@ -27,7 +28,7 @@ export function ChatLink() {
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const [locale, setLocale] = useState('')
   const [team, setTeam] = useState('')
-  const link = chatLink(site.api.nodes[0] ?? '', site.account.site, { locale, team })
+  const link = chatLink(site.api.nodes[0] ?? '', site.account.site, { locale, team, fingerprint: useFingerprint() })
   return (
     <>
       <SectionTitle of={say('tab.link')} />

@@ -7,6 +7,7 @@ import { Code } from '../components/code.tsx'
 import { ErrorMessage, SaveIndicator } from '../components/feedback.tsx'
 import { SegmentedControl, TextField } from '../components/form.tsx'
 import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { useFingerprint } from '../encryption/use-fingerprint.ts'
 import { useAction, useResource, useSite, useUnsavedWarning } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import './appearance.css'
@@ -23,7 +24,7 @@ export function Install() {
   const [kind, setKind] = useState<keyof typeof SNIPPETS>('html')
   const known = useResource<AppearanceSettings>(PATH)
   const node = site.api.nodes[0] ?? ''
-  const snippet = SNIPPETS[kind](node, site.account.site)
+  const snippet = SNIPPETS[kind](node, site.account.site, useFingerprint())
   const body = encodeURIComponent(`${say('put.why')}\n\n${snippet}`)
   return (
     <>

@@ -28,6 +28,8 @@ interface Attributes {
   lang?: string
   autocomplete?: 'new-password'
   disabled?: boolean
+  /** Some browsers send text to a service to check its spelling. */
+  spellcheck?: boolean
 }
 
 type TextProps = FieldProps & {

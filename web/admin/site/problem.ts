@@ -34,6 +34,9 @@ const KINDS: Readonly<Record<string, AdminKey>> = {
 const HAS_DETAIL = new Set([400, 403, 409, 422])
 
 export async function toProblem(error: unknown): Promise<Problem> {
+  // WebCrypto and IndexedDB raise these.
+  if (error instanceof DOMException && ['OperationError', 'DataError', 'QuotaExceededError'].includes(error.name))
+    return { status: 0, text: 'bad.keys', detail: '' }
   if (!(error instanceof ApiError)) throw error
   const { status } = error
   const { type = '', detail = '' } = HAS_DETAIL.has(status) ? await error.problem() : {}

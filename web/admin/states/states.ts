@@ -18,6 +18,7 @@ export const states: Record<string, State> = {
   channels: { section: 'channels' },
   'channel-new': { section: 'channels', act: () => press('channels.one') },
   channel: { section: 'channels', act: () => press('do.edit_one', { name: 'shop' }) },
+  encryption: { section: 'encryption' },
   plugins: { section: 'plugins' },
   plugin: { section: 'plugins', act: () => press('do.edit_one', { name: 'refunds' }) },
   experiments: { section: 'experiments' },

@@ -42,6 +42,7 @@ const entry = (seq: number, phase: string, method: string, target: string, more 
 
 export const initialData = () => ({
   ...pluginResources,
+  'end-to-end': { enabled: false, rotation_needed: false, keys: [], devices: [] },
   ...experimentResources,
   'channel-accounts': channelAccounts,
   me: { site: 'pinemoss', agent: person('a1', 'Fern', 'owner'), key: null },

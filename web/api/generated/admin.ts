@@ -15,6 +15,27 @@ export interface components {
             site: string;
             suspended: boolean;
         };
+        AlertFormat: "wecom" | "feishu" | "webhook";
+        AlertTarget: {
+            format: components["schemas"]["AlertFormat"];
+            has_url: boolean;
+            host: string;
+            name: string;
+        };
+        AlertTargetBody: {
+            format: components["schemas"]["AlertFormat"];
+            secret?: string;
+            url: string;
+        };
+        AlertTargets: {
+            targets: components["schemas"]["AlertTarget"][];
+        };
+        AllocatorStats: {
+            active_bytes: number;
+            allocated_bytes: number;
+            fragmentation: number;
+            resident_bytes: number;
+        };
         AttributesView: {
             conversation: {
                 [key: string]: string;
@@ -78,6 +99,9 @@ export interface components {
         CloseBody: {
             closed: boolean;
         };
+        ClusterLoad: {
+            nodes: components["schemas"]["NodeLoad"][];
+        };
         ClusterView: {
             cluster: string;
             encoders: components["schemas"]["NodeEncoder"][];
@@ -104,6 +128,7 @@ export interface components {
             channel: components["schemas"]["ChannelName"];
             conversation?: number | null;
             conversations?: number;
+            encrypted?: boolean;
             erased: number;
             facts: components["schemas"]["FactView"][];
             head: number;
@@ -127,9 +152,22 @@ export interface components {
             id: string;
             name: string;
         };
+        CpuUse: {
+            agent?: string | null;
+            cores: number;
+            seconds: number;
+            site: string;
+        };
         CursorView: {
             read: number;
             received: number;
+        };
+        DataKeyUse: {
+            bytes: number;
+            cipher: components["schemas"]["StorageCipher"];
+            created_ms: number;
+            key: string;
+            node: string;
         };
         DayView: {
             date: string;
@@ -190,6 +228,12 @@ export interface components {
             error?: string | null;
             name?: string | null;
         };
+        EncryptionState: "off" | "encrypted" | "partial" | "rewriting" | "rotating" | "unknown";
+        EncryptionView: {
+            keys: components["schemas"]["DataKeyUse"][];
+            nodes: components["schemas"]["NodeEncryption"][];
+            state: components["schemas"]["EncryptionState"];
+        };
         EntryView: {
             act: string;
             address: string;
@@ -233,6 +277,7 @@ export interface components {
             acme: boolean;
             domains: string[];
             expires_ms?: number | null;
+            sm?: components["schemas"]["SmStatus"] | null;
         };
         InvitationView: {
             agent: string;
@@ -349,6 +394,17 @@ export interface components {
         NodeEncoder: components["schemas"]["EncoderStatus"] & {
             node: string;
         };
+        NodeEncryption: {
+            archive_objects: number;
+            cipher?: components["schemas"]["StorageCipher"] | null;
+            encrypted_bytes: number;
+            error?: string | null;
+            master_key?: string | null;
+            node: string;
+            plain_bytes: number;
+            remaining_bytes: number;
+            state: components["schemas"]["EncryptionState"];
+        };
         NodeFigure: {
             ack_p50_ms?: number | null;
             ack_p99_ms?: number | null;
@@ -366,6 +422,16 @@ export interface components {
         };
         NodeHttps: components["schemas"]["HttpsStatus"] & {
             node: string;
+        };
+        NodeLoad: {
+            allocator: components["schemas"]["AllocatorStats"];
+            compaction_debt_bytes: number;
+            cpu: components["schemas"]["CpuUse"][];
+            latency_ms: number;
+            level: number;
+            memory_percent: number;
+            node: string;
+            search_lag: number;
         };
         NodeMemory: {
             node: string;
@@ -578,6 +644,11 @@ export interface components {
             name: string;
             site: string;
         };
+        SmStatus: {
+            domains: string[];
+            expires_ms: number;
+            only: boolean;
+        };
         SocketKind: "new" | "visitor" | "agent";
         Sockets: {
             count: number;
@@ -604,6 +675,7 @@ export interface components {
             step: components["schemas"]["StepName"];
             term?: number | null;
         };
+        StorageCipher: "aes" | "sm4";
         StorageView: {
             quota_bytes?: number | null;
             used_bytes?: number | null;
@@ -706,6 +778,10 @@ export interface components {
             about: "founder_token";
             at: string;
         } | {
+            about: "load_shedding";
+            level: number;
+            pinned: boolean;
+        } | {
             about: "https_missing";
         } | {
             about: "https_expiry";
@@ -713,6 +789,13 @@ export interface components {
             expires_ms: number;
         } | {
             about: "https_files";
+            why: string;
+        } | {
+            about: "sm_expiry";
+            expired: boolean;
+            expires_ms: number;
+        } | {
+            about: "sm_files";
             why: string;
         } | {
             about: "https_order";

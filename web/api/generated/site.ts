@@ -21,6 +21,13 @@ export interface components {
             readonly open: number;
             readonly snoozed: number;
         };
+        readonly AgentDevice: {
+            readonly agent: string;
+            readonly approval?: components["schemas"]["Approval"] | null;
+            readonly device: number;
+            readonly name: string;
+            readonly public_key: components["schemas"]["Binary"];
+        };
         readonly AgentEmail: {
             readonly agent: string;
             readonly can_reset: boolean;
@@ -83,6 +90,11 @@ export interface components {
             readonly required?: boolean;
             readonly type?: components["schemas"]["FieldType"] | null;
         };
+        readonly Approval: {
+            readonly number: number;
+            readonly signature: components["schemas"]["Binary"];
+            readonly wrapped: components["schemas"]["Binary"];
+        };
         readonly AssistBody: {
             readonly language?: string | null;
             readonly style?: components["schemas"]["RewriteStyle"] | null;
@@ -123,6 +135,7 @@ export interface components {
             readonly entries: readonly components["schemas"]["EntryView"][];
             readonly head: components["schemas"]["PointView"];
         };
+        readonly Binary: string;
         readonly BlockBody: {
             readonly for_s?: number | null;
         };
@@ -388,6 +401,7 @@ export interface components {
             readonly channel: components["schemas"]["ChannelName"];
             readonly conversation?: number | null;
             readonly conversations?: number;
+            readonly encrypted?: boolean;
             readonly erased: number;
             readonly facts: readonly components["schemas"]["FactView"][];
             readonly head: number;
@@ -542,6 +556,9 @@ export interface components {
         readonly EmbeddingPagesView: {
             readonly pages: readonly components["schemas"]["EmbeddingPage"][];
         };
+        readonly EndToEndBody: {
+            readonly enabled: boolean;
+        };
         readonly Entity: {
             readonly attribute: string;
             readonly value: string;
@@ -586,6 +603,13 @@ export interface components {
             readonly target: string;
             readonly ts_ms: number;
             readonly who: string;
+        };
+        readonly Envelope: {
+            readonly data: components["schemas"]["Binary"];
+            readonly key: number;
+            readonly mentions?: readonly string[];
+            readonly note?: boolean;
+            readonly wrapped?: components["schemas"]["Binary"];
         };
         readonly EraseBody: {
             readonly visitors: readonly string[];
@@ -772,6 +796,14 @@ export interface components {
         readonly KeyOfMine: {
             readonly name: string;
             readonly scopes: readonly string[];
+        };
+        readonly Keyring: {
+            readonly devices: readonly components["schemas"]["AgentDevice"][];
+            readonly enabled: boolean;
+            readonly keys: readonly components["schemas"]["SiteKey"][];
+            readonly rotation_needed: boolean;
+            readonly signing_key?: components["schemas"]["Binary"] | null;
+            readonly suite?: components["schemas"]["Suite"] | null;
         };
         readonly Keys: {
             readonly keys: readonly components["schemas"]["KeyView"][];
@@ -962,6 +994,10 @@ export interface components {
             readonly session?: string | null;
             readonly user?: string | null;
         };
+        readonly NewDevice: {
+            readonly name: string;
+            readonly public_key: components["schemas"]["Binary"];
+        };
         readonly NewEmail: {
             readonly session: string;
         };
@@ -983,6 +1019,11 @@ export interface components {
             readonly name: string;
             readonly password?: string;
             readonly role?: components["schemas"]["AgentRole"];
+        };
+        readonly NewSiteKey: {
+            readonly key: components["schemas"]["SiteKey"];
+            readonly signing_key: components["schemas"]["Binary"];
+            readonly suite: components["schemas"]["Suite"];
         };
         readonly NewVisitor: {
             readonly altcha?: Record<string, unknown> | null;
@@ -1184,6 +1225,13 @@ export interface components {
         };
         readonly PublicQuestions: {
             readonly entries: readonly components["schemas"]["PublicEntry"][];
+        };
+        readonly PublishedKey: {
+            readonly number: number;
+            readonly public_key: components["schemas"]["Binary"];
+            readonly signature: components["schemas"]["Binary"];
+            readonly signing_key: components["schemas"]["Binary"];
+            readonly suite: components["schemas"]["Suite"];
         };
         readonly PushBody: {
             readonly endpoint: string;
@@ -1399,6 +1447,7 @@ export interface components {
             readonly attachments?: readonly string[];
             readonly choices?: readonly string[];
             readonly edit?: components["schemas"]["EditBody"] | null;
+            readonly encrypted?: components["schemas"]["Envelope"] | null;
             readonly label?: components["schemas"]["LabelBody"] | null;
             readonly note?: components["schemas"]["NoteBody"] | null;
             readonly react?: components["schemas"]["ReactBody"] | null;
@@ -1468,6 +1517,13 @@ export interface components {
         readonly SimilarPhrasing: {
             readonly entry: string;
             readonly question: string;
+        };
+        readonly SiteKey: {
+            readonly number: number;
+            readonly previous: components["schemas"]["Binary"];
+            readonly public_key: components["schemas"]["Binary"];
+            readonly recovery: components["schemas"]["Binary"];
+            readonly signature: components["schemas"]["Binary"];
         };
         readonly SiteLabel: {
             readonly about?: string;
@@ -1546,6 +1602,7 @@ export interface components {
         readonly SuggestionsBody: {
             readonly text?: string | null;
         };
+        readonly Suite: "p256" | "sm";
         readonly SuspendBody: {
             readonly suspended: boolean;
         };
@@ -1771,6 +1828,7 @@ export interface components {
             readonly choose_team: boolean;
             readonly email_replies: boolean;
             readonly email_transcripts: boolean;
+            readonly end_to_end?: boolean;
             readonly greeting_experiments: boolean;
             readonly open: boolean;
             readonly opens?: number | null;

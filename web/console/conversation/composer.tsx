@@ -1,6 +1,7 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { SuggestedReply } from '../../api/types.ts'
-import { canEdit, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
+import { TEXT_BYTES_MAX } from '../../protocol/actions.ts'
+import { canEdit } from '../../protocol/message-changes.ts'
 import { clip, more, pen, smile } from '../../ui/action-icons.ts'
 import { bolt, plus } from '../../ui/console-icons.ts'
 import { useWords } from '../../ui/console-words.ts'
@@ -65,7 +66,9 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
   const replacement = useReplacement(writing)
   const assist = useComposerAssist(talk, writing, replacement)
   const isAssisting = assist.call?.status === 'running'
-  const replies = useSuggestedReplies(state, text, isOwnReply && !suggestions && !replacement.current && !isAssisting)
+  // The search for suggested replies sends the draft to the node.
+  const canSearch = isOwnReply && state.isEncrypted === false
+  const replies = useSuggestedReplies(state, text, canSearch && !suggestions && !replacement.current && !isAssisting)
   const listed = suggestions ?? replies
   const label = isNote ? say('write.for_team') : say(canInvite ? 'write.first' : 'write.to', { name })
   const files = useComposerFiles(talk, writing, field)
@@ -73,7 +76,8 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
   const isUploading = uploads.some(upload => upload.state === 'uploading' || upload.state === 'waiting')
   const bytes = text.length > NEAR_END_BYTES / 4 ? byteLength(text) : 0
   const unfilled = isNote ? null : findUnfilled(text)
-  const canSend = (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled
+  const canSend =
+    (text.trim() !== '' || hasFile) && bytes <= TEXT_BYTES_MAX && !unfilled && (isNote || !state.unacceptedKey)
   useComposerFocus(writing, assist, field)
 
   useLayoutEffect(() => autosize(field.current), [text, writing.field])
@@ -146,7 +150,7 @@ export function Composer({ talk, state, name, onCanned }: ComposerProps) {
     } else if (replies && handleReplyKey(event, replies, insertReply)) event.preventDefault()
     else if (replacement.canUndo && isUndoKey(event)) replacement.undo()
     else if (isSendKey(event)) go()
-    else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target && !link) {
+    else if (event.key === 'ArrowUp' && text === '' && isOwnReply && !target && !link && !state.isEncrypted) {
       if (!editLast()) return
     } else if (event.key === 'Escape' && target) aim(null)
     else if (!handleFormatKey(event)) return

@@ -14,7 +14,7 @@ import type { ConversationAction } from '../screen.ts'
 import { isPhone, useDesk, useScreen } from '../use-screen.ts'
 import { AssignmentBanner } from './assignment-banner.tsx'
 import { Composer } from './composer.tsx'
-import { CannedDialog, SlaTag, usePreload } from './lazy-parts.ts'
+import { CannedDialog, EncryptionBanner, SlaTag, usePreload } from './lazy-parts.ts'
 import { Log } from './log.tsx'
 import './conversation.css'
 import { rowFromConversation } from '../desk/inbox-row.ts'
@@ -36,6 +36,8 @@ export function ConversationPane({ session, target = null }: { session: string; 
   const state = useStore(talk)
   const { refused } = useStore(screen)
   const isViewer = useDesk().me.role === 'viewer'
+  const device = useStore(screen.desk.encryption)
+  const isLocked = device.keyring.size === 0 && state.isEncrypted === true
   const isKnown = state.view !== null || talk.isMine
   const line = state.view ? rowFromConversation(state.view, []) : screen.lists.row(session)
   const name = visitorName(line, session, say)
@@ -88,13 +90,15 @@ export function ConversationPane({ session, target = null }: { session: string; 
         </p>
       )}
       <AssignmentBanner state={state} />
+      {state.isEncrypted && <EncryptionBanner state={state} isLocked={isLocked} />}
+      {state.isEncrypted === false && device.status !== 'none' && <p class="strip">{say('e2e.plain')}</p>}
       {state.isGone ? (
         <p class="empty">{say('empty.gone')}</p>
       ) : (
         <Log talk={talk} state={state} name={name} target={target} onCanned={openCanned} />
       )}
       {isViewer && <p class="strip reading">{say('talk.reading')}</p>}
-      {!isViewer && isKnown && !state.isGone && (
+      {!isViewer && isKnown && !isLocked && !state.isGone && (
         <Composer talk={talk} state={state} name={name} onCanned={openCanned} />
       )}
       {canned && <CannedDialog text={canned.text} onClose={() => setCanned(null)} />}
@@ -127,7 +131,6 @@ function ConversationActions({ state }: { state: ConversationState }) {
   const say = useWords()
   const screen = useScreen()
   const can = (what: ConversationAction) => screen.can(what)
-  const { api } = screen.desk
   const isMine = can('write')
   return (
     <>
@@ -179,7 +182,7 @@ function ConversationActions({ state }: { state: ConversationState }) {
                 {say('do.take_over')}
               </MenuItem>
             )}
-            <MenuItem icon={save} onPick={() => void downloadTranscript(api, state.session)}>
+            <MenuItem icon={save} onPick={() => void downloadTranscript(screen.desk, state.session, say)}>
               {say('do.transcript')}
             </MenuItem>
           </>

@@ -8,6 +8,8 @@ export const NoteForm = lazy(() => import('./note-form.tsx').then(file => file.N
 export const SlaTag = lazy(() => import('./sla-tag.tsx').then(file => file.SlaTag))
 export const Translation = lazy(() => import('./translation.tsx').then(file => file.Translation))
 
+export const EncryptionBanner = lazy(() => import('../encryption/banner.tsx').then(file => file.EncryptionBanner))
+
 const channelParts = () => import('../channel/parts.ts')
 export const DeliveryState = lazy(() => channelParts().then(file => file.DeliveryState))
 export const ReplyWindow = lazy(() => channelParts().then(file => file.ReplyWindow))

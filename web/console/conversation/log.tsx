@@ -81,6 +81,7 @@ export function Log({ talk, state, name, target, onCanned }: LogProps) {
             talk={talk}
             canWrite={talk.isMine}
             link={state.view?.link}
+            isPlain={state.isEncrypted === true && part.item.seq !== null && !part.item.encryption}
             isFound={part.item.seq === found}
             onCanned={onCanned}
           />

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { ChannelLink, Person } from '../../api/types.ts'
-import { canEdit, canRecall } from '../../protocol/actions.ts'
+import { canEdit, canRecall } from '../../protocol/message-changes.ts'
 import { check, checks, clock, more, pen, reply, undo } from '../../ui/action-icons.ts'
 import { botName } from '../../ui/bot.tsx'
 import { bolt, globe } from '../../ui/console-icons.ts'
@@ -38,6 +38,8 @@ interface MessageProps {
   link: ChannelLink | null | undefined
   /** It is the search result or mention that the agent opened. */
   isFound: boolean
+  /** It is plain text in an encrypted conversation. */
+  isPlain: boolean
   onCanned: (text: string) => void
 }
 
@@ -59,6 +61,7 @@ export const Message = memo((props: MessageProps) => {
         time={at}
         isMine={item.agent === me}
         isFound={isFound}
+        isPlain={props.isPlain}
       />
     )
   }
@@ -88,6 +91,7 @@ export const Message = memo((props: MessageProps) => {
         <Translation session={props.talk.session} text={item.text} onClose={() => setTranslated(false)} />
       )}
       <Reactions item={item} talk={props.talk} canWrite={props.canWrite && !props.link} />
+      {props.isPlain && <p class="meta">{say('e2e.plain')}</p>}
       <MessageFooter {...props} name={name} at={at} />
       {item.outbound && (
         <DeliveryState
@@ -111,6 +115,7 @@ function authorName({ item, people, me, visitor }: MessageProps, say: ConsoleTra
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
   const say = useWords()
   if (item.isRecalled) return <p class="m is-recalled">{say('talk.recalled')}</p>
+  if (item.encryption === 'unreadable') return <p class="m is-recalled">{say('e2e.unreadable')}</p>
   return (
     <>
       {item.files.length > 0 && (
@@ -187,7 +192,7 @@ function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: Me
           <MenuItem icon={reply} onPick={() => screen.writing?.answer(item)}>
             {say('act.reply')}
           </MenuItem>
-          {item.from === 'visitor' && item.text && screen.desk.assist.availability.isOn && (
+          {item.from === 'visitor' && item.text && !item.encryption && screen.desk.assist.availability.isOn && (
             <MenuItem icon={globe} onPick={onTranslate}>
               {say('assist.translate_message')}
             </MenuItem>
@@ -197,7 +202,7 @@ function MessageMenu({ item, talk, isMine, isLinked, onTranslate, onCanned }: Me
               {say('saved.save_as')}
             </MenuItem>
           )}
-          {isMine && !isLinked && item.text && canEdit(item) && (
+          {isMine && !isLinked && item.text && !talk.isEncrypted && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => screen.writing?.edit(item)}>
               {say('act.edit')}
             </MenuItem>

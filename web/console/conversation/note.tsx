@@ -21,14 +21,16 @@ interface NoteProps {
   time: string
   isMine: boolean
   isFound: boolean
+  isPlain: boolean
 }
 
 /** A private note. Its author edits it in place, so its text never enters the composer. */
-export function Note({ item, talk, people, author, time, isMine, isFound }: NoteProps) {
+export function Note({ item, talk, people, author, time, isMine, isFound, isPlain }: NoteProps) {
   const say = useWords()
   const root = useRef<HTMLLIElement>(null)
   const [action, setAction] = useState<'edit' | 'delete' | null>(null)
   const canChange = isMine && item.seq !== null && !item.isRecalled
+  const isUnreadable = item.encryption === 'unreadable' && !item.isRecalled
   const done = () => {
     // The focus stays on the note. In the composer, the agent's next words could go to the visitor.
     if (root.current?.contains(document.activeElement)) root.current.focus()
@@ -42,11 +44,15 @@ export function Note({ item, talk, people, author, time, isMine, isFound }: Note
           <b dir="auto">{author}</b>{' '}
           <small>
             {say('talk.a_note')} · {say('talk.only_team')} · {time}
+            {isPlain && ` · ${say('e2e.plain')}`}
             {item.isEdited && !item.isRecalled && ` · ${say('talk.edited')}`}
           </small>
         </p>
         {item.isRecalled && <small>{say('note.deleted')}</small>}
-        {item.text && action !== 'edit' && <NoteText text={item.text} people={people} mentions={item.mentions} />}
+        {isUnreadable && <small>{say('e2e.unreadable')}</small>}
+        {item.text && !isUnreadable && action !== 'edit' && (
+          <NoteText text={item.text} people={people} mentions={item.mentions} />
+        )}
         {item.files.length > 0 && (
           <div class="shots">
             {item.files.map(file => (
@@ -62,9 +68,11 @@ export function Note({ item, talk, people, author, time, isMine, isFound }: Note
         <MenuButton label={say('note.actions')} icon={more} buttonClass="ib small">
           {() => (
             <>
-              <MenuItem icon={pen} onPick={() => setAction('edit')}>
-                {say('act.edit')}
-              </MenuItem>
+              {!item.encryption && !isPlain && (
+                <MenuItem icon={pen} onPick={() => setAction('edit')}>
+                  {say('act.edit')}
+                </MenuItem>
+              )}
               <MenuItem icon={close} onPick={() => setAction('delete')}>
                 {say('saved.delete')}
               </MenuItem>

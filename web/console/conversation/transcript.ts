@@ -1,8 +1,28 @@
-import type { SiteApi } from '../../api/site-api.ts'
+import type { ConsoleTranslator } from '../../ui/console-words.ts'
+import { personName, visitorName } from '../../ui/names.ts'
 import { saveFile } from '../../ui/save-file.ts'
+import type { Desk } from '../desk/desk.ts'
 
 /** Saves what was said as a page to print or to send. */
-export async function downloadTranscript(api: SiteApi, session: string): Promise<void> {
-  const page = await api.getFile(`conversations/${session}/transcript`).catch(() => null)
+export async function downloadTranscript(desk: Desk, session: string, say: ConsoleTranslator): Promise<void> {
+  const isEncrypted = desk.conversation(session).state.items.some(item => 'encryption' in item)
+  const loading = isEncrypted
+    ? localTranscript(desk, session, say)
+    : desk.api.getFile(`conversations/${session}/transcript`)
+  const page = await loading.catch(() => null)
   if (page) saveFile(`${session.slice(0, 8)}.html`, page)
+}
+
+/** It omits notes, because transcripts are sent to customers. */
+async function localTranscript(desk: Desk, session: string, say: ConsoleTranslator): Promise<Blob> {
+  const talk = desk.conversation(session)
+  await talk.loadBackTo(1)
+  if (talk.state.hasEarlier) throw new Error('the history is incomplete')
+  const name = visitorName(talk.row, session, say)
+  const lines = talk.state.items.flatMap(item => {
+    if (item.kind !== 'message' || item.seq === null) return []
+    const authors = { visitor: name, agent: personName(desk.state.people, item.agent), system: say('talk.system') }
+    return { ...item, author: authors[item.from] }
+  })
+  return (await import('../../ui/transcript.ts')).buildTranscript(say('talk.with', { name }), lines, say)
 }

@@ -12,7 +12,7 @@ import type { ReplacementState } from './use-replacement.ts'
 export type ComposerAssist = ReturnType<typeof useComposerAssist>
 
 export function useComposerAssist(talk: Conversation, { field, text }: ComposerState, replacement: ReplacementState) {
-  const isOn = useHasAssist() && talk.isMine && field !== 'edit'
+  const isOn = useHasAssist() && talk.isMine && talk.state.isEncrypted === false && field !== 'edit'
   const { call, start, cancel } = useAssistCall(talk.session)
   const { view } = talk.state
   const input = { field, text, language: validLanguage(view && factOf(view, 'language')) }

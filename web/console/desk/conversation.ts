@@ -7,6 +7,8 @@ import type { ConversationView } from '../../api/types.ts'
 import { FILES_MAX, TEXT_BYTES_MAX } from '../../protocol/actions.ts'
 import { ApiError } from '../../protocol/api.ts'
 import { BotStream } from '../../protocol/bot-stream.ts'
+import { countOpenKeys, decryptAll } from '../../protocol/end-to-end/events.ts'
+import { SendGate } from '../../protocol/end-to-end/send-gate.ts'
 import type { SendBody, ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { EventLog } from '../../protocol/log.ts'
 import { Observable } from '../../protocol/observable.ts'
@@ -17,7 +19,9 @@ import type { BotDraft, Upload } from '../../protocol/state.ts'
 import type { Store } from '../../protocol/store.ts'
 import { withStoredText } from '../../protocol/stored-text.ts'
 import { Uploads } from '../../protocol/uploads.ts'
+import { findLast } from '../../ui/list.ts'
 import type { Mode } from './drafts.ts'
+import type { DeskEncryption } from './encryption.ts'
 import { applyEvent, type InboxRow, lastConversation, needsRefresh, rowFromConversation } from './inbox-row.ts'
 import { Sender } from './sender.ts'
 import { buildTimeline, type TimelineItem } from './timeline.ts'
@@ -42,6 +46,10 @@ export interface ConversationState {
   isLoading: boolean
   /** There is no such conversation, or it may not be read. */
   isGone: boolean
+  /** Undefined until that is known. */
+  isEncrypted: boolean | undefined
+  /** The visitor's key, if it has changed within the conversation. Replies are blocked until the agent accepts it. */
+  unacceptedKey: string | undefined
   /** What the visitor writes just now; null: nothing. */
   visitorDraft: string | null
   /** The answer that a bot is writing. Only supervisors who watch the conversation receive it. */
@@ -54,6 +62,7 @@ export interface ConversationState {
 export interface ConversationOptions {
   api: SiteApi
   store: Store
+  encryption: DeskEncryption
   /** The agent, and under which name the device keeps what they have not sent. */
   me: string
   account: string
@@ -70,6 +79,7 @@ export class Conversation extends Observable<ConversationState> {
   readonly #botStream = new BotStream(() => this.#changed())
   readonly #outbox: Outbox
   readonly #uploads: Record<Mode, Uploads>
+  readonly #acceptedKeys = new Set<string>()
   #view: ConversationView | null = null
   #theirRead = 0
   #theirReceived = 0
@@ -95,17 +105,28 @@ export class Conversation extends Observable<ConversationState> {
     this.#options = parts
     const sender = new Sender(parts.api, session)
     this.#outbox = new Outbox(parts.store, `${parts.account}/${session}`, {
-      request: sender.request,
+      request: (body, onAnswer) => !parts.api.isStopped && gate.request(body, onAnswer),
       onAck: (entry, ack) => this.#handleAck(entry, ack),
       onChange: () => this.#changed(),
       // Whoever spoke before: over HTTP every lane can be sent at once.
       onSpeaker: () => queueMicrotask(() => this.#outbox.restart()),
     })
-    const target = () => ({
-      base: parts.base(),
-      token: parts.api.token,
-      path: `conversations/${session}/attachments`,
+    const gate: SendGate = new SendGate({
+      outbox: this.#outbox,
+      // If the conversation cannot be read, encryption fails and the message is shown as not sent.
+      isEncrypted: () => this.isEncrypted ?? (this.#isGone || undefined),
+      encrypt: (_, entry) => this.#encrypt(entry),
+      send: sender.request,
     })
+    const target = () =>
+      this.isEncrypted === undefined
+        ? null
+        : {
+            isEncrypted: this.isEncrypted,
+            base: parts.base(),
+            token: parts.api.token,
+            path: `conversations/${session}/attachments`,
+          }
     const createUploads = () => new Uploads(target, () => this.#changed())
     this.#uploads = { reply: createUploads(), note: createUploads() }
     // What an earlier page left is older: nothing is sent before it is here.
@@ -140,6 +161,11 @@ export class Conversation extends Observable<ConversationState> {
     return this.#view.state === 'open' && this.#view.agent === this.#options.me
   }
 
+  /** Undefined until that is known. */
+  get isEncrypted(): boolean | undefined {
+    return countOpenKeys(this.#log.events) > 0 || (this.#view ? this.#view.encrypted === true : undefined)
+  }
+
   /** Somebody looks at it, has it, or has written what is not there yet. */
   get isNeeded(): boolean {
     return this.isMine || this.hasListeners || this.#outbox.unsent.length > 0
@@ -172,6 +198,8 @@ export class Conversation extends Observable<ConversationState> {
       hasEarlier: this.#log.first > 1,
       isLoading: this.#loadingEarlier !== null,
       isGone: this.#isGone,
+      isEncrypted: this.isEncrypted,
+      unacceptedKey: this.#unacceptedKey,
       visitorDraft: this.#visitorDraft,
       botDraft: this.#view?.state === 'bot' ? this.#botStream.draft : null,
       isVisitorOnline: this.#isVisitorOnline,
@@ -206,7 +234,11 @@ export class Conversation extends Observable<ConversationState> {
     do {
       this.#isOutdated = false
       try {
-        this.#view = await this.#options.api.get<ConversationView>(`conversations/${this.session}`)
+        const isFirst = !this.#view
+        const view = await this.#options.api.get<ConversationView>(`conversations/${this.session}`)
+        // The socket may have overtaken the response.
+        this.#view = this.#log.events.filter(({ seq }) => seq > view.head).reduce(applyEvent, view)
+        if (isFirst) this.wake()
         this.#myRead = Math.max(this.#myRead, this.isMine ? this.#view.agent_cursor.read : 0)
         await this.#catchUp(this.#view.head)
         await this.#renewFiles()
@@ -246,7 +278,45 @@ export class Conversation extends Observable<ConversationState> {
 
   async #fetchPage(query: string): Promise<SessionEvent[]> {
     const path = `conversations/${this.session}/events?${query}`
-    return (await this.#options.api.get<{ events: SessionEvent[] }>(path)).events
+    const { api, encryption } = this.#options
+    const { events } = await api.get<{ events: SessionEvent[] }>(path)
+    // A message from another session must fail to decrypt here.
+    return decryptAll(
+      events.map(event => ({ ...event, session: this.session })),
+      encryption.decrypt,
+    )
+  }
+
+  /** Retries the messages that this device had no key for. */
+  async decryptAgain(): Promise<void> {
+    const locked = this.#log.events.flatMap(({ unreadable }) => unreadable ?? [])
+    if (locked.length === 0) return
+    const events = await decryptAll(locked, this.#options.encryption.decryptWithKnownKeys)
+    this.#log.addHistory(events.filter(({ seq }) => this.#log.get(seq)?.unreadable))
+    this.#changed()
+  }
+
+  async #encrypt(entry: OutboxEntry): Promise<SendBody> {
+    if (!this.#latestFromVisitor) await this.loadBackTo(1)
+    return this.#options.encryption.encrypt(
+      this.session,
+      entry,
+      this.#unacceptedKey ? undefined : this.#latestFromVisitor,
+    )
+  }
+
+  get #latestFromVisitor() {
+    return findLast(this.#log.events, ({ from, encrypted }) => from?.kind === 'visitor' && !!encrypted)?.encrypted
+  }
+
+  get #unacceptedKey(): string | undefined {
+    const key = countOpenKeys(this.#log.events) > 1 && this.#latestFromVisitor?.wrapped
+    return key && !this.#acceptedKeys.has(key) ? key : undefined
+  }
+
+  acceptKey(key: string): void {
+    this.#acceptedKeys.add(key)
+    this.#changed()
   }
 
   #refreshLater(wait = LOOK_AFTER_MS) {
@@ -431,8 +501,9 @@ export class Conversation extends Observable<ConversationState> {
     clearTimeout(this.#refreshTimer)
   }
 
-  #handleAck({ body, files }: OutboxEntry, { seq, ts, text }: NonNullable<ServerFrame['ack']>) {
-    const event = withStoredText(ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files), text)
+  #handleAck({ body, files, sealed }: OutboxEntry, { seq, ts, text }: NonNullable<ServerFrame['ack']>) {
+    const own = ownEvent(body, { session: this.session, seq, ts }, this.#options.me, files)
+    const event = withStoredText({ ...own, encrypted: sealed?.encrypted }, text)
     // What an earlier page left may be acked before anything else is here: then the log must not begin with it.
     if (this.#log.cursor === undefined) this.#refreshLater(0)
     else if (!this.#log.get(seq)) this.push(event)

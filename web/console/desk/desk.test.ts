@@ -63,6 +63,27 @@ test('an offer is accepted, and the conversation is there from its first message
   desk.stop()
 })
 
+test('a slow response does not undo an assignment that arrived meanwhile', async () => {
+  begin()
+  site.visitor('s1', 'My tent leaks')
+  const desk = await open()
+  const talk = desk.conversation('s1')
+  await vi.advanceTimersByTimeAsync(500)
+  vi.stubGlobal('fetch', async (url: string, init?: RequestInit) => {
+    const response = await site.fetch(url, init)
+    await new Promise(resolve => setTimeout(resolve, 100))
+    return response
+  })
+  void talk.refresh()
+  await vi.advanceTimersByTimeAsync(50)
+  const states = new Set<string | undefined>()
+  talk.subscribe(({ view }) => states.add(view?.state))
+  site.assign('s1')
+  await vi.advanceTimersByTimeAsync(1000)
+  expect([...states]).toEqual(['open'])
+  desk.stop()
+})
+
 test("a transferred conversation's row has the earlier messages", async () => {
   begin()
   site.visitor('s1', 'My tent leaks', 13 * MINUTE)

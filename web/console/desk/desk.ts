@@ -16,6 +16,7 @@ import type {
 } from '../../api/types.ts'
 import type { InboxChanges, Offer, Seat } from '../../protocol/agent-frames.ts'
 import { Connection } from '../../protocol/connection.ts'
+import { decryptFrame } from '../../protocol/end-to-end/events.ts'
 import { Fallback } from '../../protocol/fallback.ts'
 import type { ServerFrame, SessionEvent } from '../../protocol/frames.ts'
 import { onNetworkChange } from '../../protocol/network.ts'
@@ -28,6 +29,7 @@ import { onWake } from '../../protocol/wake.ts'
 import { Assist } from './assist.ts'
 import { Conversation } from './conversation.ts'
 import { Drafts } from './drafts.ts'
+import { DeskEncryption } from './encryption.ts'
 import type { InboxRow } from './inbox-row.ts'
 import { pollInterval } from './poll-interval.ts'
 import { Replies } from './replies.ts'
@@ -99,6 +101,7 @@ export class Desk extends Observable<DeskState> {
   readonly replies: Replies
   readonly suggestedReplies: SuggestedReplies
   readonly assist: Assist
+  readonly encryption: DeskEncryption
   readonly account: Account
   #options: DeskOptions
   #store: Store
@@ -127,6 +130,10 @@ export class Desk extends Observable<DeskState> {
     this.replies = new Replies(this.api)
     this.suggestedReplies = new SuggestedReplies(this.api)
     this.assist = new Assist(this.api)
+    this.encryption = new DeskEncryption(this.api, this.#store, account.agent)
+    this.encryption.subscribe(() => {
+      for (const talk of this.#conversations.values()) void talk.decryptAgain()
+    })
     this.drafts = new Drafts(this.#store, this.#accountKey)
     const fallback = new Fallback({ mayStore: () => true, onBetter: () => this.#connection.restartWhenIdle() })
     this.#connection = new Connection(parts.nodes, parts.connect ?? fallback.connect, {
@@ -137,6 +144,7 @@ export class Desk extends Observable<DeskState> {
       heads: () => this.#heads().map(({ session, seq }) => ({ session, seq })),
       onWelcome: ({ sessions }) => this.#handleWelcome(sessions.map(({ session }) => session)),
       onPush: frame => this.#handleFrame(frame),
+      decrypt: frame => decryptFrame(frame, this.encryption.decrypt),
       onUnauthorized: () => void this.#endUnlessRenewed(),
       onStatus: connection => {
         if (connection !== 'online') this.#subscriber?.setLive(false)
@@ -275,6 +283,7 @@ export class Desk extends Observable<DeskState> {
     const talk = new Conversation(session, {
       api: this.api,
       store: this.#store,
+      encryption: this.encryption,
       me: this.account.agent,
       account: this.#accountKey,
       ask: (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer),
@@ -331,6 +340,7 @@ export class Desk extends Observable<DeskState> {
   /** Teams, seats, how many wait, and everybody's names; then again and again while the page is seen. */
   async refresh(): Promise<void> {
     clearTimeout(this.#refreshTimer)
+    void this.encryption.refresh()
     const isToAskPeople = Date.now() - this.#peopleAt > PEOPLE_EVERY_MS
     const [site, people, named, defined, account, sla] = await Promise.all([
       this.api.get<DeskView>('desk').catch(() => null),
@@ -426,8 +436,12 @@ export class Desk extends Observable<DeskState> {
   }
 
   async transfer(session: string, to: Recipient): Promise<void> {
-    await this.conversation(session).whenSent()
-    await this.#change(session, 'transfer', to)
+    const talk = this.conversation(session)
+    // The transfer's own note would be plain text.
+    const note = talk.isEncrypted !== false && to.note
+    if (note && !talk.sendNote(note)) throw new RangeError('the note is too long')
+    await talk.whenSent()
+    await this.#change(session, 'transfer', note ? { ...to, note: undefined } : to)
   }
 
   /** Rejects with `ApiError` when it is not this agent's to do. */

@@ -4,6 +4,7 @@
 import type { SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import type { HitView, OnlineView } from '../../api/types.ts'
 import type { InboxChanges, LineView } from '../../protocol/agent-frames.ts'
+import { decryptAll } from '../../protocol/end-to-end/events.ts'
 import type { SessionEvent } from '../../protocol/frames.ts'
 import { Observable } from '../../protocol/observable.ts'
 import { reuseUnchanged } from '../../protocol/reuse.ts'
@@ -352,7 +353,8 @@ export class Lists extends Observable<ListState> {
     this.#mentions.set(key, found)
     const path = `conversations/${session}/events?after=${seq - 1}&limit=1`
     this.#desk.api.get<{ events: SessionEvent[] }>(path).then(
-      ({ events: [note] }) => {
+      async ({ events }) => {
+        const [note] = await decryptAll(events, this.#desk.encryption.decrypt)
         this.#mentions.set(key, { session, mention: { seq, ...(note && { note }) } })
         this.#changed()
       },

@@ -1,5 +1,6 @@
 // Turns the events of a session, and what an agent has not sent yet, into what the log shows. Pure.
 import type { ChannelLink } from '../../api/types.ts'
+import { encryptionOf } from '../../protocol/end-to-end/events.ts'
 import type { Bot, BotRecord, Delivery, Party, SendBody, SessionEvent } from '../../protocol/frames.ts'
 import type { OutboxEntry } from '../../protocol/outbox.ts'
 import type { FileInfo } from '../../protocol/state.ts'
@@ -30,6 +31,8 @@ export interface MessageItem extends Item {
   files: readonly FileInfo[]
   mentions: readonly string[]
   replyTo: number | null
+  /** Set if it is end-to-end encrypted. */
+  encryption?: 'decrypted' | 'unreadable'
   isEdited: boolean
   isRecalled: boolean
   reactions: readonly Reaction[]
@@ -216,6 +219,7 @@ function toMessageItem(
     agent,
     name: event.name ?? null,
     ...(event.bot && { bot: event.bot }),
+    ...encryptionOf(event),
     text,
     files: attachments.map(file => fileInfo(base, file)),
     mentions: event.mentions ?? [],

@@ -5,6 +5,8 @@ import { useAssistCall, useHasAssist } from '../use-assist.ts'
 interface TransferNoteProps {
   session: string
   note: string
+  /** False if the node cannot read the conversation. */
+  canSummarize: boolean
   onChange: (note: string) => void
 }
 
@@ -12,9 +14,9 @@ interface TransferNoteProps {
  * The private note of a transfer. With assist, a summary prefills it unless the agent types first.
  * Until the summary is complete it is only the placeholder, so a transfer never waits for it or sends half of it.
  */
-export function TransferNote({ session, note, onChange }: TransferNoteProps) {
+export function TransferNote({ session, note, canSummarize, onChange }: TransferNoteProps) {
   const say = useWords()
-  const hasAssist = useHasAssist()
+  const hasAssist = useHasAssist() && canSummarize
   const { call, start, cancel } = useAssistCall(session)
   const hasTyped = useRef(false)
   useEffect(() => {

@@ -28,7 +28,7 @@ function TransferPicker({ session }: { session: string }) {
   const say = useWords()
   const screen = useScreen()
   const talk = screen.desk.conversation(session)
-  const { view } = useStore(talk)
+  const { view, isEncrypted } = useStore(talk)
   const [note, setNote] = useState('')
   return (
     <RecipientPicker
@@ -37,7 +37,7 @@ function TransferPicker({ session }: { session: string }) {
       hasTeams={view?.state === 'open' || view?.state === 'bot'}
       onPick={to => screen.transfer({ ...to, ...(note.trim() && { note: note.trim() }) })}
     >
-      <TransferNote session={session} note={note} onChange={setNote} />
+      <TransferNote session={session} note={note} canSummarize={isEncrypted === false} onChange={setNote} />
     </RecipientPicker>
   )
 }

@@ -16,6 +16,8 @@ import { Offer } from './offer.tsx'
 import { Rows } from './rows.tsx'
 import { SlaWarning } from './sla-warning.tsx'
 
+const DeviceNotice = lazy(() => import('../encryption/device-notice.tsx').then(file => file.DeviceNotice))
+
 const BulkPanel = lazy(() => import('../bulk/panel.tsx').then(file => file.BulkPanel))
 
 const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.last_first' }
@@ -24,6 +26,7 @@ const ORDERS: Record<Order, ConsoleKey> = { wait: 'con.wait_first', last: 'con.l
 export function ConversationList() {
   const say = useWords()
   const screen = useScreen()
+  const hasSiteKeys = useStore(screen.desk.encryption).status !== 'none'
   const { view, order, saved } = useStore(screen.lists)
   const { chosen } = useStore(screen)
   const { offers, site, hasMissed, me, mine } = useDesk()
@@ -78,6 +81,7 @@ export function ConversationList() {
       <FilterBar />
       <ConnectionBanner />
       <PasswordLinkNotice />
+      {hasSiteKeys && <DeviceNotice />}
       <InstallHint />
       {hasMissed && (
         <p class="strip warn" role="status">

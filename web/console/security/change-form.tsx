@@ -1,9 +1,9 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { deviceName } from '../../ui/device-name.ts'
 import { CodeField } from '../../ui/sign-in/code-field.tsx'
 import { explain } from '../../ui/sign-in/explain.ts'
 import { TotpSetup } from '../../ui/sign-in/totp-setup.tsx'
 import { useSignInWords } from '../../ui/sign-in/words.ts'
-import { deviceName } from '../dialogs/device.ts'
 import { useScreen } from '../use-screen.ts'
 import { applyChange, type Change, type Confirmation, type SignInMethods } from './changes.ts'
 

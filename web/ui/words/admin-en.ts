@@ -50,6 +50,7 @@ export const adminEn = {
   'tab.identity': 'Identity verification',
   'tab.retention': 'Retention and sign-in',
   'tab.visitors': 'Export and erase',
+  'tab.encryption': 'Encryption',
   'tab.blocklist': 'Blocklist',
   'tab.audit': 'Audit log',
 
@@ -65,6 +66,7 @@ export const adminEn = {
   'role.admin_why': 'Has supervisor permissions, and can manage site settings, including teammates, rules, and keys.',
   'role.owner_why': 'Has admin permissions, and can add admins and owners.',
 
+  'bad.keys': "A key couldn't be used or stored in this browser. Reload the page and try again.",
   'bad.nobody': "Couldn't reach the server. Your edits are still here, so try again in a moment.",
   'bad.forbidden': "You don't have permission to do this. Contact a site owner.",
   'bad.gone': 'This item no longer exists. Someone may have removed it.',

@@ -48,6 +48,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'tab.identity': '身份验证',
   'tab.retention': '数据保留与登录',
   'tab.visitors': '导出与删除',
+  'tab.encryption': '加密',
   'tab.blocklist': '黑名单',
   'tab.audit': '审计日志',
 
@@ -62,6 +63,7 @@ export const adminZhCN: Readonly<Record<keyof typeof adminEn, Word>> = {
   'role.admin_why': '除主管权限外，还可以管理成员、规则、密钥等站点设置',
   'role.owner_why': '除管理员权限外，还可以添加管理员和所有者',
 
+  'bad.keys': '无法在此浏览器中使用或保存密钥，请刷新页面后重试。',
   'bad.nobody': '无法连接服务器，已填写的内容不会丢失，请稍后重试',
   'bad.forbidden': '你没有此操作的权限，请联系站点所有者',
   'bad.gone': '此项已不存在，可能已被他人删除',

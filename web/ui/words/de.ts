@@ -76,6 +76,11 @@ export const de: Words = {
   'net.unavailable': 'Der Chat ist gerade nicht verfügbar. Versuchen Sie es später erneut.',
   'net.unsent': 'Noch nicht gesendet',
 
+  'e2e.on': 'Ende-zu-Ende-verschlüsselt',
+  'e2e.plain': 'Nicht verschlüsselt',
+  'e2e.unreadable': 'Diese Nachricht ist auf diesem Gerät nicht lesbar',
+  'e2e.stopped': 'Der Chat ist nicht verfügbar, weil er nicht verschlüsselt werden kann.',
+
   'file.add': 'Datei anhängen',
   'file.photo': 'Foto aufnehmen',
   'file.picture': 'Bild auswählen',

@@ -76,6 +76,11 @@ export const en = {
   'net.unavailable': 'Chat is unavailable right now. Try again later.',
   'net.unsent': 'Not sent yet',
 
+  'e2e.on': 'End-to-end encrypted',
+  'e2e.plain': 'Not encrypted',
+  'e2e.unreadable': "This message can't be read on this device",
+  'e2e.stopped': "This chat is unavailable because it can't be encrypted.",
+
   'file.add': 'Attach a file',
   'file.photo': 'Take a photo',
   'file.picture': 'Choose an image',

@@ -76,6 +76,11 @@ export const es: Words = {
   'net.unavailable': 'El chat no está disponible ahora. Inténtalo más tarde.',
   'net.unsent': 'Aún sin enviar',
 
+  'e2e.on': 'Cifrado de extremo a extremo',
+  'e2e.plain': 'Sin cifrar',
+  'e2e.unreadable': 'Este mensaje no se puede leer en este dispositivo',
+  'e2e.stopped': 'El chat no está disponible porque no se puede cifrar.',
+
   'file.add': 'Adjuntar un archivo',
   'file.photo': 'Tomar una foto',
   'file.picture': 'Elegir una imagen',

@@ -76,6 +76,11 @@ export const fr: Words = {
   'net.unavailable': 'Le chat est indisponible. Réessayez plus tard.',
   'net.unsent': 'Pas encore envoyé',
 
+  'e2e.on': 'Chiffré de bout en bout',
+  'e2e.plain': 'Non chiffré',
+  'e2e.unreadable': 'Ce message ne peut pas être lu sur cet appareil',
+  'e2e.stopped': 'Le chat est indisponible, car il ne peut pas être chiffré.',
+
   'file.add': 'Joindre un fichier',
   'file.photo': 'Prendre une photo',
   'file.picture': 'Choisir une image',

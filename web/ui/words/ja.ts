@@ -76,6 +76,11 @@ export const ja: Words = {
   'net.unavailable': '現在チャットをご利用いただけません。しばらくしてからお試しください。',
   'net.unsent': '未送信',
 
+  'e2e.on': 'エンドツーエンドで暗号化されています',
+  'e2e.plain': '暗号化されていません',
+  'e2e.unreadable': 'このメッセージはこの端末では表示できません',
+  'e2e.stopped': '暗号化できないため、チャットをご利用いただけません。',
+
   'file.add': 'ファイルを添付',
   'file.photo': '写真を撮る',
   'file.picture': '画像を選択',

@@ -76,6 +76,11 @@ export const ko: Words = {
   'net.unavailable': '지금은 채팅을 이용할 수 없습니다. 잠시 후 다시 시도해 주세요.',
   'net.unsent': '아직 전송되지 않음',
 
+  'e2e.on': '종단 간 암호화됨',
+  'e2e.plain': '암호화되지 않음',
+  'e2e.unreadable': '이 기기에서는 이 메시지를 읽을 수 없습니다',
+  'e2e.stopped': '암호화할 수 없어 채팅을 이용할 수 없습니다.',
+
   'file.add': '파일 첨부',
   'file.photo': '사진 촬영',
   'file.picture': '이미지 선택',

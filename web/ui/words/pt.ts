@@ -79,6 +79,11 @@ export const pt: Words = {
   'net.unavailable': 'O chat está indisponível no momento. Tente mais tarde.',
   'net.unsent': 'Ainda não enviada',
 
+  'e2e.on': 'Criptografia de ponta a ponta',
+  'e2e.plain': 'Sem criptografia',
+  'e2e.unreadable': 'Esta mensagem não pode ser lida neste dispositivo',
+  'e2e.stopped': 'O chat está indisponível porque não pode ser criptografado.',
+
   'file.add': 'Anexar arquivo',
   'file.photo': 'Tirar foto',
   'file.picture': 'Escolher imagem',

@@ -75,6 +75,11 @@ export const zhCN: Words = {
   'net.unavailable': '在线咨询暂时不可用，请稍后再试',
   'net.unsent': '尚未发送',
 
+  'e2e.on': '已端到端加密',
+  'e2e.plain': '未加密',
+  'e2e.unreadable': '无法在此设备上查看这条消息',
+  'e2e.stopped': '无法加密，聊天暂不可用。',
+
   'file.add': '添加附件',
   'file.photo': '拍照',
   'file.picture': '选择图片',

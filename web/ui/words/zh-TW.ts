@@ -76,6 +76,11 @@ export const zhTW: Words = {
   'net.unavailable': '線上客服暫時無法使用，請稍後再試',
   'net.unsent': '尚未傳送',
 
+  'e2e.on': '已端對端加密',
+  'e2e.plain': '未加密',
+  'e2e.unreadable': '無法在此裝置上查看這則訊息',
+  'e2e.stopped': '無法加密，暫時無法使用聊天。',
+
   'file.add': '附加檔案',
   'file.photo': '拍照',
   'file.picture': '選擇圖片',

@@ -2,7 +2,7 @@ import { useMemo, useRef, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { HostState } from '../../protocol/host.ts'
 import type { ChatState, Conversation, MessageItem, TimelineItem } from '../../protocol/state.ts'
-import { upload } from '../../ui/action-icons.ts'
+import { lock, upload } from '../../ui/action-icons.ts'
 import { Avatar } from '../../ui/avatar.tsx'
 import { BotAvatar, BotBadge, botName } from '../../ui/bot.tsx'
 import { Icon } from '../../ui/icon.tsx'
@@ -57,6 +57,7 @@ export function ConversationScreen({
   const conversation = conversationOf(state, thread)
   const isOver = last(thread)?.kind === 'ended'
   const isNewest = last(thread) === last(state.items)
+  const isStopped = state.refused === 'encryption'
   const [target, setTarget] = useState<Target | null>(null)
   const onTarget = useRef((kind: Target['kind'], item: MessageItem) => setTarget({ kind, item })).current
   const field = useRef<HTMLTextAreaElement>(null)
@@ -78,7 +79,7 @@ export function ConversationScreen({
       : agent?.name && agentName(null, state.site, say)
 
   return (
-    <main class={`talk ${files.isOver ? 'is-dropping' : ''}`} {...(isOver ? {} : files.drop)}>
+    <main class={`talk ${files.isOver ? 'is-dropping' : ''}`} {...(isOver || isStopped ? {} : files.drop)}>
       <Header
         title={bot ? botName(bot) : agentName(agent, state.site, say)}
         below={bot && !isOver ? <BotBadge /> : below}
@@ -110,6 +111,12 @@ export function ConversationScreen({
         onClose={onClose}
         takesFocus={takesFocus(page) && (page.isFullScreen || isOver)}
       />
+      {state.isEncrypted && !isStopped && (
+        <p class="told">
+          <Icon path={lock} size={14} />
+          {say('e2e.on')}
+        </p>
+      )}
       <ConnectionBanner connection={state.connection} isUnavailable={state.isUnavailable} />
       <div role="status">{transcript.told && <p class="told">{say(transcript.told)}</p>}</div>
       <Log
@@ -124,7 +131,11 @@ export function ConversationScreen({
         onPickFile={files.pick}
       />
       {conversation?.state === 'bot' && <HandoffButton onHandOff={handOff} />}
-      {isOver ? (
+      {isStopped ? (
+        <p class="network stopped" role="alert">
+          {say('e2e.stopped')}
+        </p>
+      ) : isOver ? (
         <EndedActions transcript={transcript} onNew={onNew} />
       ) : (
         <Composer

@@ -65,6 +65,7 @@ export function Log(props: LogProps) {
   const typing = isNewest ? state.typing : null
   const botDraft = isNewest ? state.botDraft : null
   const typist = botDraft ? botName(botDraft.bot) : typing && agentName(typing, state.site, say)
+  const isEncrypted = state.isEncrypted === true || thread.some(item => 'encryption' in item)
   const failed = state.uploads.filter(upload => upload.state === 'failed')
 
   return (
@@ -103,6 +104,7 @@ export function Log(props: LogProps) {
             hasState={row.hasState}
             name={nameFor(row.item, state, say)}
             quoted={quoted}
+            isPlain={isEncrypted && !('encryption' in row.item) && !isUnsent(row.item)}
             picked={row.picked}
             isAsking={choices !== null && choices.seq === row.item.seq}
             isOffline={state.connection === 'offline'}
@@ -119,7 +121,7 @@ export function Log(props: LogProps) {
       {botDraft && <BotTyping draft={botDraft} />}
       {isWaiting && <QueuePosition state={state} onEmail={saveEmail} hasDelivered={thread.some(isDelivered)} />}
       {isNewest && conversation && (state.canRate || conversation.rating) && conversation.state === 'ended' && (
-        <Rating chat={chat} given={conversation.rating} />
+        <Rating chat={chat} given={conversation.rating} canComment={!isEncrypted} />
       )}
       {state.site.canChooseTeam && thread.every(item => item.kind === 'prompt') && (
         <li class="choices-now">
@@ -167,6 +169,9 @@ function useEarlier(chat: ChatActions, isWanted: boolean) {
     chat.loadEarlier().then(free, () => setTimeout(free, RETRY_MS))
   }
 }
+
+const isUnsent = (item: TimelineItem) =>
+  item.kind === 'message' && (item.delivery === 'sending' || item.delivery === 'failed')
 
 const isDelivered = (item: TimelineItem) =>
   item.kind === 'message' && (item.delivery === 'delivered' || item.delivery === 'read')

@@ -1,4 +1,5 @@
-import { type ChatActions, canEdit, canRecall } from '../../protocol/actions.ts'
+import type { ChatActions } from '../../protocol/actions.ts'
+import { canEdit, canRecall } from '../../protocol/message-changes.ts'
 import type { MessageItem } from '../../protocol/state.ts'
 import { more, pen, reply, undo } from '../../ui/action-icons.ts'
 import { MenuButton, MenuItem } from '../../ui/menu.tsx'
@@ -43,7 +44,7 @@ export function MessageMenu({ item, chat, onTarget }: MessageMenuProps) {
           <MenuItem icon={reply} onPick={() => onTarget('reply', item)}>
             {say('act.reply')}
           </MenuItem>
-          {item.text && canEdit(item) && (
+          {item.text && !chat.state.isEncrypted && canEdit(item) && (
             <MenuItem icon={pen} onPick={() => onTarget('edit', item)}>
               {say('act.edit')}
             </MenuItem>

@@ -34,6 +34,8 @@ interface MessageProps {
   picked: string | null
   /** Its choices stand above the composer. */
   isAsking: boolean
+  /** It is plain text in an encrypted chat. */
+  isPlain: boolean
   isOffline: boolean
   isUnavailable: boolean
   chat: ChatActions
@@ -73,6 +75,7 @@ export const Message = memo((props: MessageProps) => {
       {item.kind === 'message' && item.choices.length > 0 && !item.isRecalled && !props.isAsking && (
         <Choices choices={item.choices} picked={props.picked} />
       )}
+      {props.isPlain && <p class="below">{say('e2e.plain')}</p>}
       <MessageFooter {...props} />
     </li>
   )
@@ -84,6 +87,7 @@ const avatarName = (item: BubbleItem, name: string) =>
 function MessageBody({ item, quoted }: { item: MessageItem; quoted: string | undefined }) {
   const say = useTranslator()
   if (item.isRecalled) return <p class="bubble is-recalled">{say('talk.recalled')}</p>
+  if (item.encryption === 'unreadable') return <p class="bubble is-recalled">{say('e2e.unreadable')}</p>
   // A picture with words is one thing: a product, say.
   const isCard = item.files.length === 1 && Boolean(item.files[0]?.image && item.text)
   const files = item.files.map(file => <FileView key={file.id} file={file} isCard={isCard} />)

@@ -15,8 +15,15 @@ const FACES: readonly { score: number; word: Key; path: string }[] = [
   { score: 5, word: 'rate.5', path: `${EYES}M11 20h14c-.6 3.6-3.3 5.8-7 5.8s-6.4-2.2-7-5.8Z` },
 ]
 
+interface RatingProps {
+  chat: ChatActions
+  given: Conversation['rating']
+  /** False in an encrypted conversation, because comments are not encrypted. */
+  canComment: boolean
+}
+
 /** How good the conversation was: five faces and a comment. A face counts when it is pressed, and the last rating wins. */
-export function Rating({ chat, given }: { chat: ChatActions; given: Conversation['rating'] }) {
+export function Rating({ chat, given, canComment }: RatingProps) {
   const say = useTranslator()
   const [score, setScore] = useState(given?.score ?? 0)
   const [comment, setComment] = useState(given?.comment ?? '')
@@ -66,16 +73,18 @@ export function Rating({ chat, given }: { chat: ChatActions; given: Conversation
         </fieldset>
         {score > 0 && (
           <>
-            <textarea
-              class="in"
-              rows={2}
-              dir="auto"
-              maxLength={COMMENT_MAX}
-              aria-label={say('rate.more')}
-              placeholder={say('rate.more')}
-              value={comment}
-              onInput={event => setComment(event.currentTarget.value)}
-            />
+            {canComment && (
+              <textarea
+                class="in"
+                rows={2}
+                dir="auto"
+                maxLength={COMMENT_MAX}
+                aria-label={say('rate.more')}
+                placeholder={say('rate.more')}
+                value={comment}
+                onInput={event => setComment(event.currentTarget.value)}
+              />
+            )}
             <button type="submit" class="btn main">
               {say('talk.send')}
             </button>

@@ -2,7 +2,9 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ChatActions } from '../../protocol/actions.ts'
 import type { ChatState } from '../../protocol/state.ts'
 import { saveFile } from '../../ui/save-file.ts'
-import type { Key } from '../../ui/words.ts'
+import { useTranslator } from '../../ui/translator.ts'
+import type { Key, Translator } from '../../ui/words.ts'
+import { agentName } from '../agent-name.ts'
 
 const TOLD_MS = 6000
 
@@ -15,7 +17,9 @@ export interface Transcript {
 }
 
 /** Gives the visitor what was said: as a page to keep, or by email. */
-export function useTranscript(chat: ChatActions, { site, visitor, conversation }: ChatState): Transcript {
+export function useTranscript(chat: ChatActions, { site, visitor, conversation, items }: ChatState): Transcript {
+  const say = useTranslator()
+  const isEncrypted = items.some(item => 'encryption' in item)
   const [canMail, setCanMail] = useState(false)
   const [told, setTold] = useState<Key | null>(null)
   useEffect(() => {
@@ -33,7 +37,27 @@ export function useTranscript(chat: ChatActions, { site, visitor, conversation }
     }, later)
   return {
     told,
-    save: name => void chat.transcript('html').then(page => saveFile(name, page), later),
-    mail: canMail ? mail : null,
+    save: name =>
+      void (isEncrypted ? localTranscript(chat, say) : chat.transcript('html')).then(
+        page => saveFile(name, page),
+        later,
+      ),
+    mail: canMail && !isEncrypted ? mail : null,
   }
+}
+
+async function localTranscript(chat: ChatActions, say: Translator): Promise<Blob> {
+  while (chat.state.hasEarlier) {
+    const before = chat.state.items
+    await chat.loadEarlier()
+    if (chat.state.hasEarlier && chat.state.items === before) throw new Error('the history is incomplete')
+  }
+  const { items, site } = chat.state
+  const lines = items.flatMap(item =>
+    item.kind === 'message' && item.delivery !== 'sending' && item.delivery !== 'failed'
+      ? { ...item, author: item.from === 'visitor' ? say('talk.you') : agentName(item.agent, site, say) }
+      : [],
+  )
+  const { buildTranscript } = await import('../../ui/transcript.ts')
+  return buildTranscript(say('talk.title', { name: agentName(null, site, say) }), lines, say)
 }

@@ -1,0 +1,115 @@
+import { useState } from 'preact/hooks'
+import type { AgentView } from '../../api/types.ts'
+import { groupHex, normalizeHex } from '../../protocol/end-to-end/site-keys.ts'
+import { sanitizeName } from '../../ui/text.ts'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { TextField } from '../components/form.tsx'
+import { SectionTitle } from '../components/section.tsx'
+import { Sheet } from '../components/sheet.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { approveDevice, approveThisBrowser, type CheckedDevice, type CheckedKeys, PATH } from './keys.ts'
+import { useEncryptionWords } from './words.ts'
+
+/** Returns a function that names a device and its agent. */
+export function useDeviceLabel(): (device: CheckedDevice) => string {
+  const agents = useResource<{ agents: AgentView[] }>('agents').value?.agents
+  return ({ agent, name }) => sanitizeName(`${agents?.find(each => each.agent === agent)?.name ?? agent} (${name})`)
+}
+
+export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKeys }) {
+  const say = useEncryptionWords()
+  const site = useSite()
+  const labelOf = useDeviceLabel()
+  const { act, problem } = useAction()
+  const [approving, setApproving] = useState<CheckedDevice | null>(null)
+  const remove = async (device: CheckedDevice) => {
+    const question = { title: say('ask.remove', { name: labelOf(device) }), text: say('crypt.remove_why') }
+    if (await site.confirm({ ...question, go: say('do.remove'), stay: say('cancel') }))
+      await act(() => site.write('DELETE', `${PATH}/devices/${device.device}`))
+  }
+  return (
+    <>
+      <SectionTitle of={say('crypt.devices')} level={2}>
+        {owner && !devices.some(({ isOwn, isApproved }) => isOwn && isApproved) && (
+          <button type="button" class="btn small" onClick={() => void act(() => approveThisBrowser(site, owner))}>
+            {say('crypt.add_this')}
+          </button>
+        )}
+      </SectionTitle>
+      <p class="about">{say('crypt.devices_why')}</p>
+      <ErrorMessage problem={problem} />
+      <ul class="rows">
+        {devices.map(device => (
+          <li key={device.device}>
+            <div>
+              <b dir="auto">{labelOf(device)}</b>{' '}
+              <span class={`tag ${device.isApproved ? '' : 'warn'}`}>
+                {say(device.isApproved ? 'crypt.approved' : 'crypt.waiting')}
+              </span>{' '}
+              {device.isOwn && <span class="tag">{say('crypt.this')}</span>}
+              {device.isApproved && <span class="cut num">{groupHex(device.fingerprint)}</span>}
+            </div>
+            {owner && !device.isApproved && !device.isOwn && (
+              <button
+                type="button"
+                class="btn main small"
+                aria-label={say('crypt.approve_one', { name: labelOf(device) })}
+                onClick={() => setApproving(device)}
+              >
+                {say('crypt.approve')}
+              </button>
+            )}
+            <button
+              type="button"
+              class="btn small"
+              aria-label={say('do.remove_one', { name: labelOf(device) })}
+              onClick={() => void remove(device)}
+            >
+              {say('do.remove')}
+            </button>
+          </li>
+        ))}
+      </ul>
+      {owner && approving && (
+        <ApprovalSheet
+          name={labelOf(approving)}
+          fingerprint={approving.fingerprint}
+          approve={() => approveDevice(site, owner, view.keys, approving).then(() => site.load(PATH))}
+          onClose={() => setApproving(null)}
+        />
+      )}
+    </>
+  )
+}
+
+interface ApprovalSheetProps {
+  name: string
+  fingerprint: string
+  approve: () => Promise<void>
+  onClose: () => void
+}
+
+/** The expected fingerprint is not shown, so the owner has to get it from the agent. */
+function ApprovalSheet({ name, fingerprint, approve, onClose }: ApprovalSheetProps) {
+  const say = useEncryptionWords()
+  const [typed, setTyped] = useState('')
+  const [rejected, setRejected] = useState<string | null>(null)
+  const save = async () => {
+    if (normalizeHex(typed) === fingerprint) return approve()
+    setRejected(typed)
+    return false
+  }
+  return (
+    <Sheet title={say('crypt.approve_one', { name })} go={say('crypt.approve')} save={save} onClose={onClose}>
+      <p>{say('crypt.approve_why')}</p>
+      <TextField
+        label={say('crypt.device_fingerprint')}
+        fault={typed === rejected ? say('crypt.mismatch') : undefined}
+        required
+        spellcheck={false}
+        value={typed}
+        onText={setTyped}
+      />
+    </Sheet>
+  )
+}

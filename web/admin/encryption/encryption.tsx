@@ -1,0 +1,107 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { EndToEndView } from '../../api/types.ts'
+import { SUITE } from '../../protocol/end-to-end/suite.ts'
+import { Code } from '../components/code.tsx'
+import { ErrorMessage } from '../components/feedback.tsx'
+import { Switch } from '../components/form.tsx'
+import { AsyncContent, SectionTitle } from '../components/section.tsx'
+import { Warning } from '../components/warning.tsx'
+import { useAction, useResource, useSite } from '../site/use-site.ts'
+import { DeviceList } from './devices.tsx'
+import { type CheckedKeys, checkKeys, PATH } from './keys.ts'
+import { SetUp, Unlock } from './recovery-code.tsx'
+import { SiteKeySection } from './site-key.tsx'
+import { useFingerprint } from './use-fingerprint.ts'
+import { useEncryptionWords } from './words.ts'
+import './encryption.css'
+
+/** New requests for access appear without a reload. */
+const POLL_MS = 5000
+
+/** End-to-end encryption: its keys, the agents' devices, and its limits. */
+export function Encryption() {
+  const say = useEncryptionWords()
+  const site = useSite()
+  const known = useResource<EndToEndView>(PATH)
+  useEffect(() => {
+    const timer = setInterval(() => document.hidden || void site.load(PATH), POLL_MS)
+    return () => clearInterval(timer)
+  }, [site])
+  return (
+    <>
+      <SectionTitle of={say('crypt.title')} />
+      <p class="about">{say('crypt.about')}</p>
+      <AsyncContent path={PATH} known={known}>
+        {view => {
+          if (site.role !== 'owner') return <p class="about">{say('crypt.only_owners')}</p>
+          if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{say('crypt.unsupported')}</Warning>
+          return view.signing_key ? <Settings view={view} /> : <SetUp view={view} />
+        }}
+      </AsyncContent>
+      <SectionTitle of={say('crypt.stops')} level={2} />
+      <ul class="about encryption-limits">
+        {([1, 2, 3, 4, 5, 6] as const).map(n => (
+          <li key={n}>{say(`crypt.stops_${n}`)}</li>
+        ))}
+      </ul>
+      <SectionTitle of={say('crypt.risks')} level={2} />
+      <ul class="about encryption-limits">
+        {([1, 2, 3, 4, 5] as const).map(n => (
+          <li key={n}>{say(`crypt.risks_${n}`)}</li>
+        ))}
+      </ul>
+    </>
+  )
+}
+
+function Settings({ view }: { view: EndToEndView }) {
+  const say = useEncryptionWords()
+  const site = useSite()
+  const fingerprint = useFingerprint()
+  const { act, problem } = useAction()
+  const [keys, setKeys] = useState<CheckedKeys | null>(null)
+  useEffect(() => {
+    let isCurrent = true
+    void checkKeys(site, view).then(checked => isCurrent && setKeys(checked))
+    return () => {
+      isCurrent = false
+    }
+  }, [site, view])
+  const setEnabled = async (enabled: boolean) => {
+    const question = {
+      title: say('crypt.off_ask'),
+      text: say('crypt.off_why'),
+      go: say('crypt.off'),
+      stay: say('cancel'),
+    }
+    if (enabled || (await site.confirm(question))) await act(() => site.write('PUT', PATH, { enabled }))
+  }
+  if (!keys) return null
+  return (
+    <>
+      {keys.hasChanged && <Warning>{say('crypt.changed')}</Warning>}
+      <div class="plain-form">
+        <Switch
+          label={say('crypt.on')}
+          hint={say('crypt.on_why')}
+          isOn={view.enabled}
+          onSwitch={isOn => void setEnabled(isOn)}
+        />
+        {fingerprint && (
+          <div class="field">
+            <span>{say('crypt.fingerprint')}</span>
+            <Code label={say('crypt.fingerprint')} text={fingerprint} />
+            <p class="hint">{say('crypt.fingerprint_why')}</p>
+            <a class="btn small start-btn" href="#install">
+              {say('crypt.install')}
+            </a>
+          </div>
+        )}
+        <ErrorMessage problem={problem} />
+      </div>
+      {!keys.owner && <Unlock signingKey={view.signing_key ?? ''} />}
+      <DeviceList keys={keys} />
+      <SiteKeySection keys={keys} />
+    </>
+  )
+}
