@@ -30,6 +30,8 @@ export class Front {
   isBuffering = false
   /** Serves the pages from `dist/` even if there are nodes, so that they need not be built into the binary. */
   servesDist = false
+  /** Sees each HTTP request that is passed to a node. */
+  onRequest: (url: string, body: Buffer) => void = () => {}
   #icon: Answer = { status: 204, body: '' }
   /** Below which the widget lies. */
   readonly prefix: string
@@ -121,6 +123,7 @@ export class Front {
       return
     }
     const path = `/${asked.url?.slice(this.prefix.length)}`
+    this.onRequest(path, body)
     const passed = request({ host: '127.0.0.1', port, path, method: asked.method, headers: asked.headers }, got => {
       const begin = () => answer.writeHead(got.statusCode ?? 502, got.headers)
       if (!this.isBuffering) return void got.pipe(begin())
