@@ -1,4 +1,4 @@
-//! Tests of the certificates by which nodes authenticate each other: their renewal, and the pin in join tokens.
+//! Tests of TLS between nodes: the renewal of certificates, the pin in join tokens, and the choice of cipher.
 
 use std::time::Duration;
 
@@ -69,5 +69,34 @@ async fn a_token_is_shown_only_to_the_cluster_that_made_it() -> anyhow::Result<(
     cluster.spawn_with(joins, Some(&token))?;
     cluster.wait_ready(joins).await?;
     println!("refused a foreign pin: {}", log.lines().last().unwrap_or_default());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn links_change_to_sm4_and_back_while_visitors_talk() -> anyhow::Result<()> {
+    let mut cluster = Cluster::start(3).await?;
+    let mut load = Workload::start(&cluster, &Shape::default()).await?;
+    wait_for_cipher(&cluster, "aes").await?;
+    cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "sm4"], "").await?;
+    wait_for_cipher(&cluster, "sm4").await?;
+    load.talk(200, TALK_WITHIN).await?;
+    cluster.kill(2);
+    cluster.restart(&[2]).await?;
+    wait_for_cipher(&cluster, "sm4").await?;
+    cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "aes"], "").await?;
+    wait_for_cipher(&cluster, "aes").await?;
+    load.talk(200, TALK_WITHIN).await?;
+    load.stop().await?;
+    oracle::check(&cluster, &load).await.map(drop)
+}
+
+/// Waits until each of three nodes has two links with this cipher, and no others.
+async fn wait_for_cipher(cluster: &Cluster, cipher: &str) -> anyhow::Result<()> {
+    for node in 1..=3 {
+        for metric in [&format!(r#"chat_peer_links{{cipher="{cipher}"}}"#), "chat_peer_links"] {
+            let is_two = async || (cluster.figure(node, metric).await.ok()? == 2.0).then_some(());
+            wait::until(&format!("{metric} is 2 on node {node}"), SOON, is_two).await?;
+        }
+    }
     Ok(())
 }

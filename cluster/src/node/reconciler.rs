@@ -5,6 +5,7 @@
 use super::ClusterNode;
 use crate::meta::{GroupPlan, missing_replicas, next_move, preferred_leaders, replicas_on};
 use crate::raft::Group;
+use crate::tls::{PEER_CIPHER, PeerCipher};
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver;
 use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId};
@@ -35,6 +36,7 @@ impl ClusterNode {
             if !self.follow_own_state().await {
                 return;
             }
+            self.with_meta(|state| self.tls.prefer(PeerCipher::from_setting(state.setting(PEER_CIPHER))));
             self.sync_peers().await;
             self.sync_replicas().await;
             self.report_log_loss().await;

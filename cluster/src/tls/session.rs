@@ -2,15 +2,17 @@
 //! Invariant: TLS 1.3 only. A node is dialled by its own name, so that no other node can take its place.
 
 use super::authority::{Pin, TlsError};
+use super::cipher::PeerCipher;
 use super::credentials::Credentials;
 use parking_lot::RwLock;
 use proto::ids::{ClusterId, NodeId};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, ring};
+use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer, ServerName, UnixTime};
 use rustls::server::WebPkiClientVerifier;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 use std::sync::Arc;
+use tokio::sync::watch;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 /// The DNS name in a node's certificate.
@@ -25,7 +27,19 @@ fn server_name(cluster: ClusterId, node: NodeId) -> Result<ServerName<'static>, 
 /// The certificate that this node shows to its peers, and the authorities it trusts. Replaced at run time when authorities change.
 pub struct Identities {
     cluster: ClusterId,
-    current: RwLock<Configs>,
+    current: RwLock<ByCipher>,
+    preferred: watch::Sender<PeerCipher>,
+}
+
+struct ByCipher {
+    aes: Configs,
+    sm4: Configs,
+}
+
+impl ByCipher {
+    fn new(credentials: &Credentials) -> Result<ByCipher, TlsError> {
+        Ok(ByCipher { aes: configs(credentials, PeerCipher::Aes)?, sm4: configs(credentials, PeerCipher::Sm4)? })
+    }
 }
 
 #[derive(Clone)]
@@ -38,27 +52,48 @@ impl Identities {
     /// # Errors
     /// The credentials do not belong together.
     pub fn new(cluster: ClusterId, credentials: &Credentials) -> Result<Identities, TlsError> {
-        Ok(Identities { cluster, current: RwLock::new(configs(credentials)?) })
+        Ok(Identities {
+            cluster,
+            current: RwLock::new(ByCipher::new(credentials)?),
+            preferred: watch::Sender::new(PeerCipher::Aes),
+        })
     }
 
     /// Uses other credentials from the next handshake on.
     /// # Errors
     /// Those of `new`; the previous credentials then stay in use.
     pub fn replace(&self, credentials: &Credentials) -> Result<(), TlsError> {
-        let fresh = configs(credentials)?;
+        let fresh = ByCipher::new(credentials)?;
         *self.current.write() = fresh;
         Ok(())
     }
 
+    /// Prefers a cipher from the next handshake on.
+    pub(crate) fn prefer(&self, cipher: PeerCipher) {
+        self.preferred.send_if_modified(|preferred| std::mem::replace(preferred, cipher) != cipher);
+    }
+
+    /// Reports each later change of the preferred cipher.
+    pub(crate) fn watch_cipher(&self) -> watch::Receiver<PeerCipher> {
+        self.preferred.subscribe()
+    }
+
+    fn preferred_configs(&self) -> Configs {
+        match *self.preferred.borrow() {
+            PeerCipher::Aes => self.current.read().aes.clone(),
+            PeerCipher::Sm4 => self.current.read().sm4.clone(),
+        }
+    }
+
     pub fn acceptor(&self) -> TlsAcceptor {
-        self.current.read().server.clone().into()
+        self.preferred_configs().server.into()
     }
 
     /// The TLS settings and the expected name for dialling one node.
     /// # Errors
     /// None, for the node ids of a cluster.
     pub fn connector(&self, to: NodeId) -> Result<(TlsConnector, ServerName<'static>), TlsError> {
-        Ok((self.current.read().client.clone().into(), server_name(self.cluster, to)?))
+        Ok((self.preferred_configs().client.into(), server_name(self.cluster, to)?))
     }
 
     /// Whether the other end's certificate, which TLS has already verified, belongs to `node`.
@@ -70,7 +105,7 @@ impl Identities {
     }
 }
 
-fn configs(credentials: &Credentials) -> Result<Configs, TlsError> {
+fn configs(credentials: &Credentials, cipher: PeerCipher) -> Result<Configs, TlsError> {
     let mut roots = RootCertStore::empty();
     for trusted in &credentials.trusted {
         roots.add(CertificateDer::from(trusted.clone()))?;
@@ -79,17 +114,19 @@ fn configs(credentials: &Credentials) -> Result<Configs, TlsError> {
     let chain = || vec![credentials.certificate.clone().into(), credentials.issuer.clone().into()];
     let key = || PrivatePkcs8KeyDer::from(credentials.key.clone()).into();
     // A machine that wants to join has no certificate yet. A link needs one: see `Identities::is_of`.
-    let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider())
+    let clients = WebPkiClientVerifier::builder_with_provider(roots.clone(), cipher.provider())
         .allow_unauthenticated()
         .build()
         .map_err(|error| TlsError::Foreign(error.to_string()))?;
-    let mut server = ServerConfig::builder_with_provider(provider())
+    let mut server = ServerConfig::builder_with_provider(cipher.provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_client_cert_verifier(clients)
         .with_single_cert(chain(), key())?;
     // After a resumed session, the certificate would only show who the peer was earlier.
     server.send_tls13_tickets = 0;
-    let mut client = ClientConfig::builder_with_provider(provider())
+    // A peer that is starting or joining does not know the setting yet.
+    server.ignore_client_order = cipher == PeerCipher::Sm4;
+    let mut client = ClientConfig::builder_with_provider(cipher.provider())
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .with_root_certificates(roots)
         .with_client_auth_cert(chain(), key())?;
@@ -97,15 +134,11 @@ fn configs(credentials: &Credentials) -> Result<Configs, TlsError> {
     Ok(Configs { server: Arc::new(server), client: Arc::new(client) })
 }
 
-fn provider() -> Arc<CryptoProvider> {
-    Arc::new(ring::default_provider())
-}
-
 /// Settings for a machine that wants to join. It recognises the cluster by the pins in its token, and has no certificate yet.
 /// # Errors
 /// None with the algorithms of this build.
 pub fn joiner_config(pins: Vec<Pin>) -> Result<TlsConnector, TlsError> {
-    let provider = provider();
+    let provider = PeerCipher::Aes.provider();
     let algorithms = provider.signature_verification_algorithms;
     let mut config = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])?

@@ -103,3 +103,30 @@ fn a_pin_survives_its_text_and_garbage_is_no_request() {
     assert!(authority.sign(b"garbage", "x").is_err());
     assert_eq!(format!("{authority:?}"), format!("Authority({})", authority.pin()), "no key in logs");
 }
+
+async fn negotiate(server: &Identities, (connector, name): (TlsConnector, ServerName<'static>)) -> PeerCipher {
+    let (near, far) = tokio::io::duplex(16 << 10);
+    let (accepted, _dialled) = tokio::try_join!(server.acceptor().accept(far), connector.connect(name, near)).unwrap();
+    PeerCipher::from_suite(accepted.get_ref().1.negotiated_cipher_suite())
+}
+
+#[tokio::test]
+async fn a_link_uses_sm4_if_one_end_prefers_it_and_both_have_it() {
+    use PeerCipher::{Aes, Sm4};
+    let authority = Authority::generate_authority(CLUSTER).unwrap();
+    let (one, two) = (identities(&of(&authority, 1)), identities(&of(&authority, 2)));
+    for (server, client, expected) in [(Aes, Aes, Aes), (Aes, Sm4, Sm4), (Sm4, Aes, Sm4), (Sm4, Sm4, Sm4)] {
+        one.prefer(server);
+        two.prefer(client);
+        one.replace(&of(&authority, 1)).unwrap();
+        assert_eq!(negotiate(&one, two.connector(NodeId(1)).unwrap()).await, expected);
+    }
+    let (_, name) = two.connector(NodeId(1)).unwrap();
+    assert_eq!(negotiate(&one, (joiner_config(vec![authority.pin()]).unwrap(), name.clone())).await, Sm4);
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add(authority.certificate.clone().into()).unwrap();
+    let older = rustls::ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+    let older =
+        older.with_safe_default_protocol_versions().unwrap().with_root_certificates(roots).with_no_client_auth();
+    assert_eq!(negotiate(&one, (std::sync::Arc::new(older).into(), name)).await, Aes);
+}

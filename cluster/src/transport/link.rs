@@ -5,7 +5,7 @@ use super::frame::{Message, MessageKind, messages, next_frame};
 use super::hello::{HandshakeError, read_message, write_message};
 use super::peer::{Caller, Peer};
 use super::socket::{Listener, Socket};
-use crate::tls::{Identities, Pin, joiner_config};
+use crate::tls::{Identities, PeerCipher, Pin, joiner_config};
 use bytes::BytesMut;
 use parking_lot::Mutex;
 use proto::ids::{ClusterId, NodeId, ShardId};
@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader, ReadHalf, WriteHalf};
+use tokio::sync::watch;
 use tokio_rustls::TlsStream;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -177,8 +178,9 @@ impl Transport {
         while !self.stop.is_cancelled() && self.peers.lock().contains_key(&peer.node) {
             let target = address.lock().clone();
             let mut pause = REDIAL_EVERY;
+            let preferred = self.config.tls.watch_cipher();
             match tokio::time::timeout(HELLO_WITHIN, self.dial(&peer, &target)).await {
-                Ok(Ok(socket)) => self.run_link(&peer, socket).await,
+                Ok(Ok(socket)) => self.run_link(&peer, socket, preferred).await,
                 Ok(Err(HandshakeError::Io(_))) | Err(_) => {}
                 Ok(Err(HandshakeError::Tls(error))) => {
                     let text = "a different cluster responded at this peer's address; the cluster may have been recreated without this node";
@@ -244,6 +246,7 @@ impl Transport {
     }
 
     async fn accept(self: Arc<Self>, socket: Socket, place: tokio::sync::OwnedSemaphorePermit) {
+        let preferred = self.config.tls.watch_cipher();
         let heard = tokio::time::timeout(HELLO_WITHIN, self.receive_hello(socket)).await;
         let (mut socket, hello) = match heard {
             Ok(Ok(heard)) => heard,
@@ -265,7 +268,7 @@ impl Transport {
         let Hello::Link { node, .. } = hello else { return };
         if linked {
             let peer = self.peer(node).unwrap_or_else(|| self.add_peer(node, ""));
-            self.run_link(&peer, socket).await;
+            self.run_link(&peer, socket, preferred).await;
         }
     }
 
@@ -312,7 +315,9 @@ impl Transport {
         }
     }
 
-    async fn run_link(self: &Arc<Self>, peer: &Arc<Peer>, socket: Stream) {
+    /// `preferred` dates from before the handshake, so that a change during the handshake is not missed.
+    async fn run_link(self: &Arc<Self>, peer: &Arc<Peer>, socket: Stream, preferred: watch::Receiver<PeerCipher>) {
+        let cipher = PeerCipher::from_suite(socket.get_ref().1.negotiated_cipher_suite());
         let link = self.next_link.fetch_add(1, Ordering::Relaxed);
         peer.connected(socket.get_ref().0.get_ref().ends());
         let (reader, writer) = tokio::io::split(socket);
@@ -325,15 +330,19 @@ impl Transport {
                 self.inbound.link(peer, old, false);
             }
             peer.link_up(link);
-            tracing::info!(peer = %peer.node, "link up");
+            tracing::info!(peer = %peer.node, cipher = cipher.name(), "link up");
             self.inbound.link(peer, link, true);
         }
+        let links = metrics::gauge!("chat_peer_links", "cipher" => cipher.name());
+        links.increment(1);
         let end = tokio::select! {
             end = read_loop(&self.inbound, Caller { peer: peer.clone(), link }, reader) => end,
             end = write_loop(peer, link, writer, self.config.keepalive) => end,
+            end = cipher_changed(preferred, cipher) => end,
             () = peer.gone.cancelled() => Ok(()),
             () = self.stop.cancelled() => Ok(()),
         };
+        links.decrement(1);
         let _turn = peer.turn.lock();
         if peer.link_down(link) {
             let error = end.err().map_or_else(|| "closed".to_string(), |error| error.to_string());
@@ -347,6 +356,12 @@ impl Transport {
         self.tasks.close();
         self.tasks.wait().await;
     }
+}
+
+/// Ends a link when the setting changes to another cipher. A mere difference does not end it, because an older peer has no SM4.
+async fn cipher_changed(mut preferred: watch::Receiver<PeerCipher>, in_use: PeerCipher) -> std::io::Result<()> {
+    while preferred.changed().await.is_ok() && *preferred.borrow() == in_use {}
+    Err(std::io::Error::other("peer_cipher has changed"))
 }
 
 async fn read_loop(inbound: &Arc<dyn Inbound>, caller: Caller, mut reader: ReadHalf<Stream>) -> std::io::Result<()> {

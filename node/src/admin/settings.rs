@@ -9,6 +9,7 @@ use crate::http::problem::Problem;
 use actix_web::web::{Bytes, Data, Json, Path};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse};
 use cluster::node::{ClusterNode, DEAD_AFTER, FINALIZE_AFTER};
+use cluster::tls::{PEER_CIPHER, PeerCipher};
 use proto::log::command::MetaCommand;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -87,6 +88,12 @@ const SETTINGS: &[Setting] = &[
         about: "Percentage of free disk space below which a node warns and rejects new visitors and uploads.",
     },
     Setting {
+        name: PEER_CIPHER,
+        kind: Kind::Choice(&[PeerCipher::Aes.name(), PeerCipher::Sm4.name()]),
+        default: Some(PeerCipher::Aes.name()),
+        about: "Cipher of the links between nodes: aes or sm4. A change reconnects the links.",
+    },
+    Setting {
         name: crate::rate_limits::MODE,
         kind: Kind::Choice(&["off", "observe", "enforce"]),
         default: Some("observe"),
@@ -96,7 +103,7 @@ const SETTINGS: &[Setting] = &[
 
 /// All settings, including those of the rate limits.
 pub(crate) fn known() -> impl Iterator<Item = &'static Setting> {
-    SETTINGS.iter().chain(crate::rate_limits::SETTINGS)
+    SETTINGS.iter().chain(crate::shedding::SETTINGS).chain(crate::rate_limits::SETTINGS)
 }
 
 impl Setting {

@@ -17,7 +17,17 @@ const ABOUT: Record<string, ClusterKey> = {
   finalize_after_s: 'set.finalize_after_s',
   join_token_life_s: 'set.join_token_life_s',
   log_filter: 'set.log_filter',
+  peer_cipher: 'set.peer_cipher',
   session_idle_s: 'set.session_idle_s',
+  load_shedding: 'set.load_shedding',
+  batch_delay_ms_max: 'set.batch_delay_ms_max',
+  message_bytes_max: 'set.message_bytes_max',
+  shed_1_latency_ms: 'set.shed_latency_ms',
+  shed_2_latency_ms: 'set.shed_latency_ms',
+  shed_3_latency_ms: 'set.shed_latency_ms',
+  shed_1_memory_percent: 'set.shed_memory_percent',
+  shed_2_memory_percent: 'set.shed_memory_percent',
+  shed_3_memory_percent: 'set.shed_memory_percent',
 }
 
 /** What holds on all nodes, from the moment when it is saved. */
