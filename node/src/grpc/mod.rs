@@ -110,6 +110,7 @@ async fn secure(
     if !has_tls {
         return Ok(Either::Left(client));
     }
-    let config = crate::https::tls_config().ok_or(io::ErrorKind::NotFound)?;
-    tokio_rustls::TlsAcceptor::from(config).accept(client).await.map(Either::Right)
+    let hello = tokio_rustls::LazyConfigAcceptor::new(Default::default(), client).await?;
+    let config = crate::https::tls_config(&hello.client_hello()).ok_or(io::ErrorKind::NotFound)?;
+    hello.into_stream(config).await.map(Either::Right)
 }

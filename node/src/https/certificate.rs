@@ -1,8 +1,9 @@
 //! Turns a certificate chain and its key in PEM format into a TLS configuration. Invariant: an error names its cause and what to do.
 
+use super::family::Family;
 use crate::util::saved_text;
 use rustls::ServerConfig;
-use rustls::crypto::ring::{Ticketer, default_provider, sign};
+use rustls::crypto::ring::Ticketer;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
@@ -17,6 +18,7 @@ const DER_SEQUENCE: u8 = 0x30;
 
 /// A certificate with its key, ready to be served.
 pub struct Certificate {
+    pub family: Family,
     pub config: Arc<ServerConfig>,
     /// The node's own certificate, followed by the intermediate ones.
     pub chain: Vec<CertificateDer<'static>>,
@@ -40,9 +42,9 @@ impl Certificate {
     /// Reads a chain and its key. The caller checks the validity period.
     /// # Errors
     /// An input has the wrong format, or the key belongs to another certificate.
-    pub fn parse(chain: &[u8], key: &[u8]) -> Result<Certificate, Unusable> {
+    pub fn parse(family: Family, chain: &[u8], key: &[u8]) -> Result<Certificate, Unusable> {
         let chain = parse_chain(chain).map_err(|why| Unusable::Chain(why.to_owned()))?;
-        let key = parse_key(key).map_err(|why| Unusable::Key(why.to_owned()))?;
+        let key = parse_key(family, key).map_err(|why| Unusable::Key(why.to_owned()))?;
         let (_, leaf) = x509_parser::parse_x509_certificate(&chain[0])
             .map_err(|_| Unusable::Chain("contains a damaged certificate: copy the file again".into()))?;
         check_match(&chain, &key)?;
@@ -54,9 +56,13 @@ impl Certificate {
         let to_ms = |seconds: i64| u64::try_from(seconds).unwrap_or(0).saturating_mul(1_000);
         let unusable = |error: rustls::Error| Unusable::Chain(format!("cannot be used for TLS: {error}"));
         let certified = CertifiedKey::new(chain.clone(), key);
-        let mut config = server_config(certified, &[ALPN_HTTP2, b"http/1.1", b"http/1.0"]);
-        config.ticketer = Ticketer::new().map_err(unusable)?;
+        let mut config = server_config(family, certified, &[ALPN_HTTP2, b"http/1.1", b"http/1.0"]);
+        // Tickets would send the secrets of an SM session under another cipher, so those sessions resume from memory.
+        if family == Family::Standard {
+            config.ticketer = Ticketer::new().map_err(unusable)?;
+        }
         Ok(Certificate {
+            family,
             config: Arc::new(config),
             chain: chain.clone(),
             names: names.collect(),
@@ -71,11 +77,12 @@ impl Certificate {
     }
 }
 
-/// A configuration for TLS 1.2 and 1.3 without early data. `protocols`: the ALPN names, the preferred one first.
-pub fn server_config(certified: CertifiedKey, protocols: &[&[u8]]) -> ServerConfig {
-    let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
-        .with_safe_default_protocol_versions()
-        .expect("ring has cipher suites for TLS 1.2 and 1.3")
+/// A configuration without early data. `protocols`: the ALPN names, the preferred one first.
+pub fn server_config(family: Family, certified: CertifiedKey, protocols: &[&[u8]]) -> ServerConfig {
+    let (provider, versions) = family.provider_and_versions();
+    let mut config = ServerConfig::builder_with_provider(Arc::new(provider))
+        .with_protocol_versions(&versions)
+        .expect("each family has cipher suites for its versions")
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(certified)));
     config.alpn_protocols = protocols.iter().map(|name| name.to_vec()).collect();
@@ -98,7 +105,7 @@ fn parse_chain(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, &'static st
             Err("contains a certificate signing request: use the certificate that your CA issued for it")
         }
         Ok(_) if text.contains("PRIVATE KEY-----") => {
-            Err("contains a private key but no certificate: check that --tls-cert and --tls-key are not swapped")
+            Err("contains a private key but no certificate: check that the two files are not swapped")
         }
         Ok(_) if is_der(bytes) => Err(
             "is in DER or PKCS#12 format: convert it to PEM with `openssl x509 -inform der` or `openssl pkcs12 -nodes`",
@@ -107,15 +114,15 @@ fn parse_chain(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, &'static st
     }
 }
 
-fn parse_key(bytes: &[u8]) -> Result<Arc<dyn SigningKey>, &'static str> {
+fn parse_key(family: Family, bytes: &[u8]) -> Result<Arc<dyn SigningKey>, &'static str> {
     let text = text_of(bytes);
     if text.contains("BEGIN ENCRYPTED PRIVATE KEY") || text.contains("Proc-Type: 4,ENCRYPTED") {
         return Err("is protected by a passphrase: remove it with `openssl pkey`");
     }
+    // OpenSSL has its own label for SM2 keys in SEC1 format.
+    let text = text.replace("SM2 PRIVATE KEY-----", "EC PRIVATE KEY-----");
     match PrivateKeyDer::from_pem_slice(text.as_bytes()) {
-        Ok(key) => sign::any_supported_type(&key).map_err(
-            |_| "contains an unsupported key: use ECDSA P-256 or P-384, Ed25519, or RSA with 2048 to 4096 bits",
-        ),
+        Ok(key) => family.signing_key(&key),
         Err(rustls::pki_types::pem::Error::NoItemsFound) if is_der(bytes) => Err(
             "is in DER or PKCS#12 format: convert it to PEM with `openssl pkey -inform der` or `openssl pkcs12 -nodes`",
         ),

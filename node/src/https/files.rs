@@ -1,9 +1,10 @@
-//! Loads the certificate from `--tls-cert` and `--tls-key`, and again when they change.
+//! Loads a certificate and its key from files, and again when they change.
 //! Invariant: files that cannot be used leave the current certificate in place.
 
 use super::certificate::{Certificate, Unusable, format_time};
+use super::family::Family;
 use super::served;
-use crate::telemetry::warnings::{self, Warning};
+use crate::telemetry::warnings;
 use cluster::shard::now_ms;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -15,6 +16,7 @@ const CLOCK_SKEW_MS_MAX: u64 = 60_000;
 
 #[derive(Debug, Clone)]
 pub struct Files {
+    pub family: Family,
     pub chain: PathBuf,
     pub key: PathBuf,
 }
@@ -26,7 +28,7 @@ impl Files {
     /// # Errors
     /// A sentence that names the flag, the file and the cause.
     pub fn load(&self) -> Result<Certificate, String> {
-        self.read().and_then(|contents| parse(&contents)).map_err(|error| self.explain(&error))
+        self.read().and_then(|contents| parse(self.family, &contents)).map_err(|error| self.explain(&error))
     }
 
     /// Serves the files' certificate whenever they contain a new one. It compares contents, so it also follows symbolic links that are replaced.
@@ -36,12 +38,14 @@ impl Files {
             tokio::time::sleep(CHECK_INTERVAL).await;
             let files = self.clone();
             let Ok(contents) = tokio::task::spawn_blocking(move || files.read()).await else { continue };
-            let error =
-                contents.and_then(|contents| reload(contents, &mut loaded)).err().map(|error| self.explain(&error));
+            let error = contents
+                .and_then(|contents| reload(self.family, contents, &mut loaded))
+                .err()
+                .map(|error| self.explain(&error));
             // The two files are replaced one after the other, so an error counts only when it is seen twice.
             if error == last_error {
-                warnings::replace(error.clone().map(|why| Warning::HttpsFiles { why }), |known| {
-                    matches!(known, Warning::HttpsFiles { .. })
+                warnings::replace(error.clone().map(|why| self.family.files_warning(why)), |known| {
+                    self.family.is_files_warning(known)
                 });
             }
             last_error = error;
@@ -53,16 +57,17 @@ impl Files {
     }
 
     fn explain(&self, error: &Unusable) -> String {
+        let (chain_flag, key_flag) = self.family.flags();
         match error {
-            Unusable::Chain(why) => format!("--tls-cert {} {why}", self.chain.display()),
-            Unusable::Key(why) => format!("--tls-key {} {why}", self.key.display()),
+            Unusable::Chain(why) => format!("{chain_flag} {} {why}", self.chain.display()),
+            Unusable::Key(why) => format!("{key_flag} {} {why}", self.key.display()),
         }
     }
 }
 
-fn reload(contents: Contents, loaded: &mut Option<Contents>) -> Result<(), Unusable> {
+fn reload(family: Family, contents: Contents, loaded: &mut Option<Contents>) -> Result<(), Unusable> {
     if loaded.as_ref() != Some(&contents) {
-        served::replace(parse(&contents)?);
+        served::replace(parse(family, &contents)?);
         *loaded = Some(contents);
     }
     Ok(())
@@ -77,8 +82,8 @@ fn read(path: &Path) -> Result<Vec<u8>, String> {
     std::fs::read(path).map_err(unreadable)
 }
 
-fn parse((chain, key): &Contents) -> Result<Certificate, Unusable> {
-    let (certificate, now_ms) = (Certificate::parse(chain, key)?, now_ms());
+fn parse(family: Family, (chain, key): &Contents) -> Result<Certificate, Unusable> {
+    let (certificate, now_ms) = (Certificate::parse(family, chain, key)?, now_ms());
     if certificate.expires_ms < now_ms {
         return Err(Unusable::Chain(format!("expired on {}: renew it", format_time(certificate.expires_ms))));
     }
@@ -102,8 +107,16 @@ mod tests {
     }
 
     fn load(chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>) -> Result<Certificate, String> {
+        load_as(Family::Standard, chain, key)
+    }
+
+    fn load_paths(chain: &str, key: &str) -> Result<Certificate, String> {
+        Files { family: Family::Standard, chain: chain.into(), key: key.into() }.load()
+    }
+
+    fn load_as(family: Family, chain: impl AsRef<[u8]>, key: impl AsRef<[u8]>) -> Result<Certificate, String> {
         let dir = tempfile::tempdir().unwrap();
-        let files = Files { chain: dir.path().join("chain"), key: dir.path().join("key") };
+        let files = Files { family, chain: dir.path().join("chain"), key: dir.path().join("key") };
         std::fs::write(&files.chain, chain).unwrap();
         std::fs::write(&files.key, key).unwrap();
         files.load()
@@ -115,6 +128,7 @@ mod tests {
         let ((old, old_key), (early, early_key)) = (issue((2020, 2021)), issue((2199, 2200)));
         let (pem, key_pem) = (good.pem(), key.serialize_pem());
         let request = CertificateParams::default().serialize_request(&key).unwrap().pem().unwrap();
+        let sm = |name| std::fs::read(format!("../crypto/sm-tls/testdata/{name}")).unwrap();
         for (result, flag, cause) in [
             (load(old.pem(), old_key.serialize_pem()), "--tls-cert", "expired on 2021-01-01 00:00 UTC"),
             (load(early.pem(), early_key.serialize_pem()), "--tls-cert", "not valid before 2199-01-01"),
@@ -125,11 +139,19 @@ mod tests {
             (load(&pem, key.serialize_der()), "--tls-key", "DER or PKCS#12"),
             (load(&pem[..200], &key_pem), "--tls-cert", "incomplete"),
             (load(request, &key_pem), "--tls-cert", "signing request"),
+            (load(sm("first.crt"), sm("first.key")), "--tls-key", "use --sm-cert"),
+            (load_as(Family::Sm, &pem, &key_pem), "--sm-key", "no SM2 key"),
+            (load_as(Family::Sm, &pem, sm("first.key")), "--sm-key", "does not match"),
+            (
+                load_as(Family::Sm, [sm("root.crt"), sm("first.crt")].concat(), sm("first.key")),
+                "--sm-cert",
+                "wrong order",
+            ),
             (load("", &key_pem), "--tls-cert", "no certificate"),
             (load(&pem, &pem), "--tls-key", "no private key"),
             (load(&pem, key_pem.replace("PRIVATE", "ENCRYPTED PRIVATE")), "--tls-key", "passphrase"),
-            (Files { chain: "no-such.pem".into(), key: "src".into() }.load(), "--tls-cert", "cannot be read"),
-            (Files { chain: "Cargo.toml".into(), key: "src".into() }.load(), "--tls-key", "must be a PEM file"),
+            (load_paths("no-such.pem", "src"), "--tls-cert", "cannot be read"),
+            (load_paths("Cargo.toml", "src"), "--tls-key", "must be a PEM file"),
         ] {
             let text = result.err().unwrap_or_else(|| panic!("accepted: {cause}"));
             assert!(text.starts_with(flag) && text.contains(cause), "{cause}: {text}");

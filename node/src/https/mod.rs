@@ -6,6 +6,7 @@ mod settings;
 /// Where the certificate comes from.
 mod acme;
 mod certificate;
+mod family;
 mod files;
 mod served;
 mod status;
@@ -24,7 +25,9 @@ use crate::http::clients_server::Listener;
 use crate::startup::bind;
 use acme::Acme;
 use actix_server::ServerBuilder;
+use family::Family;
 use files::Files;
+use rustls::server::ClientHello;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::OnceLock;
@@ -33,22 +36,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const HTTP_PORT: u16 = 80;
 const HTTPS_PORT: u16 = 443;
 
-/// The open ports of HTTPS and the source of its certificate, before the server starts.
+/// The open ports of HTTPS and the sources of its certificates, before the server starts.
 pub struct Https {
     listener: TcpListener,
     redirect: Option<TcpListener>,
-    source: Source,
+    files: Vec<Files>,
+    acme: Option<Acme>,
     proxy_protocol: bool,
-}
-
-enum Source {
-    Files(Files),
-    Acme(Acme),
 }
 
 /// `https://` with the first name of the certificate that is not a wildcard.
 static ORIGIN: OnceLock<String> = OnceLock::new();
 static USES_ACME: AtomicBool = AtomicBool::new(false);
+static SM_ONLY: AtomicBool = AtomicBool::new(false);
 
 /// The start of links to this node for people, if the node knows its public name.
 pub fn origin() -> Option<&'static str> {
@@ -56,8 +56,10 @@ pub fn origin() -> Option<&'static str> {
 }
 
 /// The TLS settings for a new connection. `None` until the node has a certificate.
-pub(crate) fn tls_config() -> Option<std::sync::Arc<rustls::ServerConfig>> {
-    served::current().map(|served| served.config.clone())
+pub(crate) fn tls_config(hello: &ClientHello<'_>) -> Option<std::sync::Arc<rustls::ServerConfig>> {
+    // With --sm-only, a client without the SM ciphers gets an alert from the SM configuration.
+    let sm = served::current(Family::Sm).filter(|_| SM_ONLY.load(Ordering::Relaxed) || sm_tls::is_offered(hello));
+    sm.or_else(|| served::current(Family::Standard)).map(|served| served.config.clone())
 }
 
 impl Https {
@@ -75,28 +77,32 @@ impl Https {
                 .ok(),
             None => None,
         };
-        let (source, names) = match settings.files() {
-            Some(files) => {
-                let certificate = files.load().map_err(anyhow::Error::msg)?;
-                let names = certificate.names.clone();
-                served::replace(certificate);
-                (Source::Files(files), names)
-            }
-            None => (Source::Acme(Acme::new(settings, redirect.is_some())?), settings.domain.clone()),
-        };
-        USES_ACME.store(matches!(source, Source::Acme(_)), Ordering::Relaxed);
-        if let Some(domain) = names.iter().find(|name| !name.contains('*')) {
+        let files = settings.files();
+        for files in &files {
+            served::replace(files.load().map_err(anyhow::Error::msg)?);
+        }
+        let acme = (!settings.domain.is_empty()).then(|| Acme::new(settings, redirect.is_some())).transpose()?;
+        USES_ACME.store(acme.is_some(), Ordering::Relaxed);
+        SM_ONLY.store(settings.is_sm_only(), Ordering::Relaxed);
+        let standard = served::current(Family::Standard);
+        let names = standard.as_ref().map_or(&settings.domain, |certificate| &certificate.names);
+        // Links are opened in browsers, which cannot connect with --sm-only.
+        if let Some(domain) = names.iter().find(|name| !name.contains('*'))
+            && !settings.sm_only
+        {
             let port = listener.local_addr()?.port();
             ORIGIN.get_or_init(|| format!("https://{domain}{}", port_suffix(port)));
         }
-        Ok(Some(Https { listener, redirect, source, proxy_protocol: settings.proxy_protocol }))
+        Ok(Some(Https { listener, redirect, files, acme, proxy_protocol: settings.proxy_protocol }))
     }
 
     /// Adds the listeners to the server, and starts to follow the certificate's source. Call it inside the actix system.
     pub(crate) fn start(self, mut builder: ServerBuilder, routes: Listener) -> io::Result<ServerBuilder> {
-        match self.source {
-            Source::Files(files) => drop(actix_web::rt::spawn(files.watch())),
-            Source::Acme(acme) => acme.start(&routes.app),
+        for files in self.files {
+            actix_web::rt::spawn(files.watch());
+        }
+        if let Some(acme) = self.acme {
+            acme.start(&routes.app);
         }
         actix_web::rt::spawn(status::watch());
         let address = self.listener.local_addr()?;

@@ -114,7 +114,7 @@ async fn handshake(client: TcpStream, app: &App, handshakes: &Semaphore) -> io::
         let domain = hello.client_hello().server_name().unwrap_or_default().to_owned();
         challenge::tls_config(app, &domain).await.ok_or("there is no ACME challenge for this name")
     } else {
-        tls_config().ok_or("this node has no certificate yet")
+        tls_config(&hello.client_hello()).ok_or("this node has no certificate yet")
     };
     let config = config.map_err(io::Error::other)?;
     let permit = handshakes.acquire().await;

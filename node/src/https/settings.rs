@@ -1,6 +1,7 @@
 //! The flags of `everdesk start` for HTTPS. Invariant: HTTPS is off unless a flag names the source of its certificate.
 
 use super::HTTPS_PORT;
+use super::family::Family;
 use super::files::Files;
 use crate::util::addresses::listen_address;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -31,7 +32,16 @@ pub struct HttpsSettings {
     /// PEM file with the certificate's private key, without a passphrase. Reloaded when it changes.
     #[arg(long, env = "EVERDESK_TLS_KEY", value_name = "FILE")]
     pub tls_key: Option<PathBuf>,
-    /// Address to listen on for HTTPS clients. Default: 0.0.0.0:443 if --domain or --tls-cert is set.
+    /// PEM file with an SM2 certificate and its intermediate certificates, for clients that offer the SM ciphers (RFC 8998). Reloaded when it changes.
+    #[arg(long, env = "EVERDESK_SM_CERT", value_name = "FILE")]
+    pub sm_cert: Option<PathBuf>,
+    /// PEM file with the SM2 certificate's private key, without a passphrase. Reloaded when it changes.
+    #[arg(long, env = "EVERDESK_SM_KEY", value_name = "FILE")]
+    pub sm_key: Option<PathBuf>,
+    /// Refuse HTTPS clients that do not offer the SM ciphers, which includes the usual browsers.
+    #[arg(long, env = "EVERDESK_SM_ONLY")]
+    pub sm_only: bool,
+    /// Address to listen on for HTTPS clients. Default: 0.0.0.0:443 if --domain, --tls-cert or --sm-cert is set.
     #[arg(long, env = "EVERDESK_HTTPS_LISTEN", value_name = "IP:PORT", value_parser = listen_address)]
     pub https_listen: Option<SocketAddr>,
     /// Address on which plain HTTP requests are redirected to HTTPS. Default: port 80 if HTTPS uses port 443.
@@ -50,6 +60,12 @@ impl HttpsSettings {
         if self.tls_cert.is_some() != self.tls_key.is_some() {
             return Err("--tls-cert and --tls-key must be set together; they can name the same file".into());
         }
+        if self.sm_cert.is_some() != self.sm_key.is_some() {
+            return Err("--sm-cert and --sm-key must be set together; they can name the same file".into());
+        }
+        if self.sm_only && self.sm_cert.is_none() {
+            return Err("--sm-only requires an SM2 certificate: add --sm-cert and --sm-key".into());
+        }
         if self.tls_cert.is_some() && !self.domain.is_empty() {
             return Err(
                 "--domain orders a certificate, so it cannot be combined with --tls-cert: remove one of them".into()
@@ -67,19 +83,31 @@ impl HttpsSettings {
     }
 
     /// # Errors
-    /// A node would not start with the files of `--tls-cert` and `--tls-key`.
+    /// A node would not start with these certificate files.
     pub fn check_files(&self) -> Result<(), String> {
-        self.files().map_or(Ok(()), |files| files.load().map(drop))
+        self.files().iter().try_for_each(|files| files.load().map(drop))
     }
 
     /// The address of the HTTPS listener. `None` if HTTPS is off.
     pub fn address(&self) -> Option<SocketAddr> {
-        let is_on = self.tls_cert.is_some() || !self.domain.is_empty();
+        let is_on = self.has_standard_certificate() || self.sm_cert.is_some();
         is_on.then(|| self.https_listen.unwrap_or(SocketAddr::from((Ipv4Addr::UNSPECIFIED, HTTPS_PORT))))
     }
 
-    pub(super) fn files(&self) -> Option<Files> {
-        Some(Files { chain: self.tls_cert.clone()?, key: self.tls_key.clone()? })
+    /// Whether only clients with the SM ciphers can connect.
+    pub(super) fn is_sm_only(&self) -> bool {
+        self.sm_only || !self.has_standard_certificate()
+    }
+
+    fn has_standard_certificate(&self) -> bool {
+        self.tls_cert.is_some() || !self.domain.is_empty()
+    }
+
+    pub(super) fn files(&self) -> Vec<Files> {
+        [(Family::Standard, &self.tls_cert, &self.tls_key), (Family::Sm, &self.sm_cert, &self.sm_key)]
+            .into_iter()
+            .filter_map(|(family, chain, key)| Some(Files { family, chain: chain.clone()?, key: key.clone()? }))
+            .collect()
     }
 }
 

@@ -64,6 +64,13 @@ pub enum Warning {
         #[schema(value_type = String, example = "n1")]
         at: NodeId,
     },
+    /// The node skips optional work to keep messages fast.
+    LoadShedding {
+        /// From 1 to 3.
+        level: u8,
+        /// True if an operator has set the level.
+        pinned: bool,
+    },
     /// The node has no HTTPS certificate, so HTTPS clients cannot connect.
     HttpsMissing,
     /// The node's HTTPS certificate expires soon or has expired.
@@ -74,6 +81,14 @@ pub enum Warning {
     },
     /// The certificate files cannot be used, so the node serves its previous certificate.
     HttpsFiles { why: String },
+    /// The node's SM2 certificate expires soon or has expired.
+    SmExpiry {
+        /// In milliseconds since 1970.
+        expires_ms: u64,
+        expired: bool,
+    },
+    /// The SM2 certificate's files cannot be used, so the node serves its previous one.
+    SmFiles { why: String },
     /// The last attempt to get the HTTPS certificate with ACME has failed.
     HttpsOrder {
         why: String,
@@ -122,6 +137,12 @@ impl fmt::Display for Warning {
                 out,
                 "{at} was removed, and the founder token on its disk is still valid on every node: rotate it with `everdesk admin credentials renew founder-token`"
             ),
+            Warning::LoadShedding { level, pinned: true } => {
+                write!(out, "load shedding is pinned to level {level}: set load_shedding to auto to end this")
+            }
+            Warning::LoadShedding { level, pinned: false } => {
+                write!(out, "the node is overloaded and sheds load at level {level}: see `everdesk admin cluster load`")
+            }
             Warning::HttpsMissing => write!(
                 out,
                 "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority"
@@ -131,6 +152,11 @@ impl fmt::Display for Warning {
                 write!(out, "the HTTPS certificate {expires} on {} and has not been renewed", format_time(*expires_ms))
             }
             Warning::HttpsFiles { why } => write!(out, "the previous HTTPS certificate stays in use, because {why}"),
+            Warning::SmExpiry { expires_ms, expired } => {
+                let expires = if *expired { "expired" } else { "expires" };
+                write!(out, "the SM2 certificate {expires} on {} and has not been renewed", format_time(*expires_ms))
+            }
+            Warning::SmFiles { why } => write!(out, "the previous SM2 certificate stays in use, because {why}"),
             Warning::HttpsOrder { why, retry_ms } => {
                 write!(
                     out,

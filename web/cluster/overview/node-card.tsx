@@ -42,11 +42,16 @@ export function NodeCard({ node, at }: { node: NodeView; at: number }) {
         </div>
       </dl>
       {last && <MoreMetrics figures={all} last={last} />}
-      {https && (
+      {https && (https.acme || https.expires_ms) && (
         <p class="quiet https" title={https.domains.join(', ')}>
           {https.expires_ms
             ? say('node.https_until', { date: formatDate(say, https.expires_ms) })
             : say('node.https_waiting')}
+        </p>
+      )}
+      {https?.sm && (
+        <p class="quiet https" title={https.sm.domains.join(', ')}>
+          {say('node.sm_until', { date: formatDate(say, https.sm.expires_ms) })}
         </p>
       )}
       <Sparkline

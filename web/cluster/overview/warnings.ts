@@ -41,6 +41,8 @@ function describeCause(cause: WarningCause, say: ClusterTranslator): string | un
       return say('warn.email', { node, why: cause.why })
     case 'founder_token':
       return say('warn.founder_token', { node: cause.at })
+    case 'load_shedding':
+      return say(cause.pinned ? 'warn.shedding_pinned' : 'warn.shedding', { node, level: cause.level })
     case 'https_missing':
       return say('warn.https_missing', { node })
     case 'https_expiry':
@@ -50,6 +52,13 @@ function describeCause(cause: WarningCause, say: ClusterTranslator): string | un
       })
     case 'https_files':
       return say('warn.https_files', { node, why: cause.why })
+    case 'sm_expiry':
+      return say(cause.expired ? 'warn.sm_expired' : 'warn.sm_expires', {
+        node,
+        date: formatDate(say, cause.expires_ms),
+      })
+    case 'sm_files':
+      return say('warn.sm_files', { node, why: cause.why })
     case 'https_order':
       return say('warn.https_order', { why: cause.why, time: formatShortTime(say, cause.retry_ms) })
   }

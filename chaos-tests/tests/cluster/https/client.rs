@@ -18,6 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
+use tokio_rustls::rustls::crypto::CryptoProvider;
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -32,6 +33,7 @@ use super::{DOMAIN, SOON};
 pub struct Server {
     pub address: String,
     pub versions: Vec<&'static SupportedProtocolVersion>,
+    pub provider: CryptoProvider,
     roots: RootCertStore,
 }
 
@@ -39,11 +41,11 @@ impl Server {
     pub fn new(address: String, root: &str) -> anyhow::Result<Server> {
         let mut roots = RootCertStore::empty();
         roots.add(CertificateDer::from_pem_slice(root.as_bytes())?)?;
-        Ok(Server { address, versions: ALL_VERSIONS.to_vec(), roots })
+        Ok(Server { address, versions: ALL_VERSIONS.to_vec(), provider: default_provider(), roots })
     }
 
     async fn connect(&self, protocol: &str) -> anyhow::Result<TlsStream<TcpStream>> {
-        let mut config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
+        let mut config = ClientConfig::builder_with_provider(Arc::new(self.provider.clone()))
             .with_protocol_versions(&self.versions)?
             .with_root_certificates(self.roots.clone())
             .with_no_client_auth();

@@ -4,8 +4,10 @@ mod acme;
 mod client;
 mod files;
 mod grpcurl;
+mod openssl;
 mod pebble;
 mod routes;
+mod sm;
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -4,6 +4,7 @@
 use super::state::{Challenge, Stored};
 use crate::app::App;
 use crate::https::certificate::server_config;
+use crate::https::family::Family;
 use parking_lot::Mutex;
 use rcgen::{CertificateParams, CustomExtension, KeyPair};
 use rustls::ServerConfig;
@@ -33,7 +34,7 @@ pub async fn tls_config(app: &App, domain: &str) -> Option<Arc<ServerConfig>> {
     params.custom_extensions.push(CustomExtension::new_acme_identifier(&Sha256::digest(challenge.key_authorization)));
     let certificate = params.self_signed(&key).ok()?.der().clone();
     let key = rustls::crypto::ring::sign::any_supported_type(&PrivateKeyDer::Pkcs8(key.serialize_der().into())).ok()?;
-    Some(Arc::new(server_config(CertifiedKey::new(vec![certificate], key), &[ALPN])))
+    Some(Arc::new(server_config(Family::Standard, CertifiedKey::new(vec![certificate], key), &[ALPN])))
 }
 
 /// Catches up first, because this node may still have the challenge of an earlier order.

@@ -1,6 +1,7 @@
 //! Tests renewal windows and replacement orders against a mock CA, because Debian's Pebble has no ARI.
 
 use super::*;
+use crate::https::family::Family;
 use base64ct::{Base64UrlUnpadded, Encoding};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
@@ -67,7 +68,12 @@ fn certificate() -> Certificate {
         (CertificateParams::new(["chat.example".to_owned()]).unwrap(), KeyPair::generate().unwrap());
     (params.not_before, params.not_after) = (date_time_ymd(2030, 1, 1), date_time_ymd(2030, 4, 1));
     params.use_authority_key_identifier_extension = true;
-    Certificate::parse(params.self_signed(&key).unwrap().pem().as_bytes(), key.serialize_pem().as_bytes()).unwrap()
+    Certificate::parse(
+        Family::Standard,
+        params.self_signed(&key).unwrap().pem().as_bytes(),
+        key.serialize_pem().as_bytes(),
+    )
+    .unwrap()
 }
 
 #[tokio::test]

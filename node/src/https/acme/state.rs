@@ -2,6 +2,7 @@
 //! Invariant: fields are only ever added, with a default. The types have no `Debug`, because they hold private keys.
 
 use crate::https::certificate::Certificate;
+use crate::https::family::Family;
 use anyhow::{Context, ensure};
 use cluster::node::ClusterNode;
 use proto::log::command::{MetaCommand, SecretBytes};
@@ -154,7 +155,8 @@ impl State {
 
 impl Issued {
     pub fn parse(&self) -> anyhow::Result<Certificate> {
-        Certificate::parse(self.chain.as_bytes(), self.key.as_bytes()).context("the CA's certificate is not usable")
+        Certificate::parse(Family::Standard, self.chain.as_bytes(), self.key.as_bytes())
+            .context("the CA's certificate is not usable")
     }
 }
 
