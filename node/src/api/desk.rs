@@ -407,6 +407,27 @@ pub async fn set_seat(
 mod tests {
     use super::*;
 
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn reading_one_seat_leaves_out_the_others() {
+        let (cluster, _data) = crate::testing::test_node::alone().await;
+        let site = SiteId(1);
+        for agent in [1, 2, 3].map(AgentId) {
+            let rules = SeatRules { capacity: 4, channels: Vec::new(), teams: Vec::new(), skills: Vec::new() };
+            let put = ShardCall::Propose(Command::PutSeat { site, agent, rules });
+            assert_eq!(cluster.router.call(cluster.router.shard_of(Target::Desk(site)), put).await, ShardReply::Done);
+        }
+        for (only_seat, expected) in [(Some(2), vec![2]), (Some(9), vec![]), (None, vec![1, 2, 3])] {
+            let desk = inspect(&cluster, site, only_seat.map(AgentId)).await.unwrap();
+            assert_eq!(desk.seats.iter().map(|seat| seat.agent.0).collect::<Vec<_>>(), expected);
+        }
+    }
+
+    #[test]
+    fn a_node_of_an_earlier_version_asks_for_all_seats() {
+        let question = serde_json::json!({"desk": {"site": SiteId(1)}});
+        assert!(matches!(serde_json::from_value(question), Ok(Ask::Desk { only_seat: None, .. })));
+    }
+
     #[test]
     fn every_channel_has_the_name_that_the_rules_know_it_by() {
         for (number, name) in (0..).zip(Channel::NAMES) {
