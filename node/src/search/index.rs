@@ -4,13 +4,15 @@
 use super::collect::{Candidate, Newest};
 use super::disk::Unsynced;
 use super::query::{ParsedQuery, query};
-use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, first_of};
+use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, TEXT_SEQ, first_of};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use tantivy::index::SegmentId;
 use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, PreparedCommit};
+use tantivy::query::{EnableScoring, Query, TermQuery};
+use tantivy::schema::IndexRecordOption;
 use tantivy::{Index as Tantivy, IndexReader, IndexSettings, IndexWriter, ReloadPolicy, TantivyError};
 
 /// Memory that a writer may use before it writes a segment, in bytes.
@@ -41,6 +43,9 @@ impl From<TantivyError> for IndexError {
             | TantivyError::IncompatibleIndex(_)
             | TantivyError::SchemaError(_)
             | TantivyError::OpenReadError(_) => IndexError::Damaged(error.to_string()),
+            TantivyError::IoError(ref cause) if cause.kind() == std::io::ErrorKind::InvalidData => {
+                IndexError::Damaged(error.to_string())
+            }
             _ => IndexError::Failed(error.to_string()),
         }
     }
@@ -50,9 +55,18 @@ impl From<TantivyError> for IndexError {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Progress {
-    /// The index is being built from the sessions' histories, and has those up to session `after`. Afterwards the feed is read from `from`.
+    /// The index is catching up from the sessions' histories, and has those up to session `after`. Afterwards the feed is read from `from`.
     /// `seen`: the feed's newest number when the last history was read, or a later one.
-    Walk { after: Option<u128>, from: u64, seen: u64 },
+    /// `known`: about how many events are indexed.
+    // Released builds assume that later sessions have no documents. They do not know the new name, so they rebuild the index.
+    #[serde(rename = "histories", alias = "walk")]
+    Walk {
+        after: Option<u128>,
+        from: u64,
+        seen: u64,
+        #[serde(default)]
+        known: u64,
+    },
     /// The events up to number `after` of the feed are in the index. Those up to `again` may be in it already.
     Feed { after: u64, again: u64 },
 }
@@ -103,7 +117,7 @@ impl Index {
             return Err(IndexError::Damaged("its schema does not match".to_owned()));
         }
         // After a power loss a file may have its full length but not its content.
-        let harmed = inner.validate_checksum()?;
+        let harmed = super::disk::damaged_files(&inner, dir)?;
         if let Some(first) = harmed.iter().next() {
             return Err(IndexError::Damaged(format!("checksum mismatch in {}", first.display())));
         }
@@ -162,6 +176,24 @@ impl Index {
             after: search.after,
         };
         Ok(self.reader.searcher().search(&*query, &newest)?)
+    }
+
+    /// The seq of the newest text of a session that searches can find, or 0.
+    /// # Errors
+    /// `IndexError`.
+    pub fn last_text_seq(&self, session: SessionId) -> Result<u64, IndexError> {
+        let searcher = self.reader.searcher();
+        let query = TermQuery::new(self.fields.session(session), IndexRecordOption::Basic);
+        let weight = query.weight(EnableScoring::disabled_from_searcher(&searcher))?;
+        let mut last = 0;
+        for segment in searcher.segment_readers() {
+            let seqs = segment.fast_fields().u64(TEXT_SEQ)?;
+            weight.for_each_no_score(segment, &mut |docs| {
+                let live = docs.iter().filter(|doc| !segment.is_deleted(**doc));
+                last = live.filter_map(|doc| seqs.first(*doc)).fold(last, u64::max);
+            })?;
+        }
+        Ok(last)
     }
 
     /// The number of messages and notes in the index.

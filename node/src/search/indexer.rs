@@ -1,17 +1,16 @@
 //! Keeps one index up to date from the applied state of its replica.
 //! Invariant: the state is locked only for short slices, and a failure here is retried without holding up the shard.
+//! The events of a session are indexed in order, so its newest indexed text shows where to continue.
 
+use super::changes::{Change, push_changes, unreadable};
 use super::index::{Index, IndexError, Progress, Writer};
-use super::schema::IndexedMessage;
 use super::searchable::Searchable;
 use crate::search::background_thread::{BackgroundThread, JobFailed};
-use chat::HistoryRange;
-use chat::limits::ERASE_EVENTS_MAX;
+use chat::limits::FEED_KEPT;
+use chat::{HistoryRange, SessionBrief, SessionsPage};
 use cluster::shard::Shard;
-use proto::ids::{ReplicaId, SessionId, SiteId};
-use proto::log::command::{Event, EventBody, Party};
-use proto::model::action::Act;
-use proto::peer::search::{SaidBy, SearchPosition};
+use proto::ids::{ReplicaId, SessionId};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +18,8 @@ use std::time::{Duration, Instant};
 
 /// Sessions that are looked up at a time when an index is built from histories.
 const SESSIONS_AT_ONCE: usize = 16;
+/// Sessions whose position in the index is cached.
+const POSITIONS_MAX: usize = 4_096;
 /// Events of a session that are read at a time while the state is locked, and their approximate bytes.
 const HISTORY_EVENTS: usize = 64;
 const HISTORY_BYTES: usize = 64 << 10;
@@ -59,13 +60,26 @@ pub struct Follower {
     is_bad: bool,
     failures: u32,
     retry_at: Option<Instant>,
+    /// An index that is more events behind than this catches up from the histories.
+    pub(super) feed_kept: u64,
 }
 
 impl Follower {
     /// `aside`: the thread that writes the index.
     pub fn new(shard: Arc<Shard>, dir: PathBuf, of: String, aside: Arc<BackgroundThread>) -> Follower {
         let searchable = Arc::default();
-        Follower { shard, dir, of, aside, searchable, open: None, is_bad: false, failures: 0, retry_at: None }
+        Follower {
+            shard,
+            dir,
+            of,
+            aside,
+            searchable,
+            open: None,
+            is_bad: false,
+            failures: 0,
+            retry_at: None,
+            feed_kept: FEED_KEPT,
+        }
     }
 
     /// Replaces a follower that panicked, and deletes its index.
@@ -81,6 +95,10 @@ impl Follower {
 
     pub fn searchable(&self) -> Arc<Searchable> {
         self.searchable.clone()
+    }
+
+    pub fn is_open(&self) -> bool {
+        self.open.is_some()
     }
 
     /// Whether [`Follower::turn`] would do nothing. Reads no file, so async tasks may ask.
@@ -145,7 +163,7 @@ impl Follower {
             Some(open) => open,
             None => {
                 let (index, progress) = Index::open(&self.dir, &self.of)?;
-                let open = Open::new((index, progress), self.aside.clone(), &self.shard, now)?;
+                let open = Open::new((index, progress), self.aside.clone(), &self.shard, self.feed_kept, now)?;
                 *self.searchable.index.write() = Some(open.index.clone());
                 self.open.insert(open)
             }
@@ -154,24 +172,6 @@ impl Follower {
         self.searchable.head.store(open.head, Ordering::Release);
         self.searchable.known.store(open.known(), Ordering::Release);
         Ok(turn)
-    }
-}
-
-/// The change that an event makes to the index.
-enum Change {
-    Put { said: IndexedMessage<'static>, again: bool },
-    Remove { session: SessionId, seq: u64 },
-    Forget { session: SessionId },
-}
-
-impl Change {
-    fn write(&self, writer: &Writer) -> Result<(), IndexError> {
-        match self {
-            Change::Put { said, again } => return writer.put(said, *again),
-            Change::Remove { session, seq } => writer.remove(*session, *seq),
-            Change::Forget { session } => writer.remove_session(*session),
-        }
-        Ok(())
     }
 }
 
@@ -196,13 +196,14 @@ struct Open {
     holds_gone_since: Option<Instant>,
     /// Searches can find what the shard had when the index was opened.
     has_caught_up: bool,
-}
-
-fn unreadable(error: chat::ApplyError) -> IndexError {
-    match error {
-        chat::ApplyError::Archived(_) => IndexError::ArchiveUnavailable,
-        error => IndexError::Failed(error.to_string()),
-    }
+    /// See `Follower::feed_kept`.
+    feed_kept: u64,
+    /// The log says that the index is far behind, and not yet that it has caught up.
+    is_far_behind: bool,
+    /// The sessions of the walk's current page that are not completely read.
+    unread: Option<SessionsPage>,
+    /// For sessions that were looked up: the seq up to which their events need no indexing.
+    positions: BTreeMap<SessionId, u64>,
 }
 
 impl Open {
@@ -210,13 +211,14 @@ impl Open {
         (index, progress): (Index, Option<Progress>),
         aside: Arc<BackgroundThread>,
         shard: &Shard,
+        feed_kept: u64,
         now: Instant,
     ) -> Result<Open, IndexError> {
         let ends = shard.peek(|state, rows| state.feed_of_all(rows, 0, 0)).map_err(unreadable)?;
         let progress = match progress {
             Some(progress) => progress,
             None if ends.first == 1 => Progress::Feed { after: 0, again: 0 },
-            None => Progress::Walk { after: None, from: ends.head, seen: ends.head },
+            None => Progress::Walk { after: None, from: ends.head, seen: ends.head, known: 0 },
         };
         let holds_gone_since = (!index.segments_to_purge()?.is_empty()).then_some(now);
         Ok(Open {
@@ -233,13 +235,17 @@ impl Open {
             changed_at: now,
             holds_gone_since,
             has_caught_up: false,
+            feed_kept,
+            is_far_behind: false,
+            unread: None,
+            positions: BTreeMap::new(),
         })
     }
 
-    /// The newest event that searches can find.
+    /// The newest event that searches can find. During a walk it is an estimate, which stays below the head.
     fn known(&self) -> u64 {
         match self.found {
-            Progress::Walk { .. } => 0,
+            Progress::Walk { known, from, .. } => known.min(from.saturating_sub(1)),
             Progress::Feed { after, .. } => after,
         }
     }
@@ -271,6 +277,9 @@ impl Open {
         self.has_caught_up |= is_new;
         if self.is_changed && (is_due || is_new) || self.events >= COMMIT_EVENTS_MAX {
             self.commit(now)?;
+        }
+        if is_new && std::mem::take(&mut self.is_far_behind) {
+            tracing::info!(shard = %shard.id, "the search index has caught up");
         }
         self.purge(now)?;
         if self.writer.is_some() && !self.is_changed && now.duration_since(self.changed_at) >= WRITER_IDLE {
@@ -338,11 +347,13 @@ impl Open {
         let before = self.changes.len();
         let read = match self.progress {
             Progress::Feed { after, again } => self.read_feed(shard, after, again, slice),
-            Progress::Walk { after, from, seen } => self.walk(shard, after, from, seen),
+            Progress::Walk { after, from, seen, known } => self.walk(shard, after, from, seen, known),
         };
         if read.is_err() {
             // The whole slice is read again, so its first part would be found twice.
             self.changes.truncate(before);
+        } else if self.changes.len() > before {
+            (self.is_changed, self.changed_at) = (true, Instant::now());
         }
         read
     }
@@ -356,13 +367,26 @@ impl Open {
             let is_ahead = serves && after > shard.feed_head();
             return if is_ahead { Err(IndexError::Damaged("it is ahead of the shard".to_owned())) } else { Ok(false) };
         }
-        if after + 1 < page.first {
-            return Err(IndexError::Damaged("the feed no longer has the events that it needs".to_owned()));
+        let behind = page.head - after;
+        if behind > self.feed_kept {
+            if !std::mem::replace(&mut self.is_far_behind, true) {
+                tracing::info!(shard = %shard.id, behind, "the search index is behind and catches up from the stored conversations");
+            }
+            self.has_caught_up = false;
+            return self.switch_to(Progress::Walk {
+                after: None,
+                from: page.head,
+                seen: page.head.max(again),
+                known: after,
+            });
         }
         for found in &page.events {
+            if found.number <= again && found.seq <= self.position(found.session)? {
+                continue;
+            }
             match &found.event {
-                Some(event) => self.take(shard, found.site, found.session, event, found.number <= again)?,
-                None => self.change(Change::Forget { session: found.session }),
+                Some(event) => push_changes(&mut self.changes, shard, found.site, found.session, event)?,
+                None => self.changes.push(Change::Forget { session: found.session }),
             }
         }
         self.events += page.events.len() as u64;
@@ -370,122 +394,86 @@ impl Open {
         Ok(page.next < page.head)
     }
 
-    fn walk(&mut self, shard: &Shard, after: Option<u128>, from: u64, seen: u64) -> Result<bool, IndexError> {
-        let found =
-            shard.peek(|state, rows| state.find_sessions(rows, after.map(SessionId), SESSIONS_AT_ONCE, |_| true));
-        let page = found.map_err(unreadable)?;
-        for brief in &page.sessions {
-            self.walk_session(shard, brief.site, brief.session)?;
+    /// Reads one slice of the histories, and skips what the index has.
+    fn walk(
+        &mut self,
+        shard: &Shard,
+        mut after: Option<u128>,
+        from: u64,
+        seen: u64,
+        mut known: u64,
+    ) -> Result<bool, IndexError> {
+        let page = match &mut self.unread {
+            Some(page) => page,
+            None => {
+                let found = shard
+                    .peek(|state, rows| state.find_sessions(rows, after.map(SessionId), SESSIONS_AT_ONCE, |_| true));
+                self.unread.insert(found.map_err(unreadable)?)
+            }
+        };
+        let (next, brief) = (page.next, page.sessions.last().copied());
+        if let Some(brief) = &brief {
+            known += self.walk_session(shard, brief)?;
         }
         self.head = shard.feed_head();
-        // After a crash the shard may be at an earlier event than when the build began.
+        // After a crash the shard may be at an earlier event than when the walk began.
         let seen = seen.max(self.head);
-        self.progress = match page.next {
-            Some(next) => Progress::Walk { after: Some(next.0), from, seen },
-            None => Progress::Feed { after: from.min(self.head), again: seen },
-        };
+        if brief.is_none() {
+            self.unread = None;
+            let Some(next) = next else {
+                return self.switch_to(Progress::Feed { after: from.min(self.head), again: seen });
+            };
+            after = Some(next.0);
+        }
+        self.progress = Progress::Walk { after, from, seen, known };
         Ok(true)
     }
 
-    fn walk_session(&mut self, shard: &Shard, site: SiteId, session: SessionId) -> Result<(), IndexError> {
-        let mut seq = 0;
-        loop {
+    /// Reads the next events of the last unread session, and returns their number.
+    fn walk_session(&mut self, shard: &Shard, brief: &SessionBrief) -> Result<u64, IndexError> {
+        let (session, seq) = (brief.session, self.position(brief.session)?);
+        let mut events = Vec::new();
+        // Later events are left to the feed, so that a busy session cannot hold up the walk.
+        if seq < brief.head {
             let range = HistoryRange::After(seq);
             let page =
                 shard.peek_in_place(|state, rows| state.history(rows, session, range, HISTORY_EVENTS, HISTORY_BYTES));
-            let Some(page) = page.map_err(unreadable)?.filter(|page| !page.events.is_empty()) else { return Ok(()) };
-            for event in &page.events {
-                self.take(shard, site, session, event, false)?;
-                seq = event.seq;
-            }
-            self.events += page.events.len() as u64;
+            events = page.map_err(unreadable)?.map(|page| page.events).unwrap_or_default();
         }
+        for event in &events {
+            push_changes(&mut self.changes, shard, brief.site, session, event)?;
+        }
+        if let Some(last) = events.last() {
+            self.positions.insert(session, last.seq);
+        } else if let Some(page) = &mut self.unread {
+            page.sessions.pop();
+        }
+        self.events += events.len() as u64;
+        Ok(events.len() as u64)
     }
 
-    /// Turns an event into a change of the index. `again`: the event may be in the index already.
-    fn take(
-        &mut self,
-        shard: &Shard,
-        site: SiteId,
-        session: SessionId,
-        event: &Event,
-        again: bool,
-    ) -> Result<(), IndexError> {
-        let put = |place: SearchPosition, by, text: &str, again| {
-            let said = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
-            Change::Put { said, again }
-        };
-        let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
-        let change = match &event.body {
-            // The message was recalled later.
-            EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
-            EventBody::Message { from, text, .. } => put(place, by_of(*from), text, again),
-            EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, by_of(*from), text, again),
-            // The note was deleted later.
-            EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
-            EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, again),
-            EventBody::Private(private) => {
-                // An edit or a deletion has rewritten the note itself.
-                let seq = if let Act::Edit { seq, .. } | Act::Recall { seq } = private.act { seq } else { event.seq };
-                let note = shard.peek_in_place(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
-                match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
-                    Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
-                        let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
-                        let said = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
-                        Change::Put { said, again: true }
-                    }
-                    _ => Change::Remove { session, seq },
-                }
-            }
-            EventBody::Act { act: Act::Recall { seq }, .. } => Change::Remove { session, seq: *seq },
-            EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
-                let edited = shard.peek_in_place(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;
-                let is_kept =
-                    |event: &Arc<Event>| matches!(&event.body, EventBody::Message { text, .. } if !text.is_empty());
-                match edited.filter(is_kept).filter(|_| !text.is_empty()) {
-                    Some(edited) => {
-                        let place = SearchPosition { ts_ms: edited.ts_ms, session, seq: *seq };
-                        put(place, by_of(*from), text, true)
-                    }
-                    None => Change::Remove { session, seq: *seq },
-                }
-            }
-            EventBody::Gone => Change::Remove { session, seq: event.seq },
-            // All events before this one were erased.
-            EventBody::Erased { upto } if upto + 1 == event.seq => Change::Forget { session },
-            EventBody::Erased { upto } => {
-                for seq in upto.saturating_sub(ERASE_EVENTS_MAX as u64) + 1..=*upto {
-                    self.change(Change::Remove { session, seq });
-                }
-                return Ok(());
-            }
-            EventBody::Act { .. }
-            | EventBody::Assigned { .. }
-            | EventBody::Delivery(_)
-            | EventBody::BotRecord { .. }
-            | EventBody::Closed { .. }
-            | EventBody::Queued { .. } => {
-                return Ok(());
-            }
-        };
-        self.change(change);
-        Ok(())
+    /// Changes between the feed and the histories. It commits, because `position` sees only committed documents.
+    fn switch_to(&mut self, progress: Progress) -> Result<bool, IndexError> {
+        self.progress = progress;
+        self.positions.clear();
+        self.write()?;
+        self.commit(Instant::now())?;
+        Ok(true)
     }
 
-    fn change(&mut self, change: Change) {
-        (self.is_changed, self.changed_at) = (true, Instant::now());
-        self.changes.push(change);
+    fn position(&mut self, session: SessionId) -> Result<u64, IndexError> {
+        if let Some(seq) = self.positions.get(&session) {
+            return Ok(*seq);
+        }
+        if self.positions.len() >= POSITIONS_MAX {
+            self.positions.clear();
+        }
+        let seq = self.index.last_text_seq(session)?;
+        self.positions.insert(session, seq);
+        Ok(seq)
     }
 }
 
 fn panicked(_: JobFailed) -> IndexError {
     IndexError::Damaged("the indexer panicked while writing it".to_owned())
-}
-
-fn by_of(from: Party) -> SaidBy {
-    match from {
-        Party::Visitor => SaidBy::Visitor,
-        Party::Agent(_) => SaidBy::Agent,
-        Party::System | Party::Bot(_) => SaidBy::System,
-    }
 }

@@ -208,7 +208,7 @@ async fn an_index_is_built_from_histories_and_goes_on_with_the_feed_without_doub
     node.act(151, Act::Edit { seq: 150, text: "letter 150".into() }).await;
     node.act(152, Act::Recall { seq: 149 }).await;
     // The build began when the feed was at 100. Later events are in the histories and in the feed.
-    left_behind(&node.dir(), Progress::Walk { after: None, from: 100, seen: 100 });
+    left_behind(&node.dir(), Progress::Walk { after: None, from: 100, seen: 100, known: 0 });
     let mut follower = node.follower();
     let index = catch_up(&mut follower);
     assert_eq!(index.documents(), 149 + 150);
@@ -217,6 +217,60 @@ async fn an_index_is_built_from_histories_and_goes_on_with_the_feed_without_doub
     assert_eq!((found(&index, SITE, "\"parcel 7\""), found(&index, SITE, "foreign")), (vec![7], vec![]));
     drop((follower, index));
     node.cluster.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn index_behind_the_feed_stays_searchable_and_catches_up() {
+    let node = Node::start().await;
+    for (n, text) in (1..).zip(["early parcel", "wrong words", "never mind"]) {
+        node.say(1, n, text).await;
+    }
+    node.say(2, 1, "erased parcel").await;
+    let start = || {
+        let mut follower = node.follower();
+        follower.feed_kept = 10;
+        follower
+    };
+    let mut follower = start();
+    let index = catch_up(&mut follower);
+    node.act(4, Act::Edit { seq: 2, text: "right words".into() }).await;
+    node.act(5, Act::Recall { seq: 3 }).await;
+    node.propose(Command::Close { session: SessionId(2), by: Party::Visitor }).await;
+    node.propose(Command::Erase { session: SessionId(2), upto: u64::MAX, forget: true }).await;
+    for n in 6..156 {
+        node.say(1, n, "late parcel").await;
+    }
+
+    // A turn that began a second ago reads only one slice.
+    for _ in 0..3 {
+        assert_eq!(follower.turn(Instant::now() - Duration::from_secs(1)), Turn::Busy);
+        assert!(Arc::ptr_eq(&index, &follower.searchable().index().unwrap().0), "the index is kept");
+        assert_eq!(found(&index, SITE, "early"), [1]);
+        assert!(follower.searchable().behind() > 0);
+    }
+    // The process ends after a commit in the middle of a session.
+    let commit_due = Instant::now() + Duration::from_secs(1);
+    tokio::time::sleep_until((commit_due + Duration::from_millis(100)).into()).await;
+    follower.turn(commit_due);
+    assert!((50..150).contains(&index.documents()), "{}", index.documents());
+    drop((follower, index));
+    assert!(matches!(Index::open(&node.dir(), "test").unwrap().1, Some(Progress::Walk { known: 50.., .. })));
+
+    // This message is in the history and in the feed.
+    node.say(1, 156, "last parcel").await;
+    let index = catch_up(&mut start());
+    assert_eq!(index.documents(), 2 + 150 + 1);
+    assert_eq!((found(&index, SITE, "right"), found(&index, SITE, "last")), (vec![2], vec![156]));
+    for (site, gone) in [(SITE, "wrong"), (SITE, "never"), (OTHER, "erased")] {
+        assert_eq!(found(&index, site, gone), [0; 0], "{gone}");
+    }
+    node.cluster.stop().await;
+}
+
+#[test]
+fn walk_of_a_released_build_is_continued() {
+    let progress: Progress = serde_json::from_str(r#"{"walk":{"after":7,"from":8,"seen":9}}"#).unwrap();
+    assert_eq!(progress, Progress::Walk { after: Some(7), from: 8, seen: 9, known: 0 });
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -236,7 +290,7 @@ async fn what_was_read_before_the_archive_failed_is_found_once() {
         node.propose(Command::Archive { session: archived, change: Box::new(change) }).await;
     }
     let head = node.shard().feed_head();
-    left_behind(&node.dir(), Progress::Walk { after: None, from: head, seen: head });
+    left_behind(&node.dir(), Progress::Walk { after: None, from: head, seen: head, known: 0 });
 
     // Without its marker the archive cannot be read.
     let (mut follower, now) = (node.follower(), Instant::now());

@@ -1,8 +1,9 @@
 //! Full-text search over messages and notes: each replica has an index that is fed from its applied state.
-//! Invariant: nothing waits for an index. It may be behind or missing, and is rebuilt. Only texts that the shard still has are shown.
+//! Invariant: nothing waits for an index. One that is behind catches up, and a missing one is rebuilt. Only texts that the shard still has are shown.
 
 /// The thread that writes the indexes.
 mod background_thread;
+mod changes;
 /// Feeds an index from the applied state.
 mod indexer;
 #[cfg(test)]
@@ -37,6 +38,7 @@ pub use query::{ParsedQuery, QueryError};
 pub use schema::IndexedMessage;
 
 use crate::node_handle::NodeHandle;
+use crate::shedding::{Work, is_shed};
 use background_thread::BackgroundThread;
 use cluster::shard::Shard;
 use indexer::{Follower, Turn};
@@ -47,6 +49,7 @@ use proto::peer::search::SearchRequest;
 use searchable::Searchable;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use throttle::{CHECK_INTERVAL, Heads, LoadMeter, Pace};
@@ -58,6 +61,8 @@ const SEARCHES_MAX: usize = 4;
 const ORPHAN_GRACE: Duration = Duration::from_secs(600);
 /// How often such indexes are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
+
+static LAG: AtomicU64 = AtomicU64::new(0);
 
 /// The indexes of this node.
 pub struct Indexes {
@@ -108,6 +113,7 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
         followers.retain(|_, follower| replicas.contains(&follower.replica()));
         indexes.open.write().retain(|_, (replica, _)| replicas.contains(replica));
         load.update(&aside.pace, || heads_of(&locals), Instant::now());
+        report_lag(&indexes, &locals);
         if aside.pace.is_paused() {
             continue;
         }
@@ -120,7 +126,8 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
                 .unwrap_or_else(|| Follower::new(shard.clone(), place.clone(), of.clone(), aside.clone()));
             indexes.open.write().insert(id, (replica, follower.searchable()));
             // Threads for blocking work take jobs in turns. With jobs for idle indexes, those of the last peak would never end.
-            if follower.is_idle() {
+            // While indexing is shed, an index is still opened, so that it can be searched.
+            if follower.is_idle() || follower.is_open() && is_shed(Work::Indexing) {
                 followers.insert(id, follower);
                 continue;
             }
@@ -134,13 +141,12 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
                 Ok((follower, turn, took)) => {
                     is_busy |= turn == Turn::Busy;
                     followers.insert(id, follower);
-                    back_off(&aside.pace, &mut load, &locals, took, turn == Turn::Busy).await;
+                    back_off(&indexes, &aside.pace, &mut load, &locals, took, turn == Turn::Busy).await;
                 }
                 // The update panicked. A damaged file can cause that, and would do so again, so the index is rebuilt.
                 Err(_) => followers.insert(id, Follower::after_panic(shard, place, of, aside.clone())).map_or((), drop),
             }
         }
-        report_backlog(&indexes);
         if !is_busy && swept_at.elapsed() >= SWEEP_EVERY {
             swept_at = Instant::now();
             let (dir, known) = (dir.clone(), std::mem::take(&mut gone));
@@ -150,11 +156,19 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
 }
 
 /// Waits after a turn that `took` this long. The wait ends early when the load does.
-async fn back_off(pace: &Pace, load: &mut LoadMeter, shards: &[Arc<Shard>], took: Duration, is_behind: bool) {
+async fn back_off(
+    indexes: &Indexes,
+    pace: &Pace,
+    load: &mut LoadMeter,
+    shards: &[Arc<Shard>],
+    took: Duration,
+    is_behind: bool,
+) {
     let began = Instant::now();
     while let Some(left) = pace.backoff(took, is_behind).checked_sub(began.elapsed()) {
         tokio::time::sleep(left.min(CHECK_INTERVAL)).await;
         load.update(pace, || heads_of(shards), Instant::now());
+        report_lag(indexes, shards);
     }
 }
 
@@ -163,10 +177,21 @@ fn heads_of(shards: &[Arc<Shard>]) -> Heads {
     shards.iter().map(|shard| (shard.group.replica, shard.feed_head())).filter(|(_, head)| *head > 0).collect()
 }
 
-/// Reports the largest backlog of any index as a metric.
-fn report_backlog(indexes: &Indexes) {
-    let behind = indexes.open.read().values().map(|(_, searchable)| searchable.behind()).max();
-    metrics::gauge!("chat_search_behind").set(behind.unwrap_or(0) as f64);
+/// The events that this node's most lagging index has not indexed yet.
+pub fn lag() -> u64 {
+    LAG.load(Ordering::Relaxed)
+}
+
+/// Reads the heads from the shards, so that the lag also grows while indexing is paused.
+fn report_lag(indexes: &Indexes, shards: &[Arc<Shard>]) {
+    let lag_of = |shard: &Arc<Shard>| {
+        let (_, searchable) = indexes.open.read().get(&shard.id).cloned()?;
+        searchable.head.store(shard.feed_head(), Ordering::Release);
+        Some(searchable.behind())
+    };
+    let lag = shards.iter().filter_map(lag_of).max().unwrap_or(0);
+    LAG.store(lag, Ordering::Relaxed);
+    metrics::gauge!("chat_search_behind").set(lag as f64);
 }
 
 /// Removes the indexes of replicas that are no longer on this node.

@@ -1,0 +1,114 @@
+//! Turns events into changes of an index.
+
+use super::index::{IndexError, Writer};
+use super::schema::IndexedMessage;
+use chat::limits::ERASE_EVENTS_MAX;
+use cluster::shard::Shard;
+use proto::ids::{SessionId, SiteId};
+use proto::log::command::{Event, EventBody, Party};
+use proto::model::action::Act;
+use proto::peer::search::{SaidBy, SearchPosition};
+use std::sync::Arc;
+
+/// The change that an event makes to the index.
+pub enum Change {
+    Put { said: IndexedMessage<'static>, again: bool },
+    Remove { session: SessionId, seq: u64 },
+    Forget { session: SessionId },
+}
+
+impl Change {
+    pub fn write(&self, writer: &Writer) -> Result<(), IndexError> {
+        match self {
+            Change::Put { said, again } => return writer.put(said, *again),
+            Change::Remove { session, seq } => writer.remove(*session, *seq),
+            Change::Forget { session } => writer.remove_session(*session),
+        }
+        Ok(())
+    }
+}
+
+/// Appends the changes for an event that is newer than all indexed texts of its session.
+pub fn push_changes(
+    changes: &mut Vec<Change>,
+    shard: &Shard,
+    site: SiteId,
+    session: SessionId,
+    event: &Event,
+) -> Result<(), IndexError> {
+    let put = |place: SearchPosition, by, text: &str, again| {
+        let said = IndexedMessage { site, place, text_seq: event.seq, by, text: text.to_owned().into() };
+        Change::Put { said, again }
+    };
+    let place = SearchPosition { ts_ms: event.ts_ms, session, seq: event.seq };
+    let change = match &event.body {
+        // The message was recalled later.
+        EventBody::Message { text, .. } if text.is_empty() => Change::Remove { session, seq: event.seq },
+        EventBody::Message { from, text, .. } => put(place, by_of(*from), text, false),
+        EventBody::Act { from, act: Act::Ask { text, .. }, .. } => put(place, by_of(*from), text, false),
+        // The note was deleted later.
+        EventBody::Act { act: Act::Note { text, .. }, .. } if text.is_empty() => return Ok(()),
+        EventBody::Act { act: Act::Note { text, .. }, .. } => put(place, SaidBy::Note, text, false),
+        EventBody::Private(private) => {
+            // An edit or a deletion has rewritten the note itself.
+            let seq = if let Act::Edit { seq, .. } | Act::Recall { seq } = private.act { seq } else { event.seq };
+            let note = shard.peek_in_place(|state, rows| state.event(rows, session, seq)).map_err(unreadable)?;
+            match note.as_deref().map(|note| (note.ts_ms, note.body.act())) {
+                Some((ts_ms, Some((_, Act::Note { text, .. })))) if !text.is_empty() => {
+                    let (place, text) = (SearchPosition { ts_ms, session, seq }, text.clone().into());
+                    let said = IndexedMessage { site, place, text_seq: seq, by: SaidBy::Note, text };
+                    Change::Put { said, again: true }
+                }
+                _ => Change::Remove { session, seq },
+            }
+        }
+        EventBody::Act { act: Act::Recall { seq }, .. } => Change::Remove { session, seq: *seq },
+        EventBody::Act { from, act: Act::Edit { seq, text }, .. } => {
+            let edited = shard.peek_in_place(|state, rows| state.event(rows, session, *seq)).map_err(unreadable)?;
+            let is_kept =
+                |event: &Arc<Event>| matches!(&event.body, EventBody::Message { text, .. } if !text.is_empty());
+            match edited.filter(is_kept).filter(|_| !text.is_empty()) {
+                Some(edited) => {
+                    let place = SearchPosition { ts_ms: edited.ts_ms, session, seq: *seq };
+                    put(place, by_of(*from), text, true)
+                }
+                None => Change::Remove { session, seq: *seq },
+            }
+        }
+        EventBody::Gone => Change::Remove { session, seq: event.seq },
+        // All events before this one were erased.
+        EventBody::Erased { upto } if upto + 1 == event.seq => Change::Forget { session },
+        EventBody::Erased { upto } => {
+            for seq in upto.saturating_sub(ERASE_EVENTS_MAX as u64) + 1..=*upto {
+                changes.push(Change::Remove { session, seq });
+            }
+            return Ok(());
+        }
+        EventBody::Act { .. }
+        | EventBody::Assigned { .. }
+        | EventBody::Delivery(_)
+        | EventBody::Encrypted(_)
+        | EventBody::BotRecord { .. }
+        | EventBody::Closed { .. }
+        | EventBody::Queued { .. } => {
+            return Ok(());
+        }
+    };
+    changes.push(change);
+    Ok(())
+}
+
+pub fn unreadable(error: chat::ApplyError) -> IndexError {
+    match error {
+        chat::ApplyError::Archived(_) => IndexError::ArchiveUnavailable,
+        error => IndexError::Failed(error.to_string()),
+    }
+}
+
+fn by_of(from: Party) -> SaidBy {
+    match from {
+        Party::Visitor => SaidBy::Visitor,
+        Party::Agent(_) => SaidBy::Agent,
+        Party::System | Party::Bot(_) => SaidBy::System,
+    }
+}
