@@ -90,8 +90,11 @@ impl WebSocket {
         let url = format!("ws://{addr}/v1/ws{query}");
         let mut request = url.into_client_request().map_err(|error| error.to_string())?;
         request.headers_mut().insert("sec-websocket-protocol", offer);
-        let (socket, response) =
-            tokio_tungstenite::client_async(request, stream).await.map_err(|error| error.to_string())?;
+        // The default of 128 KiB adds up in a program with thousands of clients.
+        let config = tokio_tungstenite::tungstenite::protocol::WebSocketConfig::default().read_buffer_size(8 << 10);
+        let (socket, response) = tokio_tungstenite::client_async_with_config(request, stream, Some(config))
+            .await
+            .map_err(|error| error.to_string())?;
         let (sink, stream) = socket.split();
         let format = match response.headers().get("sec-websocket-protocol") {
             Some(name) if name == SUBPROTOCOL_PROTOBUF => Format::Protobuf,
