@@ -2,6 +2,7 @@
 //! Invariant: a latency starts when the callback was due, so a slow response cannot hide the ones behind it.
 
 use std::cell::RefCell;
+use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use tokio::time::Instant;
 use crate::bots::{add_site, request};
 use crate::target::{Counters, Target, TargetArgs};
 
-const SITE: &str = "shop";
+pub const SITE: &str = "shop";
 const APP_SECRET: &str = "a secret for the benchmark";
 /// The phone number ids, which are also the names of the accounts.
 const MEASURED: &str = "1";
@@ -48,12 +49,8 @@ pub async fn run(mut args: ChannelsArgs) -> anyhow::Result<()> {
     let token = add_site(&cluster, SITE).await?;
     // The kernel completes connections to this listener, and nobody reads from them.
     let platform = TcpListener::bind("127.0.0.1:0").await?;
-    let base_url = format!("http://{}", platform.local_addr()?);
     for id in [MEASURED, STALLED] {
-        let fields =
-            json!({ "phone_number_id": id, "access_token": "token", "app_secret": APP_SECRET, "verify_token": "v" });
-        let account = json!({ "platform": "whatsapp", "base_url": base_url, "fields": fields });
-        request(&cluster.node(1).client, &token, "PUT", &format!("/v1/channel-accounts/{id}"), &account).await?;
+        add_account(&cluster, &token, id, platform.local_addr()?).await?;
     }
     for node in cluster.nodes() {
         request(&node.client, &token, "GET", "/v1/channel-accounts", &Value::Null).await?;
@@ -79,6 +76,16 @@ pub async fn run(mut args: ChannelsArgs) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Adds a WhatsApp account whose API is at `platform`.
+pub async fn add_account(cluster: &Cluster, token: &str, id: &str, platform: SocketAddr) -> anyhow::Result<()> {
+    let base_url = format!("http://{platform}");
+    let fields =
+        json!({ "phone_number_id": id, "access_token": "token", "app_secret": APP_SECRET, "verify_token": "v" });
+    let account = json!({ "platform": "whatsapp", "base_url": base_url, "fields": fields });
+    request(&cluster.node(1).client, token, "PUT", &format!("/v1/channel-accounts/{id}"), &account).await?;
+    Ok(())
+}
+
 /// Prints a phase's latencies, and returns p50 and p99 in milliseconds.
 async fn measure(title: &str, phase: impl Future<Output = anyhow::Result<Vec<Duration>>>) -> anyhow::Result<[f64; 2]> {
     let (before, started) = (Counters::of_machine(), Instant::now());
@@ -94,10 +101,10 @@ async fn measure(title: &str, phase: impl Future<Output = anyhow::Result<Vec<Dur
 }
 
 #[derive(Clone, Copy)]
-struct Callbacks {
-    account: &'static str,
-    rate: u32,
-    visitors: u32,
+pub struct Callbacks {
+    pub account: &'static str,
+    pub rate: u32,
+    pub visitors: u32,
 }
 
 impl Callbacks {
@@ -125,7 +132,7 @@ impl Callbacks {
         tasks.join_all().await.into_iter().collect()
     }
 
-    async fn post(self, addr: &str, kept: Option<Connection>, body: &str) -> anyhow::Result<Connection> {
+    pub async fn post(self, addr: &str, kept: Option<Connection>, body: &str) -> anyhow::Result<Connection> {
         let mut connection = match kept {
             Some(connection) => connection,
             None => Connection::open(addr).await?,
@@ -138,7 +145,7 @@ impl Callbacks {
         Ok(connection)
     }
 
-    fn body(self, phase: &str, number: u32) -> String {
+    pub fn body(self, phase: &str, number: u32) -> String {
         let from = format!("1555{:07}", number % self.visitors);
         let (kind, content) = match self.account {
             STALLED => ("image", json!({ "id": "7", "mime_type": "image/png" })),

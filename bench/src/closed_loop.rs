@@ -1,5 +1,5 @@
 //! The closed loop, which sends a new message for each ack and measures how long acks take. It drives any protocol that implements `Wire`.
-//! Invariant: exactly `in_flight` messages are in flight, and each ack is counted once.
+//! Invariant: exactly `in_flight` messages are in flight, or at most that many at a fixed rate, and each ack is counted once.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -17,6 +17,8 @@ use crate::wire::{Answer, Line, Wire};
 
 /// Time within which the messages still in flight at the end must be answered.
 const DRAINED_WITHIN: Duration = Duration::from_secs(30);
+/// At a fixed rate, a lane sends its due messages together. A write for each would take the CPU from the nodes.
+const SEND_INTERVAL_MIN: Duration = Duration::from_millis(10);
 
 /// A socket and its messages in flight.
 pub struct Lane<W> {
@@ -29,6 +31,8 @@ pub struct Lane<W> {
     /// Messages that were sent and not answered yet. Refused ones count again once they are sent again.
     under_way: usize,
     refused_until: Option<Instant>,
+    /// Messages offered per second. `None`: each ack is followed by a send.
+    rate: Option<f64>,
 }
 
 /// Sums over all lanes.
@@ -42,7 +46,11 @@ struct Sums {
 
 impl<W: Wire> Lane<W> {
     pub fn new(line: Line, wire: W) -> Self {
-        Lane { line, wire, base: 1, sent: VecDeque::new(), under_way: 0, refused_until: None }
+        Lane { line, wire, base: 1, sent: VecDeque::new(), under_way: 0, refused_until: None, rate: None }
+    }
+
+    pub fn with_rate(self, rate: Option<f64>) -> Self {
+        Lane { rate, ..self }
     }
 
     /// Sends messages until `window` are in flight.
@@ -108,17 +116,32 @@ impl<W: Wire> Lane<W> {
 
     /// Keeps `window` messages in flight until `stop` is set, then waits for the last answers.
     async fn keep(mut self, window: usize, sums: Rc<Sums>) -> anyhow::Result<Vec<Self>> {
+        // The random offset keeps the lanes from sending at the same moment.
+        let (started, first, offset) = (Instant::now(), self.base, fastrand::f64());
         loop {
+            let mut next_due = None;
             if self.refused_until.is_some() {
                 self.go_back().await;
             } else if !sums.stop.get() {
-                self.fill(window);
+                let mut wanted = window;
+                if let Some(rate) = self.rate {
+                    let due = (started.elapsed().as_secs_f64() * rate + offset) as u64;
+                    wanted = window.min((first + due - self.base) as usize);
+                    let next = Duration::from_secs_f64(((due + 1) as f64 - offset) / rate);
+                    next_due = (wanted < window).then(|| (started + next).max(Instant::now() + SEND_INTERVAL_MIN));
+                }
+                self.fill(wanted);
             }
             self.line.flush().await?;
-            if self.sent.is_empty() {
-                return Ok(vec![self]);
+            match next_due {
+                Some(due) => {
+                    while let Ok(answered) = tokio::time::timeout_at(due.into(), self.answers(&sums)).await {
+                        answered?;
+                    }
+                }
+                None if self.sent.is_empty() => return Ok(vec![self]),
+                None => self.answers(&sums).await?,
             }
-            self.answers(&sums).await?;
         }
     }
 }
@@ -189,6 +212,26 @@ impl<W: Wire + 'static> ClosedLoop<W> {
             self.measured += started.elapsed();
         }
         Ok(())
+    }
+
+    /// Sends for `time` and leaves the load running. Returns the latencies and the refusals since the last call.
+    /// # Errors
+    /// Those of [`ClosedLoop::run`].
+    pub async fn sample(&mut self, time: Duration) -> anyhow::Result<(Histogram<u64>, u64)> {
+        if self.tasks.is_empty() {
+            self.sums.measuring.set(true);
+            self.start();
+        }
+        self.wait(time).await?;
+        Ok((self.sums.latency_us.replace_with(|full| Histogram::new_from(full)), self.sums.refused.take()))
+    }
+
+    /// Waits for the last acks, and returns each lane's wire with its number of acknowledged messages.
+    /// # Errors
+    /// Those of [`ClosedLoop::run`].
+    pub async fn finish(mut self) -> anyhow::Result<Vec<(W, u64)>> {
+        self.drain().await?;
+        Ok(self.lanes.into_iter().map(|lane| (lane.wire, lane.base - 1)).collect())
     }
 
     /// The figures of all that was measured.

@@ -145,7 +145,7 @@ const PONG: [u8; 6] = [0x8a, 0x80, 0, 0, 0, 0];
 /// One visitor's session on one socket.
 pub struct EverdeskWire {
     format: Format,
-    session: SessionId,
+    pub session: SessionId,
     /// `,"send":{"session":"...","text":"`, the same for every message.
     before_text: Vec<u8>,
     texts: Texts,
@@ -163,6 +163,8 @@ impl EverdeskWire {
         let shown = || String::from_utf8_lossy(text).into_owned();
         let frame = self.format.parse_reply(text).map_err(anyhow::Error::msg).with_context(shown)?;
         match (frame.body, frame.id) {
+            // After a timeout, a message can arrive as an event before its retry is acknowledged.
+            (Reply::Ack(ack), Some(n)) if ack.dup && ack.seq <= self.seq_last => Ok(Some(Answer::Acked { n })),
             (Reply::Ack(ack), Some(n)) => self.acked(n, ack.seq).map(Some),
             (Reply::Event(event), _) => {
                 ensure!(event.seq == self.seq_last + 1, "seq {} after {}", event.seq, self.seq_last);

@@ -43,7 +43,7 @@ impl Level {
         before: Counters,
         after: Counters,
     ) -> Level {
-        let ms = |quantile| round(latency_us.value_at_quantile(quantile) as f64 / 1e3, 3);
+        let ms = |quantile| quantile_ms(latency_us, quantile);
         let per_message = |cpu: Duration| round(cpu.as_secs_f64() * 1e6 / acked.max(1) as f64, 2);
         let cpu = after.cpu.zip(before.cpu).map(|(after, before)| after.saturating_sub(before));
         let fsyncs = after.fsyncs.zip(before.fsyncs).map(|(after, before)| after - before);
@@ -93,6 +93,10 @@ pub fn print(levels: &[Level], load: &Load) -> anyhow::Result<()> {
         if load.json { println!("{}", serde_json::to_string(level)?) } else { println!("{level}") }
     }
     Ok(())
+}
+
+pub fn quantile_ms(times_us: &Histogram<u64>, quantile: f64) -> f64 {
+    round(times_us.value_at_quantile(quantile) as f64 / 1e3, 3)
 }
 
 /// Rounds for display, as the figures are not exact to more digits.

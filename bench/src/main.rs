@@ -43,6 +43,12 @@ mod tls;
 
 mod pushes;
 
+mod crowd;
+mod resources;
+mod scenarios;
+mod soak;
+mod sustained;
+
 mod train;
 
 use std::time::Duration;
@@ -102,6 +108,12 @@ enum Other {
     Channels(channels::ChannelsArgs),
     /// Compare the bytes and CPU time of JSON and Protobuf, and measure the compression of history and transcripts.
     Formats(formats::FormatsArgs),
+    /// Measure thousands of connected visitors who chat with agents, send images, or ask a bot.
+    Scenarios(scenarios::ScenariosArgs),
+    /// Hold a load for minutes, sample the nodes, and check that no acknowledged message is lost.
+    Sustained(sustained::SustainedArgs),
+    /// Run mixed work while nodes are killed, and fail if memory, tasks or open files keep growing.
+    Soak(soak::SoakArgs),
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -224,6 +236,9 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(Other::Bots(args)) => bots::run(&args).await,
         Some(Other::Channels(args)) => channels::run(args).await,
         Some(Other::Formats(args)) => formats::run(&args).await,
+        Some(Other::Scenarios(args)) => scenarios::run(&args).await,
+        Some(Other::Sustained(args)) => sustained::run(&args).await,
+        Some(Other::Soak(args)) => soak::run(args).await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,

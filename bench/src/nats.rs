@@ -118,7 +118,7 @@ impl Servers {
         for stream in 0..self.streams {
             let config = json!({
                 "name": format!("S{stream}"), "subjects": [format!("s{stream}.>")], "storage": "file",
-                "retention": "limits", "num_replicas": SERVERS, "discard": "old", "max_bytes": 4u64 << 30,
+                "retention": "limits", "num_replicas": SERVERS,
             });
             let mut last = Value::Null;
             let what = format!("stream S{stream}");

@@ -23,6 +23,17 @@ pub struct TargetArgs {
     pub node_args: Vec<String>,
 }
 
+impl TargetArgs {
+    /// Turns load shedding on, as in production, unless `--node-arg` sets it.
+    pub fn with_shedding(&self) -> TargetArgs {
+        let mut args = self.clone();
+        if !args.node_args.iter().any(|arg| arg.starts_with("--load-shedding")) {
+            args.node_args.push("--load-shedding=auto".to_owned());
+        }
+        args
+    }
+}
+
 /// The nodes under load.
 pub enum Target {
     Own(Box<Cluster>),
@@ -111,8 +122,11 @@ async fn fsyncs_of(addrs: &[&str]) -> Option<f64> {
     None
 }
 
-fn counter(text: &str, name: &str) -> anyhow::Result<f64> {
-    let lines = text.lines().filter(|line| line.starts_with(name));
+/// A metric in the text of `/metrics`, summed over its labels.
+/// # Errors
+/// The metric is missing.
+pub fn counter(text: &str, name: &str) -> anyhow::Result<f64> {
+    let lines = text.lines().filter(|line| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' '])));
     let values = lines.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok());
     values.reduce(|a, b| a + b).with_context(|| format!("no {name} in /metrics"))
 }

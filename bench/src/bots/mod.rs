@@ -2,7 +2,7 @@
 //! Invariant: the bot has a site of its own, so the closed loop's messages go to no bot.
 
 mod answers;
-mod questions;
+pub mod questions;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use crate::everdesk::measure_level;
 use crate::target::{Target, TargetArgs};
 use crate::texts::TextKind;
 
-const SITE: &str = "faq";
+pub const SITE: &str = "faq";
 const PASSWORD: &str = "a password for the benchmark";
 const TRAINED_WITHIN: Duration = Duration::from_secs(900);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
@@ -53,12 +53,8 @@ pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
     }
     let target = Target::Own(Box::new(Target::own(&args.target).await?));
     let Target::Own(cluster) = &target else { anyhow::bail!("the nodes are not the benchmark's own") };
-    let (token, entries) = (add_site(cluster, SITE).await?, usize::from(args.entries));
-    let (addr, started) = (&cluster.node(1).client, Instant::now());
-    request(addr, &token, "PUT", "/v1/knowledge?file=entries.json", &questions::knowledge_base(entries)).await?;
-    request(addr, &token, "PUT", "/v1/bots/bench", &json!({ "cooldown_s": 0 })).await?;
-    wait_for_models(cluster, &token, &json!({ "state": "ready", "entries": entries })).await?;
-    println!("{entries} entries imported and trained on every node in {:.1} s", started.elapsed().as_secs_f64());
+    let entries = usize::from(args.entries);
+    let token = add_bot(cluster, entries).await?;
     let mix = questions::mix(entries, args.questions as usize);
     let (repeats, half) = (questions::repeats(&mix), mix.len() / 2);
     for (title, range) in [("first half", 0..half), ("second half", half..mix.len())] {
@@ -124,6 +120,17 @@ fn install(from: &Path, to: &Path) -> std::io::Result<()> {
         std::fs::File::open(draft.join(file.file_name()))?.sync_all()?;
     }
     std::fs::rename(draft, to)
+}
+
+/// Creates the bot's site, waits until the bot is trained, and returns the token of the site's admin.
+pub async fn add_bot(cluster: &Cluster, entries: usize) -> anyhow::Result<String> {
+    let token = add_site(cluster, SITE).await?;
+    let (addr, started) = (&cluster.node(1).client, Instant::now());
+    request(addr, &token, "PUT", "/v1/knowledge?file=entries.json", &questions::knowledge_base(entries)).await?;
+    request(addr, &token, "PUT", "/v1/bots/bench", &json!({ "cooldown_s": 0 })).await?;
+    wait_for_models(cluster, &token, &json!({ "state": "ready", "entries": entries })).await?;
+    eprintln!("{entries} entries imported and trained on every node in {:.1} s", started.elapsed().as_secs_f64());
+    Ok(token)
 }
 
 /// Creates a site, and returns the token of its admin.

@@ -1,0 +1,50 @@
+//! Simulated people for the scenarios and the soak test: visitors who ask, and agents who answer.
+//! Invariant: every question ends as a response time or as an error.
+
+pub mod agents;
+pub mod visitor;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use hdrhistogram::Histogram;
+use serde_json::{Value, json};
+
+use crate::figures::{quantile_ms, round};
+
+/// Errors beyond this number are counted, but not printed.
+const PRINTED_ERRORS_MAX: u64 = 20;
+
+/// Response times by kind of question, and errors.
+#[derive(Default)]
+pub struct Outcomes {
+    times_us: RefCell<BTreeMap<&'static str, Histogram<u64>>>,
+    pub errors: Cell<u64>,
+    pub disconnects: Cell<u64>,
+}
+
+impl Outcomes {
+    pub fn record(&self, kind: &'static str, took: Duration) {
+        let mut times_us = self.times_us.borrow_mut();
+        for kind in [kind, "all"] {
+            let times = times_us.entry(kind).or_insert_with(|| Histogram::new(3).expect("3 digits are valid"));
+            *times += took.as_micros() as u64;
+        }
+    }
+
+    pub fn record_error(&self, error: &anyhow::Error) {
+        if self.errors.replace(self.errors.get() + 1) < PRINTED_ERRORS_MAX {
+            eprintln!("error: {error:#}");
+        }
+    }
+
+    pub fn answered(&self) -> u64 {
+        self.times_us.borrow().get("all").map_or(0, Histogram::len)
+    }
+
+    pub fn response_times(&self) -> Value {
+        let figures = |times: &Histogram<u64>| json!({ "count": times.len(), "mean_ms": round(times.mean() / 1e3, 1), "p99_ms": quantile_ms(times, 0.99) });
+        self.times_us.borrow().iter().map(|(kind, times)| (*kind, figures(times))).collect()
+    }
+}

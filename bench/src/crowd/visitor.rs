@@ -1,0 +1,155 @@
+//! A visitor who thinks, asks, and waits for the answer of an agent or a bot.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use chaos_tests::http::Connection;
+use chaos_tests::wait;
+use everdesk_client::{ChatClient, Config, Item, ResumePoint, http};
+use proto::client::{Attachment, EventKind, Party};
+use proto::ids::{AttachmentId, SessionId};
+use tokio::sync::mpsc;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::Outcomes;
+use crate::talk::Talk;
+use crate::{bots, channels};
+
+pub const QUESTIONS_PER_CONVERSATION: usize = 5;
+/// Entries of the bot's knowledge base.
+pub const BOT_ENTRIES: usize = 1_000;
+/// Generated questions from which visitors choose.
+const QUESTIONS: usize = 100_000;
+/// With images, one in this many questions has one.
+const IMAGE_EVERY: u32 = 20;
+const ANSWER_WITHIN: Duration = Duration::from_secs(30);
+const CONNECTED_WITHIN: Duration = Duration::from_secs(120);
+
+/// What visitors ask, and at which site.
+pub struct Script {
+    kind: &'static str,
+    site: &'static str,
+    questions: Vec<String>,
+    image: Option<Vec<u8>>,
+}
+
+impl Script {
+    pub fn text() -> Script {
+        let mut talk = Talk::new(1);
+        let questions = (0..QUESTIONS).map(|_| talk.message()).collect();
+        Script { kind: "text", site: channels::SITE, questions, image: None }
+    }
+
+    /// The image is a gradient with noise, so that it does not compress to nothing.
+    pub fn images() -> Script {
+        let mut dice = fastrand::Rng::with_seed(1);
+        let pixel = |x: u32, y: u32| image::Rgb([x / 4, y / 3, (x + y) / 6].map(|shade| shade as u8 + dice.u8(..32)));
+        let mut jpeg = std::io::Cursor::new(Vec::new());
+        image::RgbImage::from_fn(640, 480, pixel)
+            .write_to(&mut jpeg, image::ImageFormat::Jpeg)
+            .expect("JPEG holds RGB");
+        Script { image: Some(jpeg.into_inner()), ..Script::text() }
+    }
+
+    pub fn bot() -> Script {
+        Script { kind: "bot", site: bots::SITE, questions: bots::questions::mix(BOT_ENTRIES, QUESTIONS), image: None }
+    }
+}
+
+/// A random time between half and one and a half of `mean`.
+pub fn think_time(mean: Duration) -> Duration {
+    mean.mul_f64(0.5 + fastrand::f64())
+}
+
+pub struct Visitor {
+    addr: String,
+    token: String,
+    session: SessionId,
+    chat: ChatClient,
+    items: mpsc::Receiver<Item>,
+    script: Rc<Script>,
+    outcomes: Rc<Outcomes>,
+}
+
+impl Visitor {
+    /// Creates a visitor at the first node that responds, and waits for the connection.
+    /// # Errors
+    /// No node accepts the visitor in time.
+    pub async fn connect(nodes: &[String], script: Rc<Script>, outcomes: Rc<Outcomes>) -> anyhow::Result<Visitor> {
+        let mut addrs = nodes.iter().cycle();
+        let create = async || http::create_visitor(addrs.next()?, script.site).await.ok();
+        let created = wait::until("a node accepts a visitor", CONNECTED_WITHIN, create).await?;
+        let (session, token) = (created.session, created.token);
+        let config = Config::new(nodes.to_vec(), token.clone(), Party::Visitor(created.visitor));
+        let (chat, items) =
+            ChatClient::start(Config { resume: vec![ResumePoint { session, seq: 0, last_n: 0 }], ..config });
+        let mut visitor = Visitor { addr: nodes[0].clone(), token, session, chat, items, script, outcomes };
+        let connected = visitor.read_until(|item| matches!(item, Item::Connected { .. }));
+        timeout(CONNECTED_WITHIN, connected).await.context("a visitor's connection timed out")??;
+        Ok(visitor)
+    }
+
+    /// Asks a question at `due`. The response time counts from then, so a busy load generator cannot hide a delay.
+    pub async fn ask_at(&mut self, due: Instant, is_measured: bool) {
+        // The bot's site has no agents, so after a handoff the visitor starts a new conversation.
+        let has_bot = self.script.site == bots::SITE;
+        let is_queued =
+            |item: &Item| matches!(item, Item::Event(event) if matches!(event.kind, EventKind::Queued { .. }));
+        match timeout_at(due, self.read_until(|item| has_bot && is_queued(item))).await {
+            Ok(Ok(())) => self.close().await,
+            Ok(Err(error)) => self.outcomes.record_error(&error),
+            Err(_) => {}
+        }
+        tokio::time::sleep_until(due).await;
+        match timeout_at(due + ANSWER_WITHIN, self.ask()).await.context("a question timed out").flatten() {
+            Ok(kind) if is_measured => self.outcomes.record(kind, due.elapsed()),
+            Ok(_) => {}
+            Err(error) => self.outcomes.record_error(&error),
+        }
+    }
+
+    pub async fn close(&self) {
+        let closed = async { anyhow::Ok(timeout(ANSWER_WITHIN, self.chat.close(self.session)).await??) };
+        if let Err(error) = closed.await {
+            self.outcomes.record_error(&error.context("closing a conversation failed"));
+        }
+    }
+
+    /// Returns the kind of the question.
+    async fn ask(&mut self) -> anyhow::Result<&'static str> {
+        let (kind, files) = match &self.script.image {
+            Some(image) if fastrand::u32(..IMAGE_EVERY) == 0 => ("image", vec![self.upload(image).await?]),
+            _ => (self.script.kind, Vec::new()),
+        };
+        let text = &self.script.questions[fastrand::usize(..QUESTIONS)];
+        let asked = self.chat.send_files(self.session, text, files).await?.seq;
+        self.read_until(|item| {
+            let Item::Event(event) = item else { return false };
+            let is_from_agent = matches!(event.kind, EventKind::Message { from: Party::Agent(_), .. });
+            event.seq > asked && (is_from_agent || event.bot.is_some())
+        })
+        .await?;
+        Ok(kind)
+    }
+
+    async fn upload(&self, image: &[u8]) -> anyhow::Result<AttachmentId> {
+        let bearer = format!("Bearer {}", self.token);
+        let headers = [("Authorization", bearer.as_str()), ("Content-Type", "image/jpeg")];
+        let mut connection = Connection::open(&self.addr).await?;
+        let answer = connection.request("POST", "/v1/attachments?name=photo.jpg", &headers, image).await?;
+        ensure!(answer.status == 200, "an upload returned {}: {}", answer.status, answer.text());
+        Ok(serde_json::from_slice::<Attachment<'_>>(&answer.body)?.id)
+    }
+
+    async fn read_until(&mut self, is_wanted: impl Fn(&Item) -> bool) -> anyhow::Result<()> {
+        loop {
+            match self.items.recv().await.context("a visitor's client has stopped")? {
+                item if is_wanted(&item) => return Ok(()),
+                Item::ProtocolViolation(violation) => bail!("a node violated the protocol: {violation:?}"),
+                Item::Disconnected { .. } => self.outcomes.disconnects.update(|count| count + 1),
+                _ => {}
+            }
+        }
+    }
+}
