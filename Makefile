@@ -220,9 +220,21 @@ imap-test: build-tests ## test the email channel against Dovecot (needs Debian's
 acme-test: build-tests ## order and renew HTTPS certificates at Pebble, with three nodes and a killed leader (needs Debian's pebble)
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::acme::/)' $(ARGS)
 
+.PHONY: sm-tls-test
+sm-tls-test: build-tests ## connect to a node with OpenSSL over both suites of RFC 8998 (needs OpenSSL 4 in PATH, e.g. from conda-forge)
+	@$(NEXTEST) --run-ignored only -E 'test(/^https::openssl::/)' $(ARGS)
+
 .PHONY: protobuf-test
 protobuf-test: build-tests ## chat with a node from a Python client that protoc generates (installs Python packages)
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/protobuf-python.sh
+
+.PHONY: decrypt-test
+decrypt-test: build-tests ## decrypt a node's files, archive and backup with a Python script that follows docs/SECURITY.md (installs Python packages)
+	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/decrypt-test.sh
+
+.PHONY: hpke-test
+hpke-test: build-tests setup ## decrypt with pyhpke what Chromium encrypted end to end (installs Python packages)
+	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/hpke-test.sh
 
 .PHONY: grpc-test
 grpc-test: build-tests ## read, write and watch settings over TLS with grpcurl, while the leader is killed (needs grpcurl)
@@ -233,6 +245,13 @@ upgrade-test: build-tests ## upgrade a cluster node by node, this build to one t
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
 	@install -m 755 "$(CARGO_TARGET_DIR)/release/everdesk" '$(TEST_BIN_DIR)/everdesk-next'
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --ignore-default-filter -E 'binary(upgrade)' --no-capture $(ARGS)
+
+RELEASE ?= 130bfd1d
+.PHONY: upgrade-release-test
+upgrade-release-test: setup ## upgrade a cluster of the commit RELEASE to this build while visitors talk (builds that commit once, unless RELEASE_BIN is its binary)
+	@released=$(if $(RELEASE_BIN),'$(abspath $(RELEASE_BIN))',$$(scripts/build-commit.sh '$(RELEASE)')); \
+	  $(MAKE) build-tests; \
+	  EVERDESK_RELEASE_BIN=$$released $(NEXTEST) --ignore-default-filter --run-ignored only -E 'binary(upgrade)' --no-capture $(ARGS)
 
 ##@ measure
 
@@ -249,6 +268,21 @@ compare: build ## the same beside NATS JetStream with fsync, and the ratios (bui
 .PHONY: bench-guard
 bench-guard: build ## the same beside the build of BASE, a commit; fails when this one is more than a tenth slower
 	@bash bench/guard.sh '$(BASE)' $(ARGS)
+
+.PHONY: bench-scenarios
+bench-scenarios: build ## measure thousands of connected visitors who chat with agents, send images and ask a bot
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' scenarios $(ARGS)
+
+.PHONY: bench-sustained
+bench-sustained: build ## hold a load for 15 minutes or 40 GB, and check that nothing is lost (ARGS="--rate N --overload-secs 60")
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' sustained $(ARGS)
+
+.PHONY: soak
+soak: build ## run mixed work for an hour while nodes are killed; fails if memory, tasks or open files keep growing
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' soak $(ARGS)
 
 .PHONY: bench-bots
 bench-bots: build ## measure a bot with 10,000 entries on three nodes (ARGS="--encoder DIR" also measures messages during encoding)

@@ -1,4 +1,4 @@
-//! Tests rolling upgrades: the nodes of a cluster change between two builds while visitors write. `make upgrade-test` runs it.
+//! Tests rolling upgrades: the nodes of a cluster change between two builds while visitors write. `make upgrade-test` and `make upgrade-release-test` run them.
 //! Invariant: the build that stands for the next release is never shipped.
 
 use std::path::{Path, PathBuf};
@@ -47,9 +47,13 @@ impl Upgrade {
     async fn start() -> anyhow::Result<Upgrade> {
         let new = std::env::var_os("EVERDESK_NEXT_BIN").map(PathBuf::from);
         let new = new.context("EVERDESK_NEXT_BIN names no binary: run `make upgrade-test`")?;
-        let cluster = Cluster::start(3).await?;
+        Self::between(binary()?, new).await
+    }
+
+    async fn between(old: PathBuf, new: PathBuf) -> anyhow::Result<Upgrade> {
+        let cluster = Cluster::start_build(old.clone(), 3, &[]).await?;
         let load = Workload::start(&cluster, &TALK).await?;
-        let upgrade = Upgrade { cluster, load, old: binary()?, new };
+        let upgrade = Upgrade { cluster, load, old, new };
         upgrade.talk().await?;
         Ok(upgrade)
     }
@@ -149,9 +153,9 @@ impl Upgrade {
         Ok(())
     }
 
-    async fn finalize(&self) -> anyhow::Result<()> {
+    async fn finalize(&self, version: u16) -> anyhow::Result<()> {
         self.cluster.command(&["admin", "upgrade", "finalize"], "").await?;
-        self.wait_version(NEXT).await
+        self.wait_version(version).await
     }
 
     /// Returns the version in force in the cluster, and in each shard of node 1.
@@ -170,6 +174,42 @@ impl Upgrade {
         };
         wait::until(&format!("version {version} is in force"), SOON, everywhere).await
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs the binary of a release: run `make upgrade-release-test`"]
+async fn released_cluster_upgrades_to_this_build_while_visitors_talk() -> anyhow::Result<()> {
+    let old = std::env::var_os("EVERDESK_RELEASE_BIN").context("EVERDESK_RELEASE_BIN is not set")?;
+    let (old, new) = (PathBuf::from(old), binary()?);
+    let mut up = Upgrade::between(old.clone(), new.clone()).await?;
+    let (released, _) = up.versions().await?;
+    up.change(1, &new).await?;
+    up.cluster.kill(3);
+    up.talk().await?;
+    up.cluster.restart(&[3]).await?;
+    up.change(2, &new).await?;
+    // Both builds lead shards now.
+    up.cluster.wait_settled().await?;
+    up.talk().await?;
+
+    // The release must be able to read what this build has written.
+    up.change(2, &old).await?;
+    up.change(2, &new).await?;
+    up.change(3, &new).await?;
+    restored::wait_whole(&up.cluster, SOON).await?;
+    assert_eq!(up.versions().await?.0, released, "the version changes only when it is finalized");
+    if released < VERSION_MAX {
+        up.finalize(VERSION_MAX).await?;
+    }
+    up.talk().await?;
+    up.change(1, &new).await?;
+
+    up.load.stop().await?;
+    let tally = oracle::check(&up.cluster, &up.load).await?;
+    let (p99, longest) = up.load.waits();
+    println!("upgraded from version {released} to {VERSION_MAX}: {tally:?}; sends p99 {p99:?}, longest {longest:?}");
+    assert!(tally.reconnects > 0, "no client had to reconnect");
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -208,7 +248,7 @@ async fn a_cluster_is_upgraded_node_by_node_while_visitors_talk() -> anyhow::Res
     // One node is down while the version comes into force. Its directory has no mark of that, so its peers must tell it.
     let process = up.cluster.process(fifth).context("not running")?;
     process.terminate(STOP_WITHIN).await?;
-    up.finalize().await?;
+    up.finalize(NEXT).await?;
     up.talk().await?;
     up.cluster.use_binary(fifth, &old);
     up.refused_start(fifth, &format!("the cluster is {refused}")).await?;
