@@ -405,6 +405,7 @@ components:
         - ../proto/golden/client/client-send-rate.json
         - ../proto/golden/client/client-send-decline.json
         - ../proto/golden/client/client-send-attachments.json
+        - ../proto/golden/client/client-send-encrypted.json
     client_history:
       name: history
       payload:
@@ -784,6 +785,7 @@ components:
         - ../proto/golden/client/server-event-gone.json
         - ../proto/golden/client/server-event-erased.json
         - ../proto/golden/client/server-event-hidden.json
+        - ../proto/golden/client/server-event-encrypted.json
         - ../proto/golden/client/server-event-message.json
         - ../proto/golden/client/server-event-message-agent.json
         - ../proto/golden/client/server-event-message-attachments.json
@@ -908,9 +910,30 @@ components:
           maxItems: 500
           items:
             $ref: '#/components/schemas/session_seq'
+    envelope:
+      description: An end-to-end encrypted message or note, with bytes in Base64. See END-TO-END.md.
+      type: object
+      required: [key, data]
+      properties:
+        key:
+          type: integer
+          minimum: 1
+        wrapped:
+          type: string
+          pattern: '^[A-Za-z0-9+/]*={0,2}$'
+        data:
+          type: string
+          pattern: '^[A-Za-z0-9+/]*={0,2}$'
+        note:
+          type: boolean
+        mentions:
+          type: array
+          maxItems: 16
+          items:
+            $ref: '#/components/schemas/agent'
     ask_send:
       description: >-
-        Sends a message or an action. Set exactly one of text, note, edit, recall, react, label, snooze, reopen, rate or decline.
+        Sends a message or an action. Set exactly one of text, encrypted, note, edit, recall, react, label, snooze, reopen, rate or decline.
         Use reply_to only with text. Lengths are in UTF-8 bytes.
       type: object
       required: [session, cid]
@@ -927,6 +950,8 @@ components:
           maxLength: 16384
         reply_to:
           $ref: '#/components/schemas/seq'
+        encrypted:
+          $ref: '#/components/schemas/envelope'
         attachments:
           description: The IDs of the sender's uploads. If there are any, text can be empty or omitted.
           type: array
@@ -1324,6 +1349,7 @@ components:
         prompt (trigger, text, [name]), invited (text, until) and declined (of).
         An erased event has upto. The placeholders hidden and gone have no additional fields, except that
         agents receive the state of a message to a channel as hidden with delivery.
+        An encrypted event is a message or note with its ciphertext in encrypted, and a placeholder in text.
         A bot's events are from the system and have bot. The text of its messages is Markdown.
       type: object
       required: [session, seq, kind, ts]
@@ -1333,7 +1359,9 @@ components:
         seq:
           $ref: '#/components/schemas/seq'
         kind:
-          enum: [message, assigned, closed, queued, note, edited, recalled, reaction, label, snoozed, reopened, rated, attribute, merged, prompt, invited, declined, gone, erased, hidden]
+          enum: [message, assigned, closed, queued, note, edited, recalled, reaction, label, snoozed, reopened, rated, attribute, merged, prompt, invited, declined, gone, erased, hidden, encrypted]
+        encrypted:
+          $ref: '#/components/schemas/envelope'
         from:
           $ref: '#/components/schemas/party'
         text:

@@ -229,17 +229,14 @@ impl Shard {
             Command::Act { session, site, from, device, n, cid, act } => {
                 self.send(rows, session, Sender { from, site, device, n, cid }, SendContent::Act(act))?
             }
-            Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments } => {
-                let content = SendContent::Private { act: Act::Note { text, mentions }, attachments };
-                self.send(rows, session, Sender { from, site: Some(site), device, n: 0, cid }, content)?
-            }
             Command::Customer { session, site, change } => self.change_customer(rows, session, site, *change)?,
             Command::Channel { session, site, account, change } => {
                 self.change_channel(rows, (session, site), account, *change)?
             }
-            Command::Bar { session, from, device, n, cid } => {
-                self.send(rows, session, Sender { from, site: None, device, n, cid }, SendContent::Barred)?
-            }
+            Command::NoteWithFiles { .. }
+            | Command::Bar { .. }
+            | Command::BarPlainText { .. }
+            | Command::SendEncrypted { .. } => self.send_other(rows, command)?,
             Command::Cursor { session, party, received, read } => self.cursor(rows, session, party, received, read)?,
             Command::OpenSession { session, site, visitor, token } => {
                 self.open_session(rows, session, site, visitor, token)?
@@ -295,6 +292,29 @@ impl Shard {
             #[cfg(feature = "next")]
             Command::Tally { session } => self.tally(rows, session)?,
         })
+    }
+
+    /// Applies the less common kinds of send.
+    fn send_other(&mut self, rows: &dyn Rows, command: Command) -> Result<Reply, ApplyError> {
+        match command {
+            Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments } => {
+                let content = SendContent::Private { act: Act::Note { text, mentions }, attachments };
+                self.send(rows, session, Sender { from, site: Some(site), device, n: 0, cid }, content)
+            }
+            Command::Bar { session, from, device, n, cid } => {
+                let content = SendContent::Barred(Rejection::Blocked);
+                self.send(rows, session, Sender { from, site: None, device, n, cid }, content)
+            }
+            Command::BarPlainText { session, from, device, n, cid } => {
+                let content = SendContent::Barred(Rejection::PlainText);
+                self.send(rows, session, Sender { from, site: None, device, n, cid }, content)
+            }
+            Command::SendEncrypted { session, site, from, device, n, cid, content } => {
+                let content = SendContent::Encrypted(content);
+                self.send(rows, session, Sender { from, site: Some(site), device, n, cid }, content)
+            }
+            _ => unreachable!("`dispatch` passes only these commands"),
+        }
     }
 
     /// Begins a command. The clock never goes back, even if a new leader's clock is behind.
@@ -410,6 +430,7 @@ impl Shard {
                 self.add_review(rows, site, session, (question_seq, closed_seq))?;
             }
             Mail::Routed { session, conversation, team } => self.routed(rows, session, conversation, team)?,
+            Mail::Encrypted { session, from } => self.keep_encrypted(rows, session, from)?,
             Mail::Absent { agent } => self.agent_absent(rows, agent)?,
             Mail::Release { session, conversation, agent } => {
                 self.release_absent(rows, session, conversation, agent)?;

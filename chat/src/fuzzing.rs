@@ -57,5 +57,6 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         EmailKeyRow, LegacyEmailRow,
         RollupRow, AgentTimeRow, TalkRow, AgentAccessRow, InboxRow, QuartersRow,
         OutreachRow, BotRow, SlaRow, DepartureRow, ChannelRow, crate::session::experiments::ExperimentsRow,
+        crate::session::encrypted::EncryptedSessionRow,
     )
 }

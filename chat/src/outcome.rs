@@ -109,6 +109,10 @@ pub enum Rejection {
     Invited,
     /// Triggers or agents wrote first too often, or the visitor has just declined an invitation.
     TooOften,
+    /// The text must be end-to-end encrypted.
+    PlainText,
+    /// The conversation is not encrypted, and this send cannot make it so.
+    NotEncrypted,
 }
 
 impl Rejection {
@@ -145,6 +149,8 @@ impl Rejection {
             Rejection::Talking => (51, 0, Refused::Talking),
             Rejection::Invited => (52, 0, Refused::Invited),
             Rejection::TooOften => (53, 0, Refused::TooOften),
+            Rejection::PlainText => (54, 0, Refused::PlainText),
+            Rejection::NotEncrypted => (55, 0, Refused::NotEncrypted),
         }
     }
 

@@ -210,6 +210,7 @@ mod tests {
             bot: None,
             note_files: Vec::new(),
             delivery: None,
+            encrypted: None,
         }
     }
 
@@ -222,6 +223,7 @@ mod tests {
             bot: None,
             note_files: Vec::new(),
             delivery: None,
+            encrypted: None,
         }
     }
 

@@ -67,6 +67,7 @@ impl Log {
                 bot: None,
                 note_files: Vec::new(),
                 delivery: None,
+                encrypted: None,
                 session: S,
                 seq,
                 ts: seq,

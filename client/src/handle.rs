@@ -214,6 +214,17 @@ impl ChatClient {
         Ok(PendingAck(answer))
     }
 
+    /// Sends any content, such as an [encrypted](crate::encryption) message, and waits for its ack.
+    /// # Errors
+    /// `Refused` permanently, or `Stopped`.
+    pub async fn send_content(
+        &self,
+        session: SessionId,
+        content: Content<'static>,
+    ) -> Result<Ack<'static>, ClientError> {
+        self.enqueue_content(session, content).await?.acked().await
+    }
+
     /// Does an act that is stored with the messages, for example a reaction or a label, and waits for its ack.
     /// # Errors
     /// `Refused` permanently, or `Stopped`.

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use proto::client::ErrorInfo;
 use proto::client::http::{ErrorBody, LoggedIn, Login, VisitorCreated};
+use proto::client::{ErrorCode, ErrorInfo};
 use serde::de::DeserializeOwned;
+use ureq::http::request::{Builder, Request};
 
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// Why there is no token.
+/// Why a request failed.
 #[derive(Debug, thiserror::Error)]
 pub enum HttpError {
     /// The node refuses the request: wrong name, wrong password, unknown site.
@@ -37,21 +38,44 @@ pub async fn login(node: &str, site: &str, name: &str, password: &str) -> Result
 }
 
 async fn post<T: DeserializeOwned + Send + 'static>(url: String, body: String) -> Result<T, HttpError> {
-    let called = tokio::task::spawn_blocking(move || post_blocking(&url, &body)).await;
+    call(Request::post(url), body).await
+}
+
+/// Sends a request with a JSON body, which may be empty.
+pub(crate) async fn call<T: DeserializeOwned + Send + 'static>(request: Builder, body: String) -> Result<T, HttpError> {
+    let called = tokio::task::spawn_blocking(move || call_blocking(request, &body)).await;
     called.map_err(|error| HttpError::NoAnswer(error.to_string()))?
 }
 
-fn post_blocking<T: DeserializeOwned>(url: &str, body: &str) -> Result<T, HttpError> {
+fn call_blocking<T: DeserializeOwned>(request: Builder, body: &str) -> Result<T, HttpError> {
     let no_answer = |error: ureq::Error| HttpError::NoAnswer(error.to_string());
     let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(WITHIN)).build();
     let agent = ureq::Agent::new_with_config(config);
-    let mut answer = agent.post(url).content_type("application/json").send(body).map_err(no_answer)?;
+    let answer = match body {
+        "" => request.body(()).map(|request| agent.run(request)),
+        json => request.header("content-type", "application/json").body(json).map(|request| agent.run(request)),
+    };
+    let mut answer = answer.map_err(|error| no_answer(error.into()))?.map_err(no_answer)?;
     let text = answer.body_mut().read_to_string().map_err(no_answer)?;
     if answer.status().is_success() {
         return serde_json::from_str(&text).map_err(|error| HttpError::NoAnswer(error.to_string()));
     }
     match serde_json::from_str::<ErrorBody<'_>>(&text) {
         Ok(refusal) => Err(HttpError::Refused(refusal.error.into_owned())),
-        Err(_) => Err(HttpError::NoAnswer(format!("status {}", answer.status()))),
+        Err(_) => Err(of_problem(answer.status().as_u16(), &text)
+            .unwrap_or_else(|| HttpError::NoAnswer(format!("status {}", answer.status())))),
     }
+}
+
+/// The refusal in a response of the site API, which has no error code.
+fn of_problem(status: u16, body: &str) -> Option<HttpError> {
+    let code = match status {
+        400 | 409 | 422 => ErrorCode::BadRequest,
+        401 => ErrorCode::Unauthorized,
+        403 => ErrorCode::Forbidden,
+        404 => ErrorCode::NotFound,
+        _ => return None,
+    };
+    let problem: serde_json::Value = serde_json::from_str(body).ok()?;
+    Some(HttpError::Refused(ErrorInfo::new(code, problem["detail"].as_str()?.to_owned())))
 }

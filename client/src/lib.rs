@@ -4,6 +4,7 @@
 mod asks;
 mod cursors;
 mod driver;
+pub mod encryption;
 mod handle;
 pub mod http;
 mod http_link;

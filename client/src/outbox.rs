@@ -269,7 +269,7 @@ pub(super) fn borrowed<'a>(content: &'a Content<'static>) -> Content<'a> {
         Content::Text { text, reply_to, attachments } => {
             Content::Text { text: Cow::Borrowed(text), reply_to: *reply_to, attachments: attachments.clone() }
         }
-        Content::Act(act) => Content::Act(act.clone()),
+        Content::Act(_) | Content::Encrypted { .. } => content.clone(),
     }
 }
 

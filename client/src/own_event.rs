@@ -11,6 +11,9 @@ pub(super) fn from_ack(ack: &Ack<'static>, from: Party, sent: Content<'static>) 
             let text = ack.text.clone().map_or(text, Into::into);
             EventKind::Message { from, text, attachments: Vec::new(), reply_to, cid }
         }
+        Content::Encrypted { envelope, .. } => {
+            return Event::of_envelope((ack.session, ack.seq, ack.ts), (from, cid), envelope, Vec::new());
+        }
         Content::Act(mut act) => {
             if let (Some(text), Some(stored)) = (text_of(&mut act), &ack.text) {
                 text.clone_from(stored);
@@ -18,7 +21,16 @@ pub(super) fn from_ack(ack: &Ack<'static>, from: Party, sent: Content<'static>) 
             EventKind::Act { from, act, cid }
         }
     };
-    Event { session: ack.session, seq: ack.seq, ts: ack.ts, kind, bot: None, note_files: Vec::new(), delivery: None }
+    Event {
+        session: ack.session,
+        seq: ack.seq,
+        ts: ack.ts,
+        kind,
+        bot: None,
+        note_files: Vec::new(),
+        delivery: None,
+        encrypted: None,
+    }
 }
 
 pub(super) fn to_ack(event: &Event<'_>, cid: String, sent: &Content<'_>) -> Ack<'static> {

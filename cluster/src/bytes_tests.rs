@@ -147,6 +147,19 @@ fn the_acme_row_is_stored_as_its_golden_bytes() {
 }
 
 #[test]
+fn the_keyring_row_is_stored_as_its_golden_bytes() {
+    use proto::model::end_to_end::{AgentDevice, Approval, Binary, Keyring, KeyringRow, SiteKey, Suite};
+    let one = |byte| Binary(vec![byte]);
+    let keys = vec![SiteKey { number: 1, public_key: one(2), signature: one(3), recovery: one(4), previous: one(5) }];
+    let approval = Some(Approval { number: 1, wrapped: one(6), signature: one(7) });
+    let (agent, suite) = (proto::ids::AgentId(17), Some(Suite::Sm));
+    let devices = vec![AgentDevice { device: 2, agent, name: "Laptop".into(), public_key: one(8), approval }];
+    let keyring = Keyring { enabled: true, suite, signing_key: Some(one(9)), rotation_needed: false, keys, devices };
+    let row = KeyringRow { keyring, last_device: 3 };
+    is_golden("keyring-row", vec![("keyring", row)]);
+}
+
+#[test]
 fn sign_in_rows_are_stored_as_their_golden_bytes() {
     use proto::model::sign_in::{SignInRow, SignInSecretRow};
     let row = SignInRow { revision: 2, writer: [1; 32], identity: Some([2; 32]), record: "{}".into() };

@@ -24,6 +24,7 @@ pub fn row(bytes: &[u8]) -> Result<(), CodecError> {
         LineageRow, ApiTokenRow, SettingRow, OnceRow, WebhookRow, WebhookSecretRow, ApiKeyRow, SiteConfigRow, IdentityKeysRow, SiteEmailRow, AccountRow, SiteRulesRow, FounderRow, ErasureRow, AgentProfileRow, Identity, Credentials,
         crate::meta::PluginRow, crate::meta::ModuleChunkRow, crate::meta::RevisionRow,
         ConnectorRow, ConnectorSecretRow, AcmeRow, proto::model::sign_in::SignInRow, proto::model::sign_in::SignInSecretRow,
+        proto::model::end_to_end::KeyringRow,
     )
 }
 

@@ -42,6 +42,10 @@ pub(super) fn check_limits(frame: &ClientFrame<'_>) {
                     assert!(mentions.len() <= MENTIONS_MAX);
                     text.len()
                 }
+                Content::Encrypted { envelope, attachments } => {
+                    assert!(envelope.fault().is_none() && attachments.len() <= ATTACHMENTS_PER_MESSAGE_MAX);
+                    1
+                }
                 Content::Act(Act::Edit { text, .. }) => text.len(),
                 Content::Act(Act::React { emoji, .. }) => {
                     assert!((1..=EMOJI_BYTES_MAX).contains(&emoji.len()));

@@ -192,6 +192,7 @@ pub fn is_worth_archiving(events: &[Arc<Event>]) -> bool {
 pub(crate) fn is_message(body: &EventBody) -> bool {
     match body {
         EventBody::Message { text, attachments, .. } => !text.is_empty() || !attachments.is_empty(),
+        EventBody::Encrypted(encrypted) => !encrypted.envelope.note && !encrypted.envelope.data.is_empty(),
         EventBody::Act { act: Act::Ask { .. }, .. } => true,
         _ => false,
     }

@@ -122,6 +122,7 @@ impl LastMessage {
                         (*from, attachments.first().map_or("", |file| file.name.as_str()))
                     }
                     EventBody::Message { from, text, .. } => (*from, text),
+                    EventBody::Encrypted(sent) if !sent.envelope.note => (sent.from, sent.envelope.placeholder()),
                     EventBody::Act { from, act: Act::Ask { text, .. }, .. } => (*from, text),
                     EventBody::Act { act: Act::Edit { seq, text }, .. } => {
                         edits.entry(*seq).or_insert_with(|| text.clone());

@@ -2,16 +2,16 @@
 //! Invariant: an act that was refused has changed nothing.
 
 use crate::apply::Work;
-use crate::archive::is_message;
+use crate::archive::{files_of, is_message};
 use crate::limits::{
     ATTRIBUTE_BYTES_MAX, ATTRIBUTE_NAME_BYTES_MAX, ATTRIBUTES_MAX, CHOICE_BYTES_MAX, CHOICES_MAX, COMMENT_BYTES_MAX,
     EDIT_WITHIN_MS, EMOJI_BYTES_MAX, LABEL_BYTES_MAX, LABELS_MAX, MENTIONS_MAX, RECALL_WITHIN_MS, SCORE_MAX,
     SEEN_LOOK_MAX, SNOOZE_MS_MAX,
 };
 use crate::outcome::{ApplyError, Rejection};
-use crate::session::Session;
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::check_text;
+use crate::session::{Session, encrypted};
 use crate::state::rows::{AttributeRow, RatingRow, Rows};
 use crate::state::timers::TimerQueue;
 use proto::ids::{AttachmentId, SessionId, SiteId};
@@ -47,6 +47,7 @@ impl Session {
             {
                 Some(Rejection::ActInvalid)
             }
+            Act::Edit { seq, .. } if self.is_encrypted_event(rows, id, *seq)? => Some(Rejection::PlainText),
             Act::Note { text, mentions } => self
                 .check_site(doer)
                 .or_else(|| check_text(text))
@@ -163,7 +164,7 @@ impl Session {
             let is_late = self.log.cold.is_message(seq);
             return Ok(Some(if is_late { Rejection::TooLate } else { Rejection::TargetInvalid }));
         }
-        let is_own = |event: &Arc<Event>| matches!(&event.body, EventBody::Message { from, .. } if *from == doer.party);
+        let is_own = |event: &Arc<Event>| event.body.message_author() == Some(doer.party);
         let Some(event) = self.target(rows, id, seq)?.filter(is_own) else { return Ok(Some(Rejection::TargetInvalid)) };
         // A messaging platform has its own time limits.
         let is_old = doer.now_ms > event.ts_ms + within_ms && self.link.get().is_none();
@@ -327,16 +328,14 @@ impl Session {
                     let act = Act::Edit { seq: target, text: String::new() };
                     EventBody::Act { from: *from, device: device.clone(), n: *n, cid: cid.clone(), act }
                 }
+                EventBody::Encrypted(message) if event.seq == target => encrypted::recalled(message),
                 _ => return None,
             };
             Some((event.seq, body))
         };
         let changes: BTreeMap<u64, EventBody> = page.events.iter().filter_map(emptied).collect();
-        let gone = page.events.iter().filter(|event| event.seq == target).flat_map(|event| match &event.body {
-            EventBody::Message { attachments, .. } => attachments.iter().map(|attachment| attachment.id).collect(),
-            _ => Vec::new(),
-        });
-        let gone = gone.collect();
+        let gone =
+            page.events.iter().filter(|event| event.seq == target).flat_map(|event| files_of(&event.body)).collect();
         self.log.amend(rows, id, changes)?;
         Ok(gone)
     }

@@ -49,6 +49,10 @@ pub(crate) fn event_bytes(event: &Event) -> usize {
             let files: usize = private.attachments.iter().map(attachment_bytes).sum();
             size_of_val(&**private) + private.act.text_bytes() + files
         }
+        EventBody::Encrypted(encrypted) => {
+            let files: usize = encrypted.attachments.iter().map(attachment_bytes).sum();
+            size_of_val(&**encrypted) + encrypted.envelope.wrapped.0.len() + encrypted.envelope.data.0.len() + files
+        }
         EventBody::Closed { reason, .. } => reason.len(),
         EventBody::Delivery(state) => size_of_val(&**state) + state.detail.len() + state.platform_id.len(),
         EventBody::BotRecord { record, .. } => {

@@ -98,6 +98,9 @@ impl Shard {
             session.end_logins(id, work);
         }
         work.mail(Mail::Merged { session: into, from: id, site, upto, carried: Box::new(carried) });
+        if is_open && session.is_encrypted {
+            work.mail(Mail::Encrypted { session: into, from: id });
+        }
         Ok(Reply::Done)
     }
 

@@ -16,6 +16,7 @@ use proto::ids::{AgentId, AttachmentId, SessionId, SiteId};
 use proto::log::command::{EventBody, Mail, Party};
 use proto::model::action::{Act, PrivateAct, Whose};
 use proto::model::attachment::Attachment;
+use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
 use proto::model::experiment::Opening;
 use proto::testing::mutants::Mutant;
 use proto::text::Text;
@@ -48,8 +49,9 @@ pub(crate) enum SendContent {
         act: Act,
         attachments: Vec<AttachmentId>,
     },
-    /// A blocklist or a message filter rejected the message.
-    Barred,
+    Encrypted(Box<EncryptedContent>),
+    /// The send was rejected before it was logged.
+    Barred(Rejection),
 }
 
 /// An event's body, the act that remains to be done, and what applies to a new conversation.
@@ -70,7 +72,14 @@ impl SendContent {
                 let private = PrivateAct { from, device, n, cid, act: act.clone(), attachments };
                 (EventBody::Private(Box::new(private)), Some(act), Opening::default())
             }
-            Self::Barred => return None,
+            Self::Encrypted(content) => {
+                let envelope = content.envelope;
+                let note =
+                    envelope.note.then(|| Act::Note { text: String::new(), mentions: envelope.mentions.clone() });
+                let event = EncryptedEvent { from, device, n, cid, envelope, attachments };
+                (EventBody::Encrypted(Box::new(event)), note, Opening::default())
+            }
+            Self::Barred(_) => return None,
         })
     }
 }
@@ -131,7 +140,9 @@ impl Shard {
             session.devices.add(at, from, &device);
             at
         });
-        if refusal.is_none() && from == Party::Visitor && matches!(said, SendContent::Message { .. }) {
+        let is_encrypted = matches!(said, SendContent::Encrypted(_));
+        if refusal.is_none() && from == Party::Visitor && (is_encrypted || matches!(said, SendContent::Message { .. }))
+        {
             session.wake(id, work, &mut self.dues);
         }
         let sent = reply_to_duplicate(refusal.as_ref(), session.log.head(), work.clock_ms);
@@ -153,7 +164,7 @@ impl Shard {
             Some(Act::Recall { seq }) if is_private => session.rewrite_note(rows, id, seq, None)?,
             Some(act) => session.do_act(rows, id, work, dues, (from, sent.seq), act)?,
             None => {
-                session.said(id, work, dues, (from, sent.seq), &opening);
+                session.said(id, work, dues, (from, sent.seq), &opening, is_encrypted);
                 Vec::new()
             }
         };
@@ -173,10 +184,14 @@ impl Session {
         dues: &mut TimerQueue,
         (from, seq): (Party, u64),
         opening: &Opening,
+        is_encrypted: bool,
     ) {
         if from == Party::Visitor {
             if self.open.is_none() {
                 self.begin(id, work, seq, None, opening);
+            }
+            if is_encrypted {
+                self.encrypt(id, work, dues);
             }
             self.ask_bot(id, work, dues, seq);
         }
@@ -195,6 +210,7 @@ impl Session {
         opening: &Opening,
     ) {
         self.conversations += 1;
+        self.is_encrypted = false;
         self.labels.clear();
         self.attributes.retain(|row| row.whose == Whose::Visitor);
         let conversation = self.conversations;
@@ -246,7 +262,16 @@ fn validate_send(
     said: &SendContent,
 ) -> Result<Result<Vec<Attachment>, Rejection>, ApplyError> {
     let (text, reply_to, ids) = match said {
-        SendContent::Barred => return Ok(Err(Rejection::Blocked)),
+        _ if session.is_forbidden_text(doer.party, said) => return Ok(Err(Rejection::PlainText)),
+        SendContent::Barred(refusal) => return Ok(Err(refusal.clone())),
+        SendContent::Encrypted(content) => {
+            return Ok(match session.check_encrypted(doer, content) {
+                Some(refusal) => Err(refusal),
+                None => {
+                    attachments.named(rows, id, doer.party, &content.attachments)?.ok_or(Rejection::AttachmentInvalid)
+                }
+            });
+        }
         SendContent::Act(act) => return Ok(session.check_act(rows, id, doer, act)?.map_or(Ok(Vec::new()), Err)),
         SendContent::Private { act, attachments: ids } => {
             return Ok(match session.check_private(doer, act, !ids.is_empty()) {
@@ -322,6 +347,8 @@ fn refusal_of(code: u64) -> Result<Rejection, ApplyError> {
         Rejection::Talking,
         Rejection::Invited,
         Rejection::TooOften,
+        Rejection::PlainText,
+        Rejection::NotEncrypted,
     ];
     let found = known.into_iter().find(|refusal| u64::from(refusal.code().0) == code);
     found.ok_or_else(|| corrupt("device", "the stored refusal code is unknown"))

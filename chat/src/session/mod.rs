@@ -6,6 +6,7 @@ pub(crate) mod bot;
 pub(crate) mod channel;
 pub(crate) mod customer;
 pub(crate) mod dedup;
+pub(crate) mod encrypted;
 pub(crate) mod erase;
 pub(crate) mod event_log;
 pub(crate) mod event_rewrite;
@@ -28,6 +29,7 @@ use crate::reports::conversation_stats::ConversationStats;
 use crate::session::bot::BotState;
 use crate::session::channel::LinkState;
 use crate::session::dedup::Devices;
+use crate::session::encrypted::EncryptedSessionRow;
 use crate::session::event_log::Log;
 use crate::session::experiments::Experiments;
 use crate::session::proactive::Outreach;
@@ -35,6 +37,7 @@ use crate::state::cache::{Hold, Table, Weight};
 use crate::state::keys;
 use crate::state::rows::{self, Changes, CursorRow, OpenRow, ProofRow, Rows, SessionRow};
 use crate::state::state_hash::Note;
+use proto::codec::Frozen;
 use proto::ids::{AgentId, SessionId, SiteId, TeamId, VisitorId};
 use proto::log::command::{EventBody, Mail, Party, TokenHash};
 use proto::model::action::Whose;
@@ -59,6 +62,8 @@ pub(crate) struct Session {
     pub link: LinkState,
     /// The session's entry in the index of the inbox.
     pub indexed: Indexed,
+    /// Whether the open or last conversation is end-to-end encrypted.
+    pub is_encrypted: bool,
     #[cfg(feature = "next")]
     pub tally: u64,
 }
@@ -144,6 +149,7 @@ impl Session {
             experiments: Experiments::default(),
             link: LinkState::default(),
             indexed: Indexed::default(),
+            is_encrypted: false,
             #[cfg(feature = "next")]
             tally: 0,
         }
@@ -152,19 +158,24 @@ impl Session {
     pub(crate) fn load(rows: &dyn Rows, id: SessionId) -> Result<Option<Session>, ApplyError> {
         let Some(bytes) = rows.get(&keys::session(id))? else { return Ok(None) };
         #[cfg(feature = "next")]
-        if bytes.first() == Some(&<crate::next_version::TalliedRow as proto::codec::Frozen>::TAG) {
+        if bytes.first() == Some(&crate::next_version::TalliedRow::TAG) {
             let row: crate::next_version::TalliedRow = rows::decode("session", &bytes)?;
             let session = Session::of_row(rows, id, row.session)?;
             return Ok(Some(Session { tally: row.tally, ..session }));
         }
-        Session::of_row(rows, id, rows::decode("session", &bytes)?).map(Some)
+        let mut session = Session::of_row(rows, id, Session::facts(&bytes)?)?;
+        session.is_encrypted = bytes.first() == Some(&EncryptedSessionRow::TAG);
+        Ok(Some(session))
     }
 
     /// Decodes a session's row, whichever version wrote it.
     pub(crate) fn facts(bytes: &[u8]) -> Result<SessionRow, ApplyError> {
         #[cfg(feature = "next")]
-        if bytes.first() == Some(&<crate::next_version::TalliedRow as proto::codec::Frozen>::TAG) {
+        if bytes.first() == Some(&crate::next_version::TalliedRow::TAG) {
             return rows::decode::<crate::next_version::TalliedRow>("session", bytes).map(|row| row.session);
+        }
+        if bytes.first() == Some(&EncryptedSessionRow::TAG) {
+            return rows::decode::<EncryptedSessionRow>("session", bytes).map(|row| row.session);
         }
         rows::decode("session", bytes)
     }
@@ -183,6 +194,7 @@ impl Session {
             experiments: Experiments::load(rows, id)?,
             link: LinkState::load(rows, id, row.about.channel)?,
             indexed: Indexed::default(),
+            is_encrypted: false,
             #[cfg(feature = "next")]
             tally: 0,
             row,
@@ -201,6 +213,9 @@ impl Session {
         self.link.save(id, out);
         (self.row.head, self.row.block_first) = (self.log.head(), self.log.block_first());
         self.row.devices = self.devices.total;
+        if self.is_encrypted {
+            return rows::save(out, keys::session(id), &EncryptedSessionRow { session: self.row.clone() });
+        }
         #[cfg(feature = "next")]
         if self.tally > 0 {
             let row = crate::next_version::TalliedRow { session: self.row.clone(), tally: self.tally };

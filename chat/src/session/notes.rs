@@ -3,10 +3,10 @@
 
 use crate::limits::{MENTIONS_MAX, SEEN_LOOK_MAX};
 use crate::outcome::{ApplyError, Rejection};
-use crate::session::Session;
 use crate::session::actions::Author;
 use crate::session::history::{self, HistoryRange};
 use crate::session::message::{SendContent, check_text};
+use crate::session::{Session, encrypted};
 use crate::state::rows::Rows;
 use proto::ids::{AttachmentId, SessionId};
 use proto::log::command::{EventBody, Party};
@@ -31,10 +31,9 @@ impl Session {
         if author.version < EDITABLE_SINCE || author.party == Party::Visitor || *seq <= self.log.cold.last() {
             return Ok(content);
         }
-        let is_own_note = self.log.find(rows, id, *seq)?.is_some_and(|event| match event.body.act() {
-            Some((from, Act::Note { text, .. })) => {
-                from == author.party && !(text.is_empty() && event.body.attachments().is_empty())
-            }
+        let is_own_note = self.log.find(rows, id, *seq)?.is_some_and(|event| match event.body.note() {
+            _ if matches!((&event.body, act), (EventBody::Encrypted(_), Act::Edit { .. })) => false,
+            Some((from, text, _)) => from == author.party && !(text.is_empty() && event.body.attachments().is_empty()),
             _ => false,
         });
         Ok(if is_own_note { SendContent::Private { act: act.clone(), attachments: Vec::new() } } else { content })
@@ -79,6 +78,11 @@ impl Session {
                         files.extend(private.attachments.drain(..).map(|file| file.id));
                     }
                     &mut private.act
+                }
+                EventBody::Encrypted(note) => {
+                    files.extend(note.attachments.iter().map(|file| file.id));
+                    changes.insert(event.seq, encrypted::recalled(note));
+                    continue;
                 }
                 _ => continue,
             };

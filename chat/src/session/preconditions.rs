@@ -143,6 +143,7 @@ impl Shard {
                 | EventBody::Private(_)
                 | EventBody::Delivery(_)
                 | EventBody::Message { .. }
+                | EventBody::Encrypted(_)
                 | EventBody::Gone
                 | EventBody::Erased { .. } => {}
             }
@@ -155,6 +156,7 @@ impl Shard {
 fn is_open_after(body: &EventBody) -> Option<bool> {
     match body {
         EventBody::Closed { .. } => Some(false),
+        EventBody::Encrypted(encrypted) => (!encrypted.envelope.note).then_some(true),
         EventBody::Message { from: Party::System, .. } => None,
         EventBody::Message { .. } | EventBody::Assigned { .. } | EventBody::Queued { .. } => Some(true),
         EventBody::Act { act: Act::Reopen { .. } | Act::Snooze { .. }, .. } => Some(true),

@@ -42,6 +42,8 @@ pub struct SessionView {
     pub erased: u64,
     /// True when the visitor proved who they are.
     pub is_identified: bool,
+    /// Whether the open or last conversation is end-to-end encrypted.
+    pub is_encrypted: bool,
     /// Anonymous sessions of the same visitor that were merged into this one, oldest first.
     pub merged: Vec<SessionId>,
     /// The session into which this one was merged.
@@ -208,6 +210,7 @@ impl Shard {
             blocked_ms: session.blocked_ms,
             erased: session.erased,
             is_identified: session.is_identified(),
+            is_encrypted: session.is_encrypted,
             merged: session.merged.clone(),
             merged_into: session.merged_into,
             facts: session.about.facts.clone(),

@@ -353,7 +353,7 @@ fn is_recoverable_from_rows(mail: &Mail) {
         Mail::Mentioned { .. } => {}
         // The merged session names the other one, which does not learn of the merge. An open conversation only continues with the visitor's next
         // message.
-        Mail::Merged { .. } => {}
+        Mail::Merged { .. } | Mail::Encrypted { .. } => {}
         // Only a counter loses a few of the last events before the backup.
         Mail::Prompted { .. } => {}
         // Only a suggestion for the knowledge base is lost.

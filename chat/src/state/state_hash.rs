@@ -134,7 +134,7 @@ impl Journal {
                 self.bytes.push(6);
                 self.number(*upto);
             }
-            EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_) => {
+            EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_) | EventBody::Encrypted(_) => {
                 self.bytes.push(7);
                 self.text(&proto::codec::encode_bare(&event.body));
             }
@@ -200,7 +200,11 @@ impl Journal {
                 self.about_agent(15, *session, *seq, *agent);
                 self.number(u64::from(site.0));
             }
-            Mail::Merged { .. } | Mail::Prompted { .. } | Mail::Review { .. } | Mail::Routed { .. } => {
+            Mail::Merged { .. }
+            | Mail::Prompted { .. }
+            | Mail::Review { .. }
+            | Mail::Routed { .. }
+            | Mail::Encrypted { .. } => {
                 self.mail_of_visitors(mail);
             }
             Mail::Returned { .. } | Mail::Requeued { .. } | Mail::Handed { .. } | Mail::Absent { .. } => {
@@ -226,7 +230,7 @@ impl Journal {
                 self.text(trigger.as_bytes());
                 self.bytes.push(u8::from(*answered));
             }
-            Mail::Review { .. } | Mail::Routed { .. } => {
+            Mail::Review { .. } | Mail::Routed { .. } | Mail::Encrypted { .. } => {
                 self.bytes.push(19);
                 self.text(&proto::codec::encode_bare(mail));
             }

@@ -4,6 +4,7 @@
 use super::golden_side::*;
 use super::world::*;
 use crate::Reply;
+use crate::session::encrypted::EncryptedSessionRow;
 use crate::session::event_log::encode_block;
 use crate::state::keys;
 use crate::state::rows::*;
@@ -189,6 +190,7 @@ fn later_lines() -> impl Iterator<Item = (&'static str, Vec<u8>)> {
         .chain(super::reports_sla::golden_lines())
         .chain(super::channels::golden_lines())
         .chain(super::experiments::golden_lines())
+        .chain([("encrypted session", proto::codec::encode(&EncryptedSessionRow { session: session_row() }))])
 }
 
 #[test]

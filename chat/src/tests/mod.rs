@@ -14,6 +14,7 @@ mod customers;
 mod desk;
 mod dry_run;
 mod emails;
+mod encrypted;
 mod erase;
 mod experiments;
 mod feed;

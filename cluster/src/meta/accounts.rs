@@ -175,6 +175,7 @@ impl MetaState {
                 account.generation += 1;
                 row.password = String::new();
                 self.remove_sign_in(SignInOwner::Agent(agent));
+                self.remove_devices_of(agent);
             }
             AccountChange::EndLogins => account.generation += 1,
             AccountChange::Link { link, until_ms } => account.link = Some((link, until_ms)),

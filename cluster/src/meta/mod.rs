@@ -7,6 +7,7 @@ mod acme;
 mod api_keys;
 mod connectors;
 mod erasures;
+mod keyrings;
 mod machine;
 mod names;
 mod operators;

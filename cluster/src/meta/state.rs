@@ -14,6 +14,7 @@ use crate::config::SHARDS_MAX;
 use proto::ids::{AgentId, META_SHARD, NodeId, ReplicaId, SessionId, ShardId, SiteId, WebhookId};
 use proto::log::command::{MetaCommand, NodeAddress, NodeState, TokenHash};
 use proto::model::connector::ConnectorKey;
+use proto::model::end_to_end::KeyringRow;
 use proto::model::sign_in::{SignInOwner, SignInRow, SignInSecretRow};
 use proto::peer::MetaReply;
 use proto::version::Versions;
@@ -66,6 +67,8 @@ pub struct MetaState {
     pub(super) revisions: BTreeMap<SiteId, RevisionRow>,
     /// `None` until a node starts with `--domain`.
     pub acme: Option<AcmeRow>,
+    /// Only sites that have set up end-to-end encryption have a row.
+    pub keyrings: BTreeMap<SiteId, KeyringRow>,
     pub sign_ins: BTreeMap<SignInOwner, SignInRow>,
     pub sign_in_secrets: BTreeMap<SignInOwner, SignInSecretRow>,
     pub(super) once: BTreeMap<TokenHash, OnceRow>,
@@ -160,6 +163,7 @@ impl MetaState {
                 self.set_plugin_module(now_ms, site, name, (module, bytes))
             }
             MetaCommand::PutConfig { expected, request, change } => self.put_config(now_ms, expected, request, change),
+            MetaCommand::ChangeKeyring { site, change } => self.change_keyring(site, *change),
             MetaCommand::NoteErased { sessions } => self.note_erased(now_ms, sessions),
         }
     }

@@ -69,6 +69,7 @@ impl MetaState {
             b's' => put(self.connector_secrets.get(&connector_key(id)?)),
             b'w' => put(self.plugins.get(&connector_key(id)?)),
             b'M' => put(self.module_chunks.get(&chunk_key(id)?)),
+            b'q' => put(self.keyrings.get(&SiteId(number(id)?))),
             b'v' => put(self.revisions.get(&SiteId(number(id)?))),
             b'u' => put(self.sign_ins.get(&sign_in_owner(id)?)),
             b'U' => put(self.sign_in_secrets.get(&sign_in_owner(id)?)),
@@ -106,6 +107,7 @@ impl MetaState {
         let chunks = self.module_chunks.keys().map(|id| key(b'M', &chunk_id(id)));
         let revisions = self.revisions.keys().map(|id| of_site(b'v', id));
         let tokens = tokens.chain(erasures).chain(connectors).chain(sign_ins).chain(chunks).chain(revisions);
+        let tokens = tokens.chain(self.keyrings.keys().map(|id| of_site(b'q', id)));
         let of_admin = tokens.chain(settings).chain(once).chain(webhooks).chain(secrets);
         let accounts = accounts.chain(self.accounts.keys().map(|id| key(b'a', &id.0.to_be_bytes())));
         let accounts = accounts.chain(trust).chain(versions).chain(authorities).chain(of_admin);
@@ -178,6 +180,7 @@ impl MetaState {
             b's' => drop(self.connector_secrets.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
             b'w' => drop(self.plugins.insert(connector_key(id).ok_or_else(unknown)?, get(value)?)),
             b'M' => drop(self.module_chunks.insert(chunk_key(id).ok_or_else(unknown)?, get(value)?)),
+            b'q' => drop(self.keyrings.insert(SiteId(number(id)?), get(value)?)),
             b'v' => drop(self.revisions.insert(SiteId(number(id)?), get(value)?)),
             b'u' => drop(self.sign_ins.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),
             b'U' => drop(self.sign_in_secrets.insert(sign_in_owner(id).ok_or_else(unknown)?, get(value)?)),

@@ -109,6 +109,7 @@ pub async fn trace(app: Data<App>, path: Path<(String, String)>) -> Answer<Messa
     let event = event.ok_or_else(|| Problem::not_found("no such message"))?;
     let (name, from) = match &event.body {
         EventBody::Message { from, .. } => ("message", Some(party_text(*from))),
+        EventBody::Encrypted(sent) => ("encrypted", Some(party_text(sent.from))),
         EventBody::Assigned { .. } => ("assigned", None),
         EventBody::Closed { .. } => ("closed", None),
         EventBody::Queued { .. } => ("queued", None),

@@ -14,13 +14,16 @@ use crate::http::extractors::Answer;
 use crate::http::idempotency;
 use crate::http::names::Named;
 use crate::http::problem::Problem;
+use crate::shedding::message_size;
 use crate::util::secrets::{self, mint_plain_token};
 use actix_web::HttpRequest;
+use actix_web::http::StatusCode;
 use actix_web::web::{Data, Json, Path, ReqData};
 use cluster::node::UPGRADE_PENDING_TEXT;
 use proto::ids::{AgentId, SessionId, TeamId};
 use proto::log::command::{AgentRole, Command, Party};
 use proto::model::action::Act;
+use proto::model::end_to_end::END_TO_END_SINCE;
 use proto::peer::{ShardCall, ShardReply};
 use serde::{Deserialize, Serialize};
 use std::time::{Duration, Instant};
@@ -119,6 +122,12 @@ impl<'a> SessionWriter<'a> {
             WriteKind::Text { text, reply_to, attachments } => {
                 Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
             }
+            WriteKind::Encrypted(_) if self.app.cluster.version() < END_TO_END_SINCE => {
+                return Err(Problem::refused(UPGRADE_PENDING_TEXT));
+            }
+            WriteKind::Encrypted(content) => {
+                Command::SendEncrypted { session, site: self.caller.site, from, device, n, cid, content }
+            }
             WriteKind::NoteWithFiles(NoteBody { text, attachments, mentions }) => {
                 let site = self.caller.site;
                 Command::NoteWithFiles { session, site, from, device, cid, text, mentions, attachments }
@@ -128,7 +137,12 @@ impl<'a> SessionWriter<'a> {
             }
             WriteKind::Act(act) => Command::Act { session, site: Some(self.caller.site), from, device, n, cid, act },
         };
-        let sent = match call_session(self.app, session, ShardCall::Propose(command)).await? {
+        let (command, is_too_large) = message_size::limit(command);
+        let explain = |problem: Problem| match problem.status {
+            422 if is_too_large => Problem::new(StatusCode::PAYLOAD_TOO_LARGE, message_size::error_text()),
+            _ => problem,
+        };
+        let sent = match call_session(self.app, session, ShardCall::Propose(command)).await.map_err(explain)? {
             ShardReply::Sent { seq, ts_ms, dup } => SentView { seq, ts: ts_ms, dup, text: None },
             ShardReply::Rewritten { seq, ts_ms, dup, text } => SentView { seq, ts: ts_ms, dup, text: Some(text) },
             _ => return Err(crate::calls::meta::unexpected()),

@@ -25,6 +25,7 @@ mod channel_accounts;
 mod channel_outreach;
 pub(crate) mod conversations;
 pub(crate) mod customers;
+mod end_to_end;
 mod experiments;
 mod inbox;
 mod invitations;

@@ -4,6 +4,7 @@ use crate::http::problem::Problem;
 use crate::util::secrets;
 use proto::ids::{AgentId, AttachmentId};
 use proto::model::action::Act;
+use proto::model::end_to_end::{EncryptedContent, Envelope};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -35,6 +36,7 @@ pub struct SendBody {
     pub react: Option<ReactBody>,
     pub snooze: Option<SnoozeBody>,
     pub reopen: Option<ReopenBody>,
+    pub encrypted: Option<Envelope>,
 }
 
 /// A private note, visible only to agents.
@@ -112,6 +114,7 @@ pub enum WriteKind {
     Text { text: String, reply_to: Option<u64>, attachments: Vec<AttachmentId> },
     Act(Act),
     NoteWithFiles(NoteBody),
+    Encrypted(Box<EncryptedContent>),
 }
 
 impl WriteKind {
@@ -122,6 +125,7 @@ impl WriteKind {
                 let files: String = attachments.iter().map(|id| format!(" {id}")).collect();
                 secrets::hash_token(&format!("{}{files}\n{text}", reply_to.unwrap_or(0)))
             }
+            WriteKind::Encrypted(content) => secrets::hash_token(&hex::encode(proto::codec::encode_bare(content))),
             WriteKind::Act(act) => secrets::hash_token(&hex::encode(proto::codec::encode_bare(act))),
             WriteKind::NoteWithFiles(NoteBody { text, attachments, mentions }) => {
                 secrets::hash_token(&hex::encode(proto::codec::encode_bare(&(text, attachments, mentions))))
@@ -133,10 +137,32 @@ impl WriteKind {
 
 impl SendBody {
     pub(super) fn what(self) -> Result<WriteKind, Problem> {
-        let SendBody { text, reply_to, attachments, choices, note, label, edit, recall, react, snooze, reopen } = self;
+        let SendBody {
+            text,
+            reply_to,
+            attachments,
+            choices,
+            note,
+            label,
+            edit,
+            recall,
+            react,
+            snooze,
+            reopen,
+            encrypted,
+        } = self;
+        let beside = [note.is_some(), label.is_some(), edit.is_some(), recall.is_some(), react.is_some()];
+        let is_alone = !beside.contains(&true) && snooze.is_none() && reopen.is_none();
+        if let Some(envelope) = encrypted {
+            let is_mixed = !is_alone || text.is_some() || reply_to.is_some() || !choices.is_empty();
+            return match envelope.fault().or(is_mixed.then_some("encrypted can be sent only with attachments")) {
+                Some(fault) => Err(Problem::bad_request(fault)),
+                None => {
+                    Ok(WriteKind::Encrypted(Box::new(EncryptedContent { envelope, attachments, is_current: false })))
+                }
+            };
+        }
         if !choices.is_empty() {
-            let beside = [note.is_some(), label.is_some(), edit.is_some(), recall.is_some(), react.is_some()];
-            let is_alone = !beside.contains(&true) && snooze.is_none() && reopen.is_none();
             return match text.filter(|_| is_alone && reply_to.is_none() && attachments.is_empty()) {
                 Some(text) => Ok(WriteKind::Act(Act::Ask { text, choices })),
                 None => Err(Problem::bad_request("choices can be sent only with text")),

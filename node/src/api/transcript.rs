@@ -131,12 +131,17 @@ pub fn lines(events: &[Event], with_notes: bool, name: impl Fn(Party) -> String)
     let line = |event: &Event| {
         let (party, text, note, speaks_as): (_, &str, _, _) = match (&event.body, event.body.act()) {
             (EventBody::Message { from, text, .. }, _) => (*from, text, false, None),
+            (EventBody::Encrypted(sent), _) if with_notes || !sent.envelope.note => {
+                (sent.from, sent.envelope.placeholder(), sent.envelope.note, None)
+            }
             (_, Some((from, Act::Prompt { text, name, .. }))) => (from, text, false, name.clone()),
             (_, Some((from, Act::Invite { text, .. } | Act::Ask { text, .. }))) => (from, text, false, None),
             (_, Some((from, Act::Note { text, .. }))) if with_notes => (from, text, true, None),
             _ => return None,
         };
-        let attachments = event.body.attachments().to_vec();
+        // Nobody could open an encrypted file from a transcript or an email.
+        let is_encrypted = matches!(event.body, EventBody::Encrypted(_));
+        let attachments = if is_encrypted { Vec::new() } else { event.body.attachments().to_vec() };
         let files: Vec<String> = attachments.iter().map(|file| file.name.clone()).collect();
         // A recalled message has an empty text. Its edits no longer count.
         let text = (!text.is_empty() || !files.is_empty())
@@ -167,7 +172,9 @@ pub fn conversation(events: &[Event], wanted: Option<u64>) -> Option<(u64, u64)>
                 open = None;
             }
             (_, Some(_), _) => {}
-            (EventBody::Message { .. }, None, last) => open = Some((last.map_or(1, |last| last.0 + 1), event.seq)),
+            (body, None, last) if body.message_author().is_some() => {
+                open = Some((last.map_or(1, |last| last.0 + 1), event.seq))
+            }
             (_, None, Some(last)) => last.2 = event.seq,
             (_, None, None) => {}
         }

@@ -229,9 +229,11 @@ fn is_refusal(reply: &ShardReply) -> bool {
 /// Whether the conversation is still in the same part after this event, i.e. was not assigned, queued, snoozed, reopened or closed.
 fn stays_in_part(body: &EventBody) -> bool {
     match body {
-        EventBody::Message { .. } | EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_) => {
-            true
-        }
+        EventBody::Message { .. }
+        | EventBody::BotRecord { .. }
+        | EventBody::Private(_)
+        | EventBody::Delivery(_)
+        | EventBody::Encrypted(_) => true,
         EventBody::Act { act, .. } => !matches!(act, Act::Snooze { .. } | Act::Reopen { .. }),
         EventBody::Assigned { .. }
         | EventBody::Closed { .. }

@@ -163,6 +163,9 @@ pub struct Conversation {
     pub blocked_until_ms: Option<u64>,
     /// Whether the visitor's identity is verified.
     pub identified: bool,
+    /// Whether the open or last conversation is end-to-end encrypted. Omitted if it is not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub encrypted: bool,
     /// The sessions that were merged into this one, oldest first.
     #[schema(value_type = Vec<String>)]
     pub merged: Vec<SessionId>,
@@ -300,6 +303,7 @@ impl Conversation {
             rating: view.rating.map(|(conversation, score)| RatingView { conversation, score }),
             blocked_until_ms: view.blocked_ms,
             identified: view.is_identified,
+            encrypted: view.is_encrypted,
             merged: view.merged,
             merged_into: view.merged_into,
             erased: view.erased,

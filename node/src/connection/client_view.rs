@@ -40,6 +40,11 @@ pub fn client_event(
             let cid = some(&private.cid).map(Cow::Owned);
             EventKind::Act { from: client_party(private.from, visitor), act: private.act.clone(), cid }
         }
+        EventBody::Encrypted(sent) => {
+            let author = (client_party(sent.from, visitor), Some(Cow::Borrowed(sent.cid.as_str())));
+            let (envelope, files) = (Box::new(sent.envelope.clone()), client_attachments(session, &sent.attachments));
+            return Event::of_envelope((session, event.seq, event.ts_ms), author, envelope, files);
+        }
         EventBody::Assigned { agent, .. } => EventKind::Assigned { agent: *agent, name: None },
         EventBody::Closed { by, reason, .. } => {
             let reason = some(reason).filter(|_| for_agents).map(Cow::Owned);
@@ -64,7 +69,7 @@ pub fn client_event(
         EventBody::Delivery(delivery) if for_agents => Some(delivery.clone()),
         _ => None,
     };
-    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files, delivery }
+    Event { session, seq: event.seq, ts: event.ts_ms, kind, bot, note_files, delivery, encrypted: None }
 }
 
 fn bot_of(body: &EventBody) -> Option<Box<Bot>> {

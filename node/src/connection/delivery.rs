@@ -177,11 +177,13 @@ impl Subscription {
         }
         match body {
             EventBody::Message { .. } => self.on_own_message(seq),
+            EventBody::Encrypted(sent) if !sent.envelope.note => self.on_own_message(seq),
             EventBody::Act { act: Act::Reopen { .. }, .. } => {
                 self.set_state(seq, ConversationState::Waits { told: None })
             }
             EventBody::Act { .. }
             | EventBody::Private(_)
+            | EventBody::Encrypted(_)
             | EventBody::Gone
             | EventBody::Erased { .. }
             | EventBody::Delivery(_)

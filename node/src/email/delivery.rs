@@ -184,6 +184,7 @@ impl EmailWorker {
             let Some((_, rules)) = self.sites.get(&item.site) else { continue };
             let (from, seq) = match &event.body {
                 EventBody::Message { from, .. } => (from, event.seq),
+                EventBody::Encrypted(sent) if !sent.envelope.note => (&sent.from, event.seq),
                 // A question that a bot hands off is a message for the team from then on.
                 EventBody::BotRecord { record, .. } if record.handoff.is_some() => {
                     (&Party::Visitor, record.question_seq)
@@ -442,7 +443,7 @@ fn outcome_of(email: &Email, sent: Result<(), SendError>) -> EmailOutcome {
 }
 
 fn is_of_visitor(event: &Event) -> bool {
-    matches!(event.body, EventBody::Message { from: Party::Visitor, .. })
+    event.body.message_author() == Some(Party::Visitor)
 }
 
 /// Whether neither an agent nor a bot has the conversation.

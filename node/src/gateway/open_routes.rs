@@ -2,7 +2,7 @@
 //! Invariant: a path of the clients' listener is in this table, in that of the API, or belongs to sockets and links in emails.
 
 use super::login::{self, login};
-use super::widget::{WidgetView, suggestions, widget};
+use super::widget::{WidgetView, site_key, suggestions, widget};
 use super::{pictures, visitors};
 use crate::api::{LINK_PATH, LinkBody, LoggedIn, SETUP_PATH, SetupBody, link_emails, set_up, use_link};
 use crate::bots::public_questions::PublicQuestions;
@@ -10,6 +10,7 @@ use crate::experiments::visitors::{Conversion, VisitorVariant, convert, enroll};
 use crate::http::route::{Open, Route};
 use actix_web::web;
 use proto::client::http::{Login, SiteState, VisitorCreated};
+use proto::model::end_to_end::PublishedKey;
 
 /// Every such route, also those of attachments and transcripts.
 pub fn open_routes() -> Vec<Route<Open>> {
@@ -141,7 +142,15 @@ pub(super) fn visitor_routes() -> Vec<Route<Open>> {
         })
         .takes::<Conversion>()
         .refuses(&[400, 401, 403, 429, 503]),
+        site_key_route(),
     ]
+}
+
+fn site_key_route() -> Route<Open> {
+    let about = "Get the site key for end-to-end encryption";
+    Route::get("/v1/sites/{site}/end-to-end", Open::Everybody, "sites end-to-end", about, || web::get().to(site_key))
+        .answers::<PublishedKey>(200)
+        .refuses(&[403, 404, 503])
 }
 
 #[cfg(test)]

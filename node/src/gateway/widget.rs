@@ -51,6 +51,9 @@ pub struct WidgetView {
     choose_team: bool,
     /// Whether the greeting depends on the visitor. If so, get it from `POST /v1/visitors/experiments`.
     greeting_experiments: bool,
+    /// Whether new conversations must be end-to-end encrypted. Omitted if not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    end_to_end: bool,
     appearance: Appearance,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     teams: Vec<TeamOfWidget>,
@@ -120,6 +123,17 @@ pub async fn suggestions(app: Data<App>, bots: Data<Bots>, site: Path<String>) -
     Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, CACHE)).content_type("application/json").body(body))
 }
 
+/// `GET /v1/sites/{site}/end-to-end`
+pub async fn site_key(app: Data<App>, site: Path<String>) -> Result<HttpResponse, Problem> {
+    let site = match site_named(&app, site.into_inner()).await {
+        Ok(site) => site,
+        Err(error) => return Ok(refuse_with(error)),
+    };
+    let key = read_meta(&app, |state| state.keyring(site)?.published())?;
+    let key = key.ok_or_else(|| Problem::not_found("end-to-end encryption is turned off for this site"))?;
+    Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).json(key))
+}
+
 async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetView, Problem> {
     let mut appearance = appearance_of(app, site).await?;
     let desk = desk::show(app.clone(), Tenant(site)).await?.into_inner();
@@ -156,13 +170,15 @@ async fn load_view(app: &Data<App>, bots: &Bots, site: SiteId) -> Result<WidgetV
     let (_, email) = site_of(app, site)?;
     let can_email = app.mailer.is_some() && email.on;
     let experiments = crate::experiments::of_site(&app.cluster, site);
+    let end_to_end = read_meta(app, |state| state.keyring(site).is_some_and(|keyring| keyring.enabled))?;
     Ok(WidgetView {
+        end_to_end,
         open,
         opens: desk.closed_until_ms.filter(|opens| *opens > 0),
         available: available_seats().next().is_some(),
-        bot: has_bot_on_duty(app, bots, site, open)?,
-        email_replies: can_email && email.missed_after_s > 0,
-        email_transcripts: can_email,
+        bot: !end_to_end && has_bot_on_duty(app, bots, site, open)?,
+        email_replies: !end_to_end && can_email && email.missed_after_s > 0,
+        email_transcripts: !end_to_end && can_email,
         triggers: triggers.iter().any(|(_, rule)| rule.enabled),
         choose_team: !offered.is_empty() && teams.len() > 1,
         greeting_experiments: experiments.iter().any(|experiment| experiment.has_greeting()),

@@ -5,7 +5,6 @@ use chat::Effect;
 use cluster::shard::Shard;
 use proto::ids::{AgentId, SessionId, SiteId};
 use proto::log::command::{Event, EventBody, Party};
-use proto::model::action::Act;
 use serde::Serialize;
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -55,11 +54,10 @@ impl Activity {
         match effect {
             Effect::Event { session, event } => {
                 let is_told = match &event.body {
-                    EventBody::Message { from, .. } => *from == Party::Visitor,
                     EventBody::Assigned { agent, .. } => wants(*agent),
-                    other => match other.act() {
-                        Some((_, Act::Note { mentions, .. })) => mentions.iter().any(|agent| wants(*agent)),
-                        _ => false,
+                    other => match other.note() {
+                        Some((_, _, mentions)) => mentions.iter().any(|agent| wants(*agent)),
+                        None => other.message_author() == Some(Party::Visitor),
                     },
                 };
                 is_told.then(|| Activity::Event { shard: shard(), session: *session, event: event.clone() })
@@ -98,15 +96,15 @@ pub fn of_event(shard: &Shard, session: SessionId, event: &Event) -> Vec<Notice>
     let site = view.site;
     let notice = |agent: AgentId, kind: Kind, text: Option<String>| Notice { site, agent, session, kind, text };
     match &event.body {
-        EventBody::Message { .. } => {
+        body if body.message_author().is_some() => {
             let holder = view.open.and_then(|open| open.agent);
             holder.map(|agent| notice(agent, Kind::Message, None)).into_iter().collect()
         }
         EventBody::Assigned { agent, .. } => vec![notice(*agent, Kind::Message, None)],
         other => {
-            let Some((from, Act::Note { text, mentions })) = other.act() else { return Vec::new() };
+            let Some((from, text, mentions)) = other.note() else { return Vec::new() };
             let others = mentions.iter().filter(|agent| Party::Agent(**agent) != from);
-            others.map(|agent| notice(*agent, Kind::Mention, Some(text.clone()))).collect()
+            others.map(|agent| notice(*agent, Kind::Mention, Some(text.to_owned()))).collect()
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The actor of one session at the shard's leader: it handles the session's calls in order and answers its reads.
 //! Invariant: commands are proposed in the order in which they arrived here.
 
+use super::encryption::EncryptionGate;
 use crate::bots::{Bots, Opening};
 use crate::plugins::{Filters, Plugin};
 use crate::push::Subscribers;
@@ -55,6 +56,7 @@ pub struct SessionActorState {
     reads: TaskTracker,
     opening: Opening,
     filters: Filters,
+    encryption: EncryptionGate,
 }
 
 impl Actor for Session {
@@ -72,6 +74,7 @@ impl Actor for Session {
             reads: TaskTracker::new(),
             opening: Opening::default(),
             filters: Filters::default(),
+            encryption: EncryptionGate::default(),
         })
     }
 
@@ -83,6 +86,13 @@ impl Actor for Session {
     ) -> Result<(), ActorProcessingErr> {
         match message {
             SessionMessage::Call { caller, call, reply, place, arrived } => {
+                let call = match state.encryption.check(&state.here, &call) {
+                    Ok(changed) => changed.map_or(call, Arc::new),
+                    Err(refusal) => {
+                        reply.send(ShardReply::Refused(refusal));
+                        return Ok(());
+                    }
+                };
                 if let ShardCall::Propose(command) = call.as_ref()
                     && Filters::apply_to(command)
                     && let Some(filters) = state.site_filters()

@@ -4,6 +4,7 @@
 mod actor;
 #[cfg(test)]
 mod bounds_tests;
+mod encryption;
 #[cfg(test)]
 mod tests;
 

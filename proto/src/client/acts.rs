@@ -10,6 +10,7 @@ use super::parse::{need, once};
 use super::reader::{Fault, Reader};
 use crate::ids::{AgentId, AttachmentId};
 use crate::model::action::{Act, Whose};
+use crate::model::end_to_end::Envelope;
 
 /// The content of a send.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,6 +26,13 @@ pub enum Content<'a> {
     },
     /// Something other than a message.
     Act(Act),
+    /// An end-to-end encrypted message or note.
+    Encrypted {
+        /// The ciphertext.
+        envelope: Box<Envelope>,
+        /// The ids of encrypted uploads.
+        attachments: Vec<AttachmentId>,
+    },
 }
 
 /// The names of the acts that a client can send. Attributes and invitations come over HTTP, which knows the attributes' types. Sessions are merged
@@ -150,6 +158,15 @@ impl Content<'_> {
         Content::Text { text: Cow::Owned(text.into()), reply_to: None, attachments: Vec::new() }
     }
 
+    /// Whether this is a plain or an encrypted message.
+    pub fn is_message(&self) -> bool {
+        match self {
+            Content::Text { .. } => true,
+            Content::Act(_) => false,
+            Content::Encrypted { envelope, .. } => !envelope.note,
+        }
+    }
+
     /// A copy that no longer borrows from the frame.
     pub fn into_owned(self) -> Content<'static> {
         match self {
@@ -157,6 +174,7 @@ impl Content<'_> {
                 Content::Text { text: Cow::Owned(text.into_owned()), reply_to, attachments }
             }
             Content::Act(act) => Content::Act(act),
+            Content::Encrypted { envelope, attachments } => Content::Encrypted { envelope, attachments },
         }
     }
 
@@ -171,6 +189,10 @@ impl Content<'_> {
                 reply_to.map_or(Ok(()), |seq| out.serialize_field("reply_to", &seq))
             }
             Content::Act(act) => out.serialize_field(name(act), &Body(act)),
+            Content::Encrypted { envelope, attachments } => {
+                out.serialize_field("encrypted", envelope)?;
+                if attachments.is_empty() { Ok(()) } else { out.serialize_field("attachments", attachments) }
+            }
         }
     }
 }
@@ -286,6 +308,26 @@ impl AnyAct<'_> {
             _ => return None,
         })
     }
+}
+
+/// Reads the field `encrypted` of a send.
+pub(super) fn envelope(reader: &mut Reader<'_>) -> Result<Box<Envelope>, Fault> {
+    let (mut key, mut wrapped, mut data, mut note, mut agents) = (None, None, None, None, None);
+    reader.object("send.encrypted", |reader, name| match name {
+        "key" => once(&mut key, "encrypted.key", reader.u64("encrypted.key")?),
+        "wrapped" => once(&mut wrapped, "encrypted.wrapped", reader.parsed("encrypted.wrapped", "Base64")?),
+        "data" => once(&mut data, "encrypted.data", reader.parsed("encrypted.data", "Base64")?),
+        "note" => once(&mut note, "encrypted.note", reader.bool("encrypted.note")?),
+        "mentions" => once(&mut agents, "encrypted.mentions", mentions(reader)?),
+        _ => Ok(false),
+    })?;
+    Ok(Box::new(Envelope {
+        key: need(key, "encrypted.key")?,
+        wrapped: wrapped.unwrap_or_default(),
+        data: need(data, "encrypted.data")?,
+        note: note.unwrap_or_default(),
+        mentions: agents.unwrap_or_default(),
+    }))
 }
 
 fn mentions(reader: &mut Reader<'_>) -> Result<Vec<AgentId>, Fault> {

@@ -50,6 +50,10 @@ fn send(send: &Send<'_>) -> Result<(), Fault> {
                 message_text(text, "send.text")?;
             }
         }
+        Content::Encrypted { envelope, attachments } => {
+            entries(attachments.len(), "send.attachments", ATTACHMENTS_PER_MESSAGE_MAX)?;
+            envelope.fault().map_or(Ok(()), |fault| Err(Fault::bad(fault)))?;
+        }
         Content::Act(body) => act(body).map_err(|fault| acts::fault_in(acts::name(body), fault))?,
     }
     ensure(send.n != Some(0), "send.n: must be at least 1")

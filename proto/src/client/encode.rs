@@ -76,7 +76,7 @@ pub fn encode_history(id: u64, page: &HistoryPage<'_>, out: &mut Vec<u8>) {
 }
 
 fn push_event(event: &Event<'_>, out: &mut Vec<u8>) {
-    if is_rare(&event.kind) || event.bot.is_some() {
+    if is_rare(&event.kind) || event.bot.is_some() || event.encrypted.is_some() {
         serde_json::to_writer(out, event).expect("a Vec takes every byte and no field can fail to serialize");
         return;
     }

@@ -12,6 +12,7 @@ use crate::ids::{AgentId, BotId, SessionId};
 use crate::model::action::{Act, Whose};
 use crate::model::bot::BotRecord;
 use crate::model::channel::Delivery;
+use crate::model::end_to_end::Envelope;
 
 /// One numbered event. On the wire `{"session","seq","kind",...,"ts"}`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +31,8 @@ pub struct Event<'a> {
     pub note_files: Vec<Attachment<'a>>,
     /// For agents: the state of a message on its way to a messaging platform. The kind is then `hidden`, which older clients skip.
     pub delivery: Option<Box<Delivery>>,
+    /// The ciphertext of an end-to-end encrypted message or note, whose text is then a placeholder. In JSON, the kind is `encrypted`.
+    pub encrypted: Option<Box<Envelope>>,
 }
 
 /// The bot that wrote an event or is typing.
@@ -138,7 +141,24 @@ impl EventKind<'_> {
     }
 }
 
-impl Event<'_> {
+impl<'a> Event<'a> {
+    /// The event of an encrypted message or note.
+    pub fn of_envelope(
+        (session, seq, ts): (SessionId, u64, u64),
+        (from, cid): (Party, Option<Cow<'a, str>>),
+        envelope: Box<Envelope>,
+        attachments: Vec<Attachment<'a>>,
+    ) -> Event<'a> {
+        let text = envelope.placeholder();
+        let (kind, note_files) = if envelope.note {
+            let act = Act::Note { text: text.into(), mentions: envelope.mentions.clone() };
+            (EventKind::Act { from, act, cid }, attachments)
+        } else {
+            (EventKind::Message { from, text: text.into(), attachments, reply_to: None, cid }, Vec::new())
+        };
+        Event { session, seq, ts, kind, bot: None, note_files, delivery: None, encrypted: Some(envelope) }
+    }
+
     /// The files of a message or a note.
     pub fn attachments(&self) -> &[Attachment<'_>] {
         match &self.kind {
@@ -174,6 +194,7 @@ impl Event<'_> {
             bot: self.bot,
             note_files,
             delivery: self.delivery,
+            encrypted: self.encrypted,
         }
     }
 }
@@ -187,7 +208,7 @@ impl Serialize for Event<'_> {
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("session", &format_args!("{}", self.session))?;
         map.serialize_entry("seq", &self.seq)?;
-        map.serialize_entry("kind", self.kind.name())?;
+        map.serialize_entry("kind", if self.encrypted.is_some() { "encrypted" } else { self.kind.name() })?;
         match &self.kind {
             EventKind::Message { from, text, attachments, reply_to, cid } => {
                 map.serialize_entry("from", from)?;
@@ -233,6 +254,9 @@ impl Serialize for Event<'_> {
         }
         if let Some(delivery) = &self.delivery {
             map.serialize_entry("delivery", delivery)?;
+        }
+        if let Some(envelope) = &self.encrypted {
+            map.serialize_entry("encrypted", envelope)?;
         }
         map.serialize_entry("ts", &self.ts)?;
         map.end()
@@ -285,12 +309,16 @@ struct AnyEvent<'a> {
     choices: Option<Vec<String>>,
     bot: Option<Box<Bot>>,
     delivery: Option<Box<Delivery>>,
+    encrypted: Option<Box<Envelope>>,
 }
 
 impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         use serde::de::Error;
         let mut any = AnyEvent::deserialize(deserializer)?;
+        if let Some(envelope) = &any.encrypted {
+            any.kind = Cow::Borrowed(if envelope.note { "note" } else { "message" });
+        }
         let note_files = if any.kind == "note" { std::mem::take(&mut any.attachments) } else { Vec::new() };
         let kind = match &*any.kind {
             "message" if any.choices.is_some() => EventKind::Act {
@@ -335,6 +363,7 @@ impl<'de: 'a, 'a> Deserialize<'de> for Event<'a> {
             bot: any.bot,
             note_files,
             delivery: any.delivery,
+            encrypted: any.encrypted,
         })
     }
 }

@@ -115,7 +115,7 @@ fn hello<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
 
 fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     let (mut session, mut cid, mut text, mut n, mut reply_to) = (None, None, None, None, None);
-    let (mut act, mut files) = (None, None);
+    let (mut act, mut files, mut encrypted) = (None, None, None);
     reader.object("send", |reader, key| match key {
         "session" => once(&mut session, "send.session", session_id(reader, "send.session")?),
         "cid" => once(&mut cid, "send.cid", reader.string("send.cid")?),
@@ -123,6 +123,7 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
         "n" => once(&mut n, "send.n", reader.u64("send.n")?),
         "reply_to" => once(&mut reply_to, "send.reply_to", reader.u64("send.reply_to")?),
         "attachments" => once(&mut files, "send.attachments", acts::attachments(reader)?),
+        "encrypted" => once(&mut encrypted, "send.encrypted", acts::envelope(reader)?),
         key => match ACTS.iter().find(|name| **name == key) {
             Some(name) if act.is_none() => {
                 act = Some(acts::parse(reader, name)?);
@@ -134,12 +135,12 @@ fn send<'a>(reader: &mut Reader<'a>) -> Result<Verb<'a>, Fault> {
     })?;
     let session = need(session, "send.session")?;
     let cid = need(cid, "send.cid")?;
-    let content = match act {
-        Some(_) if text.is_some() || reply_to.is_some() || files.is_some() => {
-            return Err(Fault::bad("send: must contain only one message or action"));
-        }
-        Some(act) => Content::Act(act),
-        None => message(text, reply_to, files.unwrap_or_default())?,
+    let has_text = text.is_some() || reply_to.is_some();
+    let content = match (act, encrypted) {
+        (None, None) => message(text, reply_to, files.unwrap_or_default())?,
+        (Some(act), None) if !has_text && files.is_none() => Content::Act(act),
+        (None, Some(envelope)) if !has_text => Content::Encrypted { envelope, attachments: files.unwrap_or_default() },
+        _ => return Err(Fault::bad("send: must contain only one message or action")),
     };
     Ok(Verb::Send(Send { session, cid, content, n }))
 }

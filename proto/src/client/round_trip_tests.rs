@@ -147,6 +147,7 @@ fn event() -> impl Strategy<Value = Event<'static>> {
         bot,
         note_files: Vec::new(),
         delivery: None,
+        encrypted: None,
     })
 }
 

@@ -12,6 +12,7 @@ use crate::model::channel::ChannelChange;
 use crate::model::customer::CustomerChange;
 use crate::model::desk::{About, Ask, SeatRules, SeatState, SiteRules, TeamRules};
 use crate::model::email::EmailChange;
+use crate::model::end_to_end::EncryptedContent;
 use crate::model::experiment::ExperimentStep;
 use crate::model::resources::ItemKind;
 use crate::model::sla::SlaSchedule;
@@ -211,6 +212,18 @@ pub enum Command {
     Channel { session: SessionId, site: SiteId, account: String, change: Box<ChannelChange> },
     /// Records a visitor's step in the site's experiments.
     Experiment { session: SessionId, step: Box<ExperimentStep> },
+    /// As `Send`, for an end-to-end encrypted message or note. `site`: the sender's site.
+    SendEncrypted {
+        session: SessionId,
+        site: SiteId,
+        from: Party,
+        device: Text,
+        n: u64,
+        cid: Text,
+        content: Box<EncryptedContent>,
+    },
+    /// As `Bar`, for plain text where encryption is required. The text stays out of the log.
+    BarPlainText { session: SessionId, from: Party, device: Text, n: u64, cid: Text },
     /// Adds to a counter in a session's row: an example of what the next release might bring.
     #[cfg(feature = "next")]
     Tally { session: SessionId },
@@ -262,6 +275,8 @@ pub enum Mail {
     Review { site: SiteId, session: SessionId, question_seq: u64, closed_seq: u64 },
     /// Desk to session: the routing rules chose this team for the new conversation. Version 4.
     Routed { session: SessionId, conversation: u64, team: TeamId },
+    /// Follows `Merged` if the conversation that continues is end-to-end encrypted. Version 4.
+    Encrypted { session: SessionId, from: SessionId },
 }
 
 /// What a session hands over to the one it is merged into.
@@ -298,6 +313,8 @@ impl Command {
             | Command::Customer { .. }
             | Command::Channel { .. }
             | Command::Experiment { .. }
+            | Command::SendEncrypted { .. }
+            | Command::BarPlainText { .. }
             | Command::CountTokens { .. } => 4,
             Command::Agent { .. } | Command::EndVisitorLogins { .. } | Command::ChangeSite { .. } => 2,
             Command::Email { change } => change.version(),
@@ -337,6 +354,8 @@ impl Command {
             | Command::Customer { session, .. }
             | Command::Channel { session, .. }
             | Command::Experiment { session, .. }
+            | Command::SendEncrypted { session, .. }
+            | Command::BarPlainText { session, .. }
             | Command::AttachmentChunk { session, .. }
             | Command::AttachmentDone { session, .. } => Some(Target::Session(*session)),
             Command::AgentLogin { agent, .. }
@@ -387,6 +406,7 @@ impl Mail {
             | Mail::Release { session, .. }
             | Mail::Barred { session, .. }
             | Mail::Routed { session, .. }
+            | Mail::Encrypted { session, .. }
             | Mail::Merged { session, .. } => Target::Session(*session),
             Mail::Assigned { agent, .. }
             | Mail::Unassigned { agent, .. }

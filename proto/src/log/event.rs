@@ -7,6 +7,7 @@ use crate::model::action::{Act, PrivateAct};
 use crate::model::attachment::Attachment;
 use crate::model::bot::BotRecord;
 use crate::model::channel::Delivery;
+use crate::model::end_to_end::EncryptedEvent;
 use crate::text::Text;
 use bincode::{Decode, Encode};
 
@@ -72,6 +73,8 @@ pub enum EventBody {
     Private(Box<PrivateAct>),
     /// The state of a message on its way to a messaging platform. Version 4.
     Delivery(Box<Delivery>),
+    /// An end-to-end encrypted message or note. Version 4.
+    Encrypted(Box<EncryptedEvent>),
 }
 
 impl EventBody {
@@ -79,6 +82,7 @@ impl EventBody {
     pub fn is_internal(&self) -> bool {
         match self {
             EventBody::Act { act, .. } => act.is_internal(),
+            EventBody::Encrypted(encrypted) => encrypted.envelope.note,
             body => matches!(body, EventBody::BotRecord { .. } | EventBody::Private(_) | EventBody::Delivery(_)),
         }
     }
@@ -92,11 +96,32 @@ impl EventBody {
         }
     }
 
+    /// The author, if this is a plain or an encrypted message.
+    pub fn message_author(&self) -> Option<Party> {
+        match self {
+            EventBody::Message { from, .. } => Some(*from),
+            EventBody::Encrypted(encrypted) if !encrypted.envelope.note => Some(encrypted.from),
+            _ => None,
+        }
+    }
+
+    /// The author, text and mentions, if this is a note. An encrypted one has a placeholder as its text.
+    pub fn note(&self) -> Option<(Party, &str, &[AgentId])> {
+        match (self, self.act()) {
+            (_, Some((from, Act::Note { text, mentions }))) => Some((from, text, mentions)),
+            (EventBody::Encrypted(note), _) if note.envelope.note => {
+                Some((note.from, note.envelope.placeholder(), &note.envelope.mentions))
+            }
+            _ => None,
+        }
+    }
+
     /// The files of a message or a note.
     pub fn attachments(&self) -> &[Attachment] {
         match self {
             EventBody::Message { attachments, .. } => attachments,
             EventBody::Private(private) => &private.attachments,
+            EventBody::Encrypted(encrypted) => &encrypted.attachments,
             _ => &[],
         }
     }
@@ -108,6 +133,7 @@ impl EventBody {
                 Some((*from, device, cid))
             }
             EventBody::Private(private) => Some((private.from, &private.device, &private.cid)),
+            EventBody::Encrypted(encrypted) => Some((encrypted.from, &encrypted.device, &encrypted.cid)),
             EventBody::Assigned { .. }
             | EventBody::Closed { .. }
             | EventBody::Queued { .. }

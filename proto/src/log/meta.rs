@@ -5,6 +5,7 @@ use crate::ids::{AgentId, NodeId, ReplicaId, SessionId, ShardId, SiteId, Webhook
 use crate::log::command::{SecretBytes, TokenHash};
 use crate::model::connector::ConnectorKey;
 use crate::model::email::EmailRules;
+use crate::model::end_to_end::KeyringChange;
 use crate::model::sign_in::{SignInOwner, SignInRow};
 use crate::model::webhook::WebhookRules;
 use crate::version::{VERSION_FIRST, Versions};
@@ -133,6 +134,8 @@ pub enum MetaCommand {
     SetPluginModule { site: SiteId, name: String, module: TokenHash, bytes: u32 },
     /// Applies all changes or none. Refused unless their settings have the `expected` revision. `request` is random, and identifies a retry.
     PutConfig { expected: u64, request: u128, change: ConfigChange },
+    /// Changes a site's end-to-end encryption. Idempotent.
+    ChangeKeyring { site: SiteId, change: Box<KeyringChange> },
 }
 
 /// Several changes of the cluster's settings, or of one site's.
@@ -182,6 +185,7 @@ impl MetaCommand {
             MetaCommand::PutModuleChunk { .. }
             | MetaCommand::SetPluginModule { .. }
             | MetaCommand::PutConfig { .. } => 4,
+            MetaCommand::ChangeKeyring { .. } => 4,
             // Builds of version 1 cannot read the role `Monitor`.
             MetaCommand::CreateApiToken { role: Role::Monitor, .. } => 2,
             MetaCommand::ConfigureSite {

@@ -103,6 +103,14 @@ impl Act {
         }
     }
 
+    /// Whether this adds free text to a conversation. Prompts and invitations come before one.
+    pub fn has_conversation_text(&self) -> bool {
+        match self {
+            Act::Rate { comment, .. } => !comment.is_empty(),
+            act => matches!(act, Act::Note { .. } | Act::Edit { .. } | Act::Ask { .. }),
+        }
+    }
+
     /// The size of all texts of the act, in bytes.
     pub fn text_bytes(&self) -> usize {
         match self {

@@ -11,6 +11,7 @@ pub mod connector;
 pub mod customer;
 pub mod desk;
 pub mod email;
+pub mod end_to_end;
 pub mod experiment;
 pub mod resources;
 pub mod sign_in;

@@ -52,6 +52,10 @@ pub enum Refused {
     TooOften,
     /// The data is in the archive, which cannot be reached now.
     ArchiveAway,
+    /// The text or file must be end-to-end encrypted.
+    PlainText,
+    /// The conversation is not encrypted, and this send cannot make it so.
+    NotEncrypted,
 }
 
 impl Refused {
@@ -102,6 +106,8 @@ impl Refused {
             Refused::TooOften => {
                 (C::Closed, 422, "the visitor has declined, or was invited too often today: try again later")
             }
+            Refused::PlainText => (C::Forbidden, 422, "this conversation accepts only end-to-end encrypted content"),
+            Refused::NotEncrypted => (C::Closed, 409, "the conversation is not encrypted, or the site key has changed"),
             Refused::ArchiveAway => (
                 C::Unavailable,
                 503,

@@ -112,6 +112,7 @@ pub fn command() -> impl Strategy<Value = Command> {
         accounts::command(),
         bots::command(),
         report::command(),
+        proptest::sample::select(super::end_to_end::command_samples()).prop_map(|(_, command)| command),
         super::customers::command(),
         super::channels::command(),
         proptest::sample::select(super::extensions::command_samples()).prop_map(|(_, command)| command),
@@ -143,6 +144,7 @@ pub fn mail() -> impl Strategy<Value = Mail> {
         desk::mail(),
         bots::mail(),
         report::mail(),
+        Just(super::end_to_end::mail_sample().1),
         (agent(), session(), conversation()).prop_map(|(agent, session, conversation)| Mail::Assigned {
             agent,
             session,
@@ -190,6 +192,7 @@ pub fn event() -> impl Strategy<Value = Event> {
         bots::body(),
         super::customers::body(),
         Just(super::channels::body_sample().1),
+        Just(super::end_to_end::body_sample().1),
         any::<u64>().prop_map(|upto| EventBody::Erased { upto }),
     ];
     (any::<(u64, u64)>(), body).prop_map(|((seq, ts_ms), body)| Event { seq, ts_ms, body })

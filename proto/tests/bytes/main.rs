@@ -21,6 +21,7 @@ mod channels;
 mod customers;
 mod desk;
 mod emails;
+mod end_to_end;
 mod extensions;
 mod meta;
 mod report;

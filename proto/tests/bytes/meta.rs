@@ -119,6 +119,7 @@ pub fn meta_command() -> impl Strategy<Value = MetaCommand> {
             let row = SignInRow { revision, writer, identity: Some(writer), record };
             MetaCommand::PutSignIn { owner: SignInOwner::Agent(agent), row, secret: SecretBytes(secret) }
         }),
+        proptest::sample::select(super::end_to_end::meta_samples()).prop_map(|(_, command)| command),
         proptest::sample::select(super::extensions::meta_samples()).prop_map(|(_, command)| command),
         text().prop_map(|password| MetaCommand::SetOperatorPassword { password }),
         token().prop_map(|token| MetaCommand::SetFounderToken { token }),

@@ -93,7 +93,7 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     commands.extend(super::customers::command_samples());
     commands.extend(super::channels::command_samples());
     commands.extend(super::extensions::command_samples());
-    commands
+    [commands, super::end_to_end::command_samples()].concat()
 }
 
 fn chat_commands() -> Vec<(&'static str, Command)> {
@@ -225,6 +225,7 @@ pub fn mails() -> Vec<(&'static str, Mail)> {
         accounts::mail(),
         bots::mail_sample(),
         report::mail_sample(),
+        super::end_to_end::mail_sample(),
     ]
 }
 
@@ -245,7 +246,7 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
     ];
     bodies.extend(acts().into_iter().map(act));
     bodies.extend([bots::body_sample(), super::customers::body_sample(), super::channels::body_sample()]);
-    bodies
+    [bodies, vec![super::end_to_end::body_sample()]].concat()
 }
 
 pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
@@ -266,6 +267,7 @@ pub fn meta_commands() -> Vec<(&'static str, MetaCommand)> {
         vec![acme],
         sign_ins.map(put).into(),
         super::extensions::meta_samples(),
+        super::end_to_end::meta_samples(),
     ]
     .concat()
 }

@@ -109,5 +109,7 @@ pub fn refusals() -> Vec<(&'static str, Refused)> {
         ("invited", Refused::Invited),
         ("too often", Refused::TooOften),
         ("archive away", Refused::ArchiveAway),
+        ("plain text", Refused::PlainText),
+        ("not encrypted", Refused::NotEncrypted),
     ]
 }

@@ -56,6 +56,7 @@ impl There {
             .replace("{shortcut}", "hello")
             .replace("{label}", "hello")
             .replace("{number}", "1")
+            .replace("{device}", "1")
             .replace("{visitor}", &self.visitor)
             .replace("{whose}", "visitor")
             .replace("{seq}", "1")
@@ -125,6 +126,7 @@ impl There {
             "mailboxes open" => json!({ "to": "somebody@else.example", "subject": "by somebody else" }),
             "channels set" => channels::api_account(&self.receiver.url()),
             "channels test" => json!({ "public_url": self.receiver.url() }),
+            words if words.starts_with("end-to-end") => return end_to_end::sample_body(words),
             words => return sign_in_body(words),
         };
         Some(body)
@@ -328,6 +330,9 @@ impl Everybody {
                 // The old password is wrong.
                 (true, false) if matches!(route.words, "me set-password" | "me set-email") => answer.status == 422,
                 (true, false) if sign_in_body(route.words).is_some() => answer.status == 422,
+                (true, false) if has("{device}") => answer.status == 404,
+                // The keys are empty.
+                (true, false) if route.words.starts_with("end-to-end add") => answer.status == 400,
                 // The body is no e-mail.
                 (true, false) if route.words == "mail receive" => answer.status == 400,
                 // The file is empty.

@@ -54,6 +54,7 @@ pub fn table() -> Vec<Route<Access>> {
     table.extend(channels::channel_routes());
     table.extend(plugins::plugin_routes());
     table.extend(experiments::experiment_routes());
+    table.extend(super::end_to_end::routes());
     table
 }
 
@@ -422,7 +423,7 @@ mod tests {
                 assert!(route.access.scope.name().is_some(), "{} is for nobody", route.path);
                 continue;
             };
-            let is_own = route.path.starts_with("/v1/me/");
+            let is_own = route.path.starts_with("/v1/me/") || route.path.starts_with("/v1/end-to-end/devices");
             assert!(!route.method.is_write() || least > Viewer || is_own, "{}", route.path);
             let is_of_people = route.path.starts_with("/v1/keys") || route.path.ends_with("/role");
             assert!(!is_of_people || (least >= Admin && route.access.scope == Scope::Nothing), "{}", route.path);

@@ -11,6 +11,7 @@ use crate::model::action::Whose;
 use crate::model::bot::{Confidence, HandoffReason, Step};
 use crate::model::channel::{DeliveryState, FailureReason};
 use crate::model::desk::Channel;
+use crate::model::end_to_end::Binary;
 use crate::peer::search::{SaidBy, Standing};
 
 /// A type whose Protobuf form is `W`.
@@ -110,6 +111,7 @@ values! {
     String => String: |text| text.clone(), |text| Ok(text);
     Cow<'_, str> => String: |text| String::from(&**text), |text| Ok(text.into());
     AgentId, BotId => u64: |id| id.0, |id| Ok(Self(id));
+    Binary => Vec<u8>: |bytes| bytes.0.clone(), |bytes| Ok(Self(bytes));
     TeamId => u32: |id| id.0, |id| Ok(Self(id));
     Confidence => f64: |share| f64::from(*share), |share| Ok(share.into());
     SessionId, VisitorId, AttachmentId => Vec<u8>:

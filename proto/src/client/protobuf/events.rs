@@ -5,6 +5,7 @@ use super::wire::{self, Empty, action, event, event::Kind, party::Kind as PartyK
 use crate::client::{Act, Attachment, Bot, Event, EventKind, Party};
 use crate::model::bot::BotRecord;
 use crate::model::channel::Delivery;
+use crate::model::end_to_end::Envelope;
 
 impl Convert<wire::Event> for Event<'_> {
     fn to_wire(&self) -> wire::Event {
@@ -34,11 +35,12 @@ impl Convert<wire::Event> for Event<'_> {
             attachments: self.attachments().iter().map(Attachment::to_wire).collect(),
             bot: self.bot.to_wire(),
             delivery: self.delivery.to_wire(),
+            encrypted: self.encrypted.to_wire(),
         }
     }
 
     fn from_wire(wire: wire::Event) -> Result<Self, Invalid> {
-        let wire::Event { session, seq, ts, author, cid, kind, attachments, bot, delivery } = wire;
+        let wire::Event { session, seq, ts, author, cid, kind, attachments, bot, delivery, encrypted } = wire;
         let (author, cid) = (|| field(author, "author"), field(cid, "cid")?);
         let mut files = field(attachments, "attachments")?;
         let kind = match required(kind, "kind")? {
@@ -57,12 +59,22 @@ impl Convert<wire::Event> for Event<'_> {
             Kind::Erased(event::Erased { upto }) => EventKind::Erased { upto },
         };
         let (session, bot, delivery) = (field(session, "session")?, field(bot, "bot")?, field(delivery, "delivery")?);
-        Ok(Event { session, seq, ts, kind, bot, note_files: files, delivery })
+        Ok(Event {
+            session,
+            seq,
+            ts,
+            kind,
+            bot,
+            note_files: files,
+            delivery,
+            encrypted: field(encrypted, "encrypted")?,
+        })
     }
 }
 
 messages! {
     Attachment<'_> => Attachment { id, name, width, height, url, thumbnail; media: media_type, bytes: size }
+    Envelope => Envelope { key, wrapped, data, note, mentions }
     Bot => Bot { id, name, record }
     BotRecord => bot::Record { question_seq, step, steps, entries, confidence, handoff }
     Delivery => Delivery { of, state, reason, detail, platform_id }

@@ -38,22 +38,33 @@ messages! {
 
 impl Convert<wire::SendRequest> for Send<'_> {
     fn to_wire(&self) -> wire::SendRequest {
-        let (text, reply_to, attachments, action) = match &self.content {
-            Content::Text { text, reply_to, attachments } => (text.to_wire(), *reply_to, attachments.to_wire(), None),
-            Content::Act(act) => (String::new(), None, Vec::new(), Some(act.to_wire())),
-        };
         let (session, cid) = (self.session.to_wire(), self.cid.to_wire());
-        wire::SendRequest { session, cid, n: self.n, text, reply_to, attachments, action }
+        let mut send = wire::SendRequest { session, cid, n: self.n, ..Default::default() };
+        match &self.content {
+            Content::Text { text, reply_to, attachments } => {
+                (send.text, send.reply_to, send.attachments) = (text.to_wire(), *reply_to, attachments.to_wire());
+            }
+            Content::Act(act) => send.action = Some(act.to_wire()),
+            Content::Encrypted { envelope, attachments } => {
+                (send.encrypted, send.attachments) = (Some(envelope.to_wire()), attachments.to_wire());
+            }
+        }
+        send
     }
 
     fn from_wire(wire: wire::SendRequest) -> Result<Self, Invalid> {
-        let wire::SendRequest { session, cid, n, text, reply_to, attachments, action } = wire;
-        let content = match action {
-            None => Content::Text { text: text.into(), reply_to, attachments: field(attachments, "attachments")? },
-            Some(action) if text.is_empty() && reply_to.is_none() && attachments.is_empty() => {
-                Content::Act(field(action, "action")?)
+        let wire::SendRequest { session, cid, n, text, reply_to, attachments, action, encrypted } = wire;
+        let has_text = !text.is_empty() || reply_to.is_some();
+        let content = match (action, encrypted) {
+            (None, None) => {
+                Content::Text { text: text.into(), reply_to, attachments: field(attachments, "attachments")? }
             }
-            Some(_) => return Err(invalid("must contain only one message or action")),
+            (Some(action), None) if !has_text && attachments.is_empty() => Content::Act(field(action, "action")?),
+            (None, Some(envelope)) if !has_text => Content::Encrypted {
+                envelope: field(envelope, "encrypted")?,
+                attachments: field(attachments, "attachments")?,
+            },
+            _ => return Err(invalid("must contain only one message or action")),
         };
         Ok(Send { session: field(session, "session")?, cid: cid.into(), content, n })
     }

@@ -93,6 +93,7 @@ pub fn bodies(verb: &str, session: &str, token: &str) -> Vec<Value> {
             json!({ "cid": "c", "text": "hello" }),
             json!({ "cid": "c", "text": "hello", "attachments": ["0a1b2c3d4e5f60718293a4b5c6d7e8f9"] }),
             json!({ "cid": "c", "note": { "text": "hello", "mentions": ["a1"] } }),
+            json!({ "cid": "c", "encrypted": { "key": 1, "wrapped": "AQ==", "data": "AQ==", "mentions": ["a1"] } }),
             json!({ "cid": "c", "edit": { "of": 1, "text": "hello" } }),
             json!({ "cid": "c", "react": { "of": 1, "emoji": "👍" } }),
             json!({ "cid": "c", "label": { "label": "vip" } }),

@@ -5,7 +5,7 @@ use super::fields::{Field, Place};
 use serde_json::{Value, json};
 
 /// Operations that are open to visitors and everybody. `beside_the_document` tests them.
-pub const OPEN: [&str; 33] = [
+pub const OPEN: [&str; 34] = [
     "agents_login",
     "agents_login_challenge",
     "agents_login_code",
@@ -24,6 +24,7 @@ pub const OPEN: [&str; 33] = [
     "channels_verify_any",
     "pictures_show",
     "setup_use_link",
+    "sites_end_to_end",
     "sites_logo",
     "sites_password_reset",
     "sites_show",
@@ -170,6 +171,8 @@ pub fn form(field: &Field) -> Option<Form> {
         _ if has(&SECRET) || name.starts_with("customers_import body") => Some(Form::Secret),
         Place::Path(part) | Place::Query(part) | Place::Body(part) if is_named(part) => Some(Form::Named),
         _ if has(&CLOSED) || is_sign_in_body(field) => Some(Form::Closed),
+        // The site has no key, so these are always refused.
+        Place::Body(part) if part.starts_with("encrypted.") || name.starts_with("end_to_end") => Some(Form::Closed),
         Place::Path(part) if NAMES.contains(&part.as_str()) => Some(Form::Open),
         Place::Path(_) => Some(Form::Closed),
         // A key may be any visible text that a header can hold.
@@ -238,6 +241,7 @@ impl Target {
             .replace("{label}", &self.name)
             .replace("{whose}", "visitor")
             .replace("{number}", "1")
+            .replace("{device}", "1")
             .replace("{letter}", "g1-1")
     }
 }
@@ -260,6 +264,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         "conversations_invite" => vec![json!({ "text": "may I help?" })],
         "conversations_mail_transcript" => vec![json!({ "to": "boss@shop.example" })],
         "conversations_send" => vec![
+            json!({ "encrypted": { "key": 1, "wrapped": "AQ==", "data": "AQ==", "mentions": [at.agent] } }),
             json!({ "text": "hello" }),
             json!({ "text": "hello", "attachments": ["0a1b2c3d4e5f60718293a4b5c6d7e8f9"] }),
             json!({ "text": "hello", "choices": ["yes"] }),
@@ -311,6 +316,7 @@ pub fn bodies(operation: &str, at: &Target) -> Vec<Value> {
         // The node accepts the name, and refuses the loopback address when it delivers.
         "webhooks_set" => vec![json!({ "url": at.llm_url.replace("127.0.0.1", "localhost"), "kinds": ["message"] })],
         "webhooks_replay" => vec![json!({ "letter": "g1-1" })],
+        _ if operation.starts_with("end_to_end") => Vec::from_iter(super::super::end_to_end::sample_body(operation)),
         _ if operation.starts_with("customers_") => bodies_of_customers(operation, at),
         _ => sign_in_body(operation).map_or_else(|| bodies_of_bots(operation, at), |body| vec![body]),
     }

@@ -1,0 +1,100 @@
+//! The rules of end-to-end encrypted conversations.
+//! Invariant: after the visitor's first encrypted message, no send adds plain text to that conversation.
+
+use crate::apply::{Shard, Work};
+use crate::outcome::{ApplyError, Rejection};
+use crate::session::actions::Author;
+use crate::session::message::SendContent;
+use crate::session::{self, Session};
+use crate::state::rows::{Rows, SessionRow};
+use crate::state::timers::TimerQueue;
+use bincode::{Decode, Encode};
+use proto::ids::SessionId;
+use proto::log::command::{EventBody, Party};
+use proto::model::bot::HandoffReason;
+use proto::model::end_to_end::{EncryptedContent, EncryptedEvent};
+
+/// Replaces a session's row while its open or last conversation is encrypted. A separate row would cost every session a read.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(crate) struct EncryptedSessionRow {
+    pub session: SessionRow,
+}
+
+proto::frozen!(EncryptedSessionRow = 228);
+
+impl Session {
+    /// `may_open`: the text is a visitor's message, which opens a conversation if none is open.
+    fn refuses_plain_text(&self, may_open: bool, is_site_encrypted: bool) -> bool {
+        if may_open && self.open.is_none() { is_site_encrypted && self.link.get().is_none() } else { self.is_encrypted }
+    }
+
+    /// Whether this send would add plain text to an encrypted conversation. Only the leader knows the site's rule for new ones.
+    pub(crate) fn is_forbidden_text(&self, from: Party, content: &SendContent) -> bool {
+        match content {
+            SendContent::Message { .. } => self.refuses_plain_text(from == Party::Visitor, false),
+            SendContent::Act(act) | SendContent::Private { act, .. } => {
+                self.is_encrypted && act.has_conversation_text()
+            }
+            SendContent::Encrypted(_) | SendContent::Barred(_) => false,
+        }
+    }
+
+    /// Whether the event at `seq` is encrypted and not archived. It stays so when a plain conversation follows.
+    pub(crate) fn is_encrypted_event(&self, rows: &dyn Rows, id: SessionId, seq: u64) -> Result<bool, ApplyError> {
+        let event = if seq > self.log.cold.last() { self.log.find(rows, id, seq)? } else { None };
+        Ok(event.is_some_and(|event| matches!(event.body, EventBody::Encrypted(_))))
+    }
+
+    /// Why an encrypted send is refused; `None`: it is allowed.
+    pub(crate) fn check_encrypted(&self, author: Author, content: &EncryptedContent) -> Option<Rejection> {
+        let is_encrypted = match author.party {
+            Party::Visitor => {
+                (self.is_encrypted && self.open.is_some()) || (content.is_current && self.link.get().is_none())
+            }
+            Party::Agent(_) => self.is_encrypted,
+            Party::System | Party::Bot(_) => return Some(Rejection::NotYours),
+        };
+        let refusal = if content.envelope.note { self.check_site(author) } else { self.check_sender_allowed(author) };
+        refusal
+            .or(content.envelope.fault().map(|_| Rejection::ActInvalid))
+            .or((!is_encrypted).then_some(Rejection::NotEncrypted))
+    }
+
+    /// Marks the open conversation as encrypted, and takes it from a bot, which could not read it.
+    pub(crate) fn encrypt(&mut self, id: SessionId, work: &mut Work, dues: &mut TimerQueue) {
+        self.hand_off(id, work, dues, HandoffReason::Disabled, None);
+        self.is_encrypted = true;
+    }
+}
+
+impl Shard {
+    /// Whether plain text must be kept out of the log. `may_open`: it is a visitor's message, file or draft.
+    /// # Errors
+    /// `ApplyError` when rows cannot be read.
+    pub fn refuses_plain_text(
+        &self,
+        rows: &dyn Rows,
+        id: SessionId,
+        may_open: bool,
+        is_site_encrypted: bool,
+    ) -> Result<bool, ApplyError> {
+        Ok(self.with_session(rows, id, |session| session.refuses_plain_text(may_open, is_site_encrypted))?
+            == Some(true))
+    }
+
+    /// Keeps a conversation encrypted that a merge has moved here from the session `from`.
+    pub(crate) fn keep_encrypted(&mut self, rows: &dyn Rows, id: SessionId, from: SessionId) -> Result<(), ApplyError> {
+        let Some(mut session) = session::hold(&mut self.sessions, rows, id, self.work.tick)? else { return Ok(()) };
+        if session.merged.contains(&from) && session.open.is_some() && session.link.get().is_none() {
+            session.change().encrypt(id, &mut self.work, &mut self.dues);
+        }
+        Ok(())
+    }
+}
+
+/// What remains of an encrypted message or note after a recall.
+pub(crate) fn recalled(event: &EncryptedEvent) -> EventBody {
+    let mut event = Box::new(event.clone());
+    (event.envelope.data, event.attachments) = Default::default();
+    EventBody::Encrypted(event)
+}

@@ -1,0 +1,106 @@
+//! The rules for the keyrings of end-to-end encryption. Clients verify the signatures, because they do not trust a node to do it.
+//! Invariant: only a reset replaces a site's signing key or removes a site key.
+
+use super::state::{MetaState, refused};
+use proto::ids::{AgentId, SiteId};
+use proto::model::end_to_end::{AgentDevice, Binary, Keyring, KeyringChange, KeyringRow, NewSiteKey};
+use proto::peer::MetaReply;
+
+const KEYS_MAX: usize = 500;
+const DEVICES_PER_SITE_MAX: usize = 1_000;
+const DEVICES_PER_AGENT_MAX: usize = 8;
+
+impl MetaState {
+    /// `None` if the site never had a key.
+    pub fn keyring(&self, site: SiteId) -> Option<&Keyring> {
+        self.keyrings.get(&site).map(|row| &row.keyring)
+    }
+
+    pub(super) fn change_keyring(&mut self, site: SiteId, change: KeyringChange) -> MetaReply {
+        if !self.sites.contains_key(&site) {
+            return refused("no such site");
+        }
+        if matches!(change, KeyringChange::AddDevice { agent, .. } if self.is_removed(agent)) {
+            return refused("no such agent");
+        }
+        let mut row = self.keyrings.get(&site).cloned().unwrap_or_default();
+        if let Err(reason) = apply(&mut row, change) {
+            return refused(reason);
+        }
+        if self.keyrings.contains_key(&site) || !row.keyring.keys.is_empty() {
+            self.keyrings.insert(site, row);
+            self.changed(b'q', &site.0.to_be_bytes());
+        }
+        MetaReply::Done
+    }
+
+    pub(super) fn remove_devices_of(&mut self, agent: AgentId) {
+        let Some(site) = self.agents.get(&agent).map(|row| row.site) else { return };
+        let Some(row) = self.keyrings.get_mut(&site) else { return };
+        remove_devices(&mut row.keyring, |device| device.agent == agent);
+        self.changed(b'q', &site.0.to_be_bytes());
+    }
+}
+
+fn apply(row: &mut KeyringRow, change: KeyringChange) -> Result<(), &'static str> {
+    let keyring = &mut row.keyring;
+    match change {
+        KeyringChange::AddKey(new) => add_key(keyring, new)?,
+        KeyringChange::Enable(true) | KeyringChange::AddDevice { .. } if keyring.keys.is_empty() => {
+            return Err("the site has no encryption key: an owner must add one first");
+        }
+        KeyringChange::Enable(enabled) => keyring.enabled = enabled,
+        KeyringChange::Reset if keyring.enabled => return Err("turn off encryption before you delete its keys"),
+        KeyringChange::Reset => *keyring = Keyring::default(),
+        KeyringChange::AddDevice { agent, name, public_key } => add_device(row, agent, name, public_key)?,
+        KeyringChange::Approve { device, approval } => {
+            if approval.number != keyring.newest() {
+                return Err("the approval must be for the newest key");
+            }
+            let device = keyring.devices.iter_mut().find(|known| known.device == device);
+            device.ok_or("no such device")?.approval = Some(approval);
+        }
+        KeyringChange::RemoveDevice { device } => remove_devices(keyring, |known| known.device == device),
+    }
+    Ok(())
+}
+
+fn add_key(keyring: &mut Keyring, new: NewSiteKey) -> Result<(), &'static str> {
+    let signing_key = keyring.signing_key.get_or_insert_with(|| new.signing_key.clone());
+    if *signing_key != new.signing_key || *keyring.suite.get_or_insert(new.suite) != new.suite {
+        return Err("the site has a different suite or signing key");
+    }
+    if keyring.keys.contains(&new.key) {
+        return Ok(());
+    }
+    if new.key.number != keyring.newest() + 1 {
+        return Err("the key must have the next number: reload the keys and try again");
+    }
+    if keyring.keys.len() >= KEYS_MAX {
+        return Err("a site can have at most 500 keys");
+    }
+    keyring.keys.push(new.key);
+    keyring.rotation_needed = false;
+    Ok(())
+}
+
+fn add_device(row: &mut KeyringRow, agent: AgentId, name: String, public_key: Binary) -> Result<(), &'static str> {
+    let devices = &mut row.keyring.devices;
+    let own = || devices.iter().filter(|device| device.agent == agent);
+    if own().any(|device| device.public_key == public_key) {
+        return Ok(());
+    }
+    if own().count() >= DEVICES_PER_AGENT_MAX || devices.len() >= DEVICES_PER_SITE_MAX {
+        return Err("an agent can have at most 8 devices, and a site 1,000: remove unused ones");
+    }
+    row.last_device = row.last_device.saturating_add(1);
+    devices.push(AgentDevice { device: row.last_device, agent, name, public_key, approval: None });
+    Ok(())
+}
+
+fn remove_devices(keyring: &mut Keyring, is_removed: impl Fn(&AgentDevice) -> bool) {
+    let newest = keyring.newest();
+    for device in keyring.devices.extract_if(.., |device| is_removed(device)) {
+        keyring.rotation_needed |= device.approval.is_some_and(|approval| approval.number == newest);
+    }
+}

@@ -1,0 +1,67 @@
+//! Applies a site's end-to-end encryption setting at the shard's leader, before message filters and the log see a call.
+//! Invariant: a cluster without keyrings reads no session state for this, and other sites read it once for each actor.
+
+use super::actor::SessionArguments;
+use proto::ids::SiteId;
+use proto::log::command::{Command, Party};
+use proto::model::end_to_end::FILE_MAGIC;
+use proto::peer::{Refused, ShardCall};
+
+/// The check of one session's calls.
+#[derive(Default)]
+pub struct EncryptionGate {
+    site: Option<SiteId>,
+}
+
+impl EncryptionGate {
+    /// The call to handle instead of this one, if it must change.
+    /// # Errors
+    /// The call uploads a plain file where encryption is required.
+    pub fn check(&mut self, here: &SessionArguments, call: &ShardCall) -> Result<Option<ShardCall>, Refused> {
+        let Some((enabled, newest_key)) = self.setting(here) else { return Ok(None) };
+        let session = here.session;
+        let refuses = |may_open: bool| {
+            here.shard.peek(|state, rows| state.refuses_plain_text(rows, session, may_open, enabled)).unwrap_or(true)
+        };
+        let command = match call {
+            ShardCall::Propose(command) => command,
+            ShardCall::Typing { party, on, draft, .. } if !draft.is_empty() && (enabled || refuses(true)) => {
+                return Ok(Some(ShardCall::Typing { session, party: *party, on: *on, draft: String::new() }));
+            }
+            _ => return Ok(None),
+        };
+        let (from, device, n, cid) = match command {
+            Command::Send { from, device, n, cid, .. } if refuses(*from == Party::Visitor) => (*from, device, *n, cid),
+            Command::Act { from, device, n, cid, act, .. } if act.has_conversation_text() && refuses(false) => {
+                (*from, device, *n, cid)
+            }
+            Command::NoteWithFiles { from, device, cid, .. } if refuses(false) => (*from, device, 0, cid),
+            Command::AttachmentChunk { by, number: 0, bytes, .. }
+                if !bytes.0.starts_with(FILE_MAGIC) && refuses(*by == Party::Visitor) =>
+            {
+                return Err(Refused::PlainText);
+            }
+            Command::SendEncrypted { from: Party::Visitor, .. } if enabled => {
+                let mut command = command.clone();
+                if let Command::SendEncrypted { content, .. } = &mut command {
+                    // The visitor may have a key that this node's replica has not applied yet.
+                    content.is_current = content.envelope.key >= newest_key;
+                }
+                return Ok(Some(ShardCall::Propose(command)));
+            }
+            _ => return Ok(None),
+        };
+        let (device, cid) = (device.clone(), cid.clone());
+        Ok(Some(ShardCall::Propose(Command::BarPlainText { session, from, device, n, cid })))
+    }
+
+    /// Whether encryption is on, and the number of the newest key. `None` if the site never had a key.
+    fn setting(&mut self, here: &SessionArguments) -> Option<(bool, u64)> {
+        let node = here.node.upgrade()?;
+        if self.site.is_none() && !node.with_meta(|state| state.keyrings.is_empty())? {
+            self.site = Some(here.shard.peek(|state, rows| state.is_open(rows, here.session)).ok()??.0);
+        }
+        let site = self.site?;
+        node.with_meta(|state| state.keyring(site).map(|keyring| (keyring.enabled, keyring.newest())))?
+    }
+}
