@@ -46,6 +46,8 @@ impl NodeProcess {
             .args(line)
             // Tests and benchmarks write far faster than people. `--rate-limits` overrides this.
             .env("EVERDESK_RATE_LIMITS", "off")
+            // A busy test machine must not switch features off. `--load-shedding` overrides this.
+            .env("EVERDESK_LOAD_SHEDDING", "0")
             .stdin(Stdio::null())
             .stdout(open()?)
             .stderr(open()?)

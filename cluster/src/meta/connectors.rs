@@ -4,6 +4,7 @@ use super::rows::{ConnectorRow, ConnectorSecretRow};
 use super::state::{MetaState, is_valid_name, refused};
 use proto::ids::SiteId;
 use proto::log::command::SecretBytes;
+use proto::model::audit::OPERATORS;
 use proto::model::connector::{ConnectorKey, ConnectorKind};
 use proto::peer::MetaReply;
 
@@ -12,6 +13,7 @@ const PER_SITE_MAX: usize = 50;
 const PLUGINS_MAX: usize = 16;
 /// The variants of all experiments go into the log with each conversation's first message.
 const EXPERIMENTS_MAX: usize = 8;
+const ALERT_TARGETS_MAX: usize = 8;
 /// Most connectors of one cluster.
 const CONNECTORS_MAX: usize = 5_000;
 const SETTINGS_BYTES_MAX: usize = 16 << 10;
@@ -30,7 +32,9 @@ impl MetaState {
         settings: String,
         secret: Option<SecretBytes>,
     ) -> MetaReply {
-        if !self.sites.contains_key(&key.site) {
+        let is_alert = key.kind == ConnectorKind::Alert;
+        let has_owner = if is_alert { key.site == OPERATORS } else { self.sites.contains_key(&key.site) };
+        if !has_owner {
             return refused("no such site");
         }
         if !is_valid_name(&key.name) {
@@ -45,12 +49,14 @@ impl MetaState {
             ConnectorKind::Channel => (PER_SITE_MAX, "channels"),
             ConnectorKind::Plugin => (PLUGINS_MAX, "plug-ins"),
             ConnectorKind::Experiment => (EXPERIMENTS_MAX, "experiments"),
+            ConnectorKind::Alert => (ALERT_TARGETS_MAX, "alert targets"),
         };
         let is_full =
             self.connectors_of(key.site, key.kind).count() >= limit || self.connectors.len() >= CONNECTORS_MAX;
         if is_full && !self.connectors.contains_key(&key) {
+            let owner = if is_alert { "operators" } else { "a site" };
             return refused(&format!(
-                "a site can have at most {limit} {what}, and a cluster 5,000 connectors: remove unused ones"
+                "{owner} can have at most {limit} {what}, and a cluster 5,000 connectors: remove unused ones"
             ));
         }
         match secret {

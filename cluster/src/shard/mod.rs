@@ -4,6 +4,7 @@
 mod archive;
 mod command_queue;
 mod election;
+mod latency;
 mod machine;
 #[cfg(feature = "next")]
 mod next_version;

@@ -50,6 +50,18 @@ impl Pace {
         if pause.is_zero() {
             return;
         }
+        let delay_max = *self.round.delay_max.lock();
+        match delay_max {
+            Some(Duration::ZERO) => {}
+            // A limit that cannot be reached needs no timer.
+            Some(limit) if limit < ROUND_WAIT_MAX + pause * 2 => {
+                let _ = tokio::time::timeout(limit, self.gather(commands, pause)).await;
+            }
+            _ => self.gather(commands, pause).await,
+        }
+    }
+
+    async fn gather(&self, commands: usize, pause: Duration) {
         if ROUND_COMMANDS.contains(&commands) {
             // An error only means that the time is up.
             let _ = tokio::time::timeout(ROUND_WAIT_MAX, self.round.done()).await;
@@ -116,6 +128,17 @@ mod tests {
     async fn a_shard_that_hangs_does_not_stop_the_others() {
         let waited = waits(5, ms(1_000), 0).await;
         assert!((ROUND_WAIT_MAX..ROUND_WAIT_MAX + STEP * 3).contains(&waited), "{waited:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn gathering_ends_at_the_operators_limit() {
+        for limit in [ms(0), ms(3)] {
+            let mut pace = Pace::new(Arc::default());
+            *pace.round.delay_max.lock() = Some(limit);
+            let (_in_flight, began) = (pace.proposed(100), Instant::now());
+            pace.next_entry().await;
+            assert_eq!(began.elapsed(), limit);
+        }
     }
 
     #[tokio::test(start_paused = true)]

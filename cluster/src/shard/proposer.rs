@@ -123,6 +123,7 @@ async fn run(proposer: Arc<Proposer>) {
         let Some((epoch, body, taken)) = proposer.take() else { continue };
         let in_round = pace.proposed(taken.len());
         let started = Instant::now();
+        let oldest = taken.first().map_or(started, |waiting| waiting.since);
         let mut replies = Vec::with_capacity(taken.len());
         batched.record(taken.len() as f64);
         for waiting in taken {
@@ -134,7 +135,9 @@ async fn run(proposer: Arc<Proposer>) {
         let done = move |result| {
             drop((place, in_round));
             if let Ok((_, Applied::Shard { took, .. })) = &result {
-                committed.record(started.elapsed().saturating_sub(*took).as_secs_f64());
+                let now = Instant::now();
+                hint.round.latencies.record(replies.len(), now - oldest);
+                committed.record((now - started).saturating_sub(*took).as_secs_f64());
                 apply.record(took.as_secs_f64());
             }
             let index = result.as_ref().ok().map(|(index, _)| *index);

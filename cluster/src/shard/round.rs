@@ -2,8 +2,11 @@
 //! A round ends when its entries are done. The next one begins when as many commands have come as were answered: senders that wait for each ack are then back.
 //! Invariant: this only tells when to propose. Whoever waits here sets a time limit.
 
+use super::latency::Latencies;
+use parking_lot::Mutex;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
 use tokio::sync::{Notify, watch};
 
 /// Shared by the shards of a node.
@@ -14,6 +17,9 @@ pub struct Round {
     /// Commands that were answered in this round, less those that have come since.
     expected: AtomicUsize,
     refilled: Notify,
+    /// The operator's limit on the time that a shard gathers commands.
+    pub(crate) delay_max: Mutex<Option<Duration>>,
+    pub(crate) latencies: Latencies,
 }
 
 /// An entry in flight. Drop it before its commands are answered.

@@ -30,7 +30,8 @@ fn somebody_has_decided_of_every_write_whether_the_audit_log_tells_of_it() {
         assert!(!route.method.is_write() || route.is_audited(), "{}: operators have no daily work", route.path);
     }
     let passwords: Vec<&str> = table().iter().filter(|route| route.has_password).map(|route| route.path).collect();
-    assert_eq!(passwords, ["/admin/v1/credentials/{name}", "/admin/v1/agents"], "their bodies are not hashed");
+    let expected = ["/admin/v1/credentials/{name}", "/admin/v1/alerts/{name}", "/admin/v1/agents"];
+    assert_eq!(passwords, expected, "their bodies are not hashed");
 }
 
 #[test]

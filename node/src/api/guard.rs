@@ -12,6 +12,8 @@ use crate::http::problem::Problem;
 use crate::http::registry::Guard;
 use crate::http::route::Route;
 use crate::rate_limits::{Key, Limit};
+use crate::shedding::{self, Work};
+use crate::telemetry::cpu_time;
 use crate::util::secrets::{self, Bearer};
 use actix_web::body::BoxBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -72,11 +74,16 @@ impl Guard for Access {
                 return Ok(request.into_response(Problem::from(limited).error_response()));
             }
         }
+        let is_report = route.path.starts_with("/v1/reports/") || route.path.ends_with("/report");
+        if is_report && let Err(shed) = shedding::admit(Work::Reports) {
+            return Ok(request.into_response(Problem::from(shed).error_response()));
+        }
+        let owner = (caller.site, if let Who::Agent { agent, .. } = caller.who { Some(agent) } else { None });
         body_budget::set_sender(request.request(), Sender::Member);
         let hash = caller.hash;
         request.extensions_mut().insert(Permit::of_site(caller.credential, route.access));
         request.extensions_mut().insert(caller);
-        Box::pin(audit::pass_on(&app, route, actor, &hash, request, next)).await
+        cpu_time::measure_future(owner, Box::pin(audit::pass_on(&app, route, actor, &hash, request, next))).await
     }
 }
 

@@ -3,6 +3,7 @@
 //! memory than the limits here.
 
 use super::{color, media, name, shrink, strip_gps};
+use crate::shedding::{self, Work};
 use image::codecs::gif::{GifDecoder, GifEncoder, Repeat};
 use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngDecoder;
@@ -159,7 +160,8 @@ fn try_reencode(name: &str, bytes: &[u8]) -> Option<Prepared> {
     };
     let (width, height) = (image.width(), image.height());
     let is_large = width.max(height) > THUMBNAIL_PIXELS_MAX;
-    let thumbnail = if is_large { thumbnail(&image, media)? } else { Vec::new() };
+    let thumbnail =
+        if is_large && !shedding::is_shed(Work::Thumbnails) { thumbnail(&image, media)? } else { Vec::new() };
     let name = name::with_extension(name, ending);
     Some(Prepared { name, media: media.into(), bytes: kept, width, height, thumbnail })
 }

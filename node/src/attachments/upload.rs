@@ -15,7 +15,9 @@ use crate::http::extractors::{Answer, content_length, read_body};
 use crate::http::problem::Problem;
 use crate::http::{body_budget, idempotency};
 use crate::rate_limits::Limit;
+use crate::shedding::{self, Work};
 use crate::site::storage_quota;
+use crate::telemetry::cpu_time;
 use crate::util::{background, client_address};
 use actix_web::HttpRequest;
 use actix_web::http::StatusCode;
@@ -127,6 +129,7 @@ pub async fn from_visitor(
     let address = client_address::of(&request, &app.trusted_proxies);
     let site = check_visitor(&app, address, session, name.as_deref().unwrap_or_default()).await?;
     if known.is_none() {
+        shedding::admit(Work::Uploads)?;
         storage_quota::check_room(&app, site)?;
         count_upload(&app, &request, session, address)?;
     }
@@ -194,6 +197,7 @@ pub async fn from_agent(
     let id = id_of(&request, session, caller.party(), &caller.hash)?;
     let known = find_attachment(&app, session, id, None).await?;
     if known.is_none() {
+        shedding::admit(Work::Uploads)?;
         storage_quota::check_room(&app, caller.site)?;
     }
     let name = query.into_inner().name();
@@ -329,7 +333,9 @@ impl Upload<'_> {
     ) -> Result<(Prepared, SemaphorePermit<'r>), Problem> {
         let name = self.name.clone().unwrap_or_else(|| name::clean(""));
         if picture::is_picture(&bytes) {
-            let image = room.encode(self.site, move || picture::reencode(name, bytes)).await?;
+            let owner = (self.site, if let Party::Agent(agent) = self.by { Some(agent) } else { None });
+            let reencode = move || cpu_time::measure(owner, || picture::reencode(name, bytes));
+            let image = room.encode(self.site, reencode).await?;
             return Ok((image, room.turn().await?));
         }
         let turn = room.turn().await?;

@@ -3,6 +3,7 @@
 
 use super::settings::LlmSettings;
 use super::{Bots, Site};
+use crate::shedding::{self, Work};
 use crate::util::egress;
 use host::{FetchError, Request};
 use llm::{Call, Endpoint, Reply};
@@ -116,6 +117,8 @@ impl Bots {
         make: impl Fn(&Endpoint) -> Result<(Request, Call), llm::Error>,
         mut on_text: impl FnMut(&str),
     ) -> Result<Reply, LlmError> {
+        shedding::admit(Work::Llm)
+            .map_err(|_| LlmError::Limit("LLM calls are paused while the server is overloaded"))?;
         let LlmSettings { format, url, model, daily_tokens, .. } = llm.settings.clone();
         // This also loads today's token count.
         self.base_of(site).await;

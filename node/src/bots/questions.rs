@@ -6,6 +6,7 @@ use super::settings::Bot;
 use super::typing::Typing;
 use super::{Bots, ModelState, Site};
 use crate::api::transcript::{Line, lines};
+use crate::telemetry::cpu_time;
 use bots::{CONVERSATION_ID, KnowledgeBase, LlmOutcome, Message, Pipeline, Question, Services};
 use chat::{HistoryRange, SessionView};
 use cluster::shard::{Shard, now_ms};
@@ -254,7 +255,8 @@ impl Run<'_> {
 
 impl Services for Run<'_> {
     async fn rank(&self, text: &str) -> Ranking {
-        self.bots.rank(&self.model, text, self.bot.settings().threshold as f32).await
+        let ranking = std::pin::pin!(self.bots.rank(&self.model, text, self.bot.settings().threshold as f32));
+        cpu_time::measure_future((self.site.id, None), ranking).await
     }
 
     async fn ask_llm(&self, question_seq: u64, sources: Vec<llm::Source>) -> LlmOutcome {

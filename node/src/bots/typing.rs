@@ -3,6 +3,7 @@
 
 use super::Bots;
 use super::settings::Bot;
+use crate::shedding::{self, Work};
 use cluster::shard::Shard;
 use parking_lot::Mutex;
 use proto::ids::SessionId;
@@ -40,7 +41,9 @@ impl Typing {
                 done = &mut work => return done,
                 _ = ticks.tick() => quiet_intervals += 1,
             }
-            let text = {
+            let text = if shedding::is_shed(Work::LiveUpdates) {
+                String::new()
+            } else {
                 let all = self.0.lock();
                 all[offset..all.floor_char_boundary(offset + FRAME_BYTES_MAX)].to_owned()
             };

@@ -3,7 +3,7 @@
 use super::full_command;
 use std::path::Path;
 
-const GUIDES: [&str; 16] = [
+const GUIDES: [&str; 17] = [
     "README.md",
     "docs/OPERATIONS.md",
     "docs/ADMIN.md",
@@ -19,6 +19,7 @@ const GUIDES: [&str; 16] = [
     "docs/SIGN-IN.md",
     "docs/guides/deploy.md",
     "docs/PROXIES.md",
+    "docs/OVERLOAD.md",
     "docs/BOTS.md",
 ];
 

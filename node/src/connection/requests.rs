@@ -14,7 +14,9 @@ use crate::calls::sessions::SessionView;
 use crate::connection::client_view::{client_event, with_names};
 use crate::connection::{moderation, watch};
 use crate::push::Hub;
+use crate::shedding::message_size;
 use crate::site::label_names;
+use crate::telemetry::cpu_time::FrameSample;
 use crate::util::secrets;
 use cluster::router::{ReplyTo, Router};
 use proto::client::limits::{FAULTS_IN_A_ROW_MAX, HISTORY_LIMIT_DEFAULT, HISTORY_LIMIT_MAX};
@@ -25,6 +27,7 @@ use proto::client::{
 use proto::ids::{SessionId, ShardId, VisitorId};
 use proto::log::command::{Command, Target};
 use proto::model::bot::{BOTS_SINCE, HandoffReason};
+use proto::model::end_to_end::{END_TO_END_SINCE, EncryptedContent};
 use proto::peer::{Page, Refused, ShardCall, ShardReply};
 use proto::testing::failpoints::FailPoint;
 use std::borrow::Cow;
@@ -33,12 +36,20 @@ use std::time::{Duration, Instant};
 
 /// Handles one frame, or answers with what is wrong with it. `now` is passed on, because each reading of the clock shows in the cost of a message.
 pub fn take(socket: &Arc<Socket>, bytes: &[u8], now: Instant) {
+    let sample = FrameSample::begin();
     let parsed = socket.format().parse(bytes);
     let parsed_at = Instant::now();
     socket.hub.metrics.decode.record(parsed_at.duration_since(now).as_secs_f64());
     match parsed {
         Ok(frame) => dispatch(socket, frame, parsed_at),
         Err(error) => send_frame_error(socket, error),
+    }
+    if let Some(sample) = sample {
+        match socket.with(|state| state.who) {
+            Some(Who::Visitor { site, .. }) => sample.end((site, None)),
+            Some(Who::Agent { site, agent }) => sample.end((site, Some(agent))),
+            None => {}
+        }
     }
 }
 
@@ -190,11 +201,19 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
     };
     let device = socket.with(|state| state.device.clone());
     let (session, from, n, cid) = (ask.session, who.party(), ask.n.unwrap_or(0), ask.cid.into());
-    let is_message = matches!(ask.content, Content::Text { .. });
+    let is_message = ask.content.is_message();
     let command = match ask.content {
         ref content if !passes_moderation(socket, who, content) => Command::Bar { session, from, device, n, cid },
         Content::Text { text, reply_to, attachments } => {
             Command::Send { session, from, device, n, cid, text: text.into(), reply_to, attachments }
+        }
+        Content::Encrypted { .. } if socket.hub.node().is_some_and(|node| node.version() < END_TO_END_SINCE) => {
+            Command::Bar { session, from, device, n, cid }
+        }
+        Content::Encrypted { envelope, attachments } => {
+            let (Who::Agent { site, .. } | Who::Visitor { site, .. }) = who;
+            let content = Box::new(EncryptedContent { envelope: *envelope, attachments, is_current: false });
+            Command::SendEncrypted { session, site, from, device, n, cid, content }
         }
         Content::Act(act) => {
             let (site, act) = match who {
@@ -204,8 +223,10 @@ fn send(socket: &Arc<Socket>, who: Who, id: u64, ask: Send<'_>, started: Instant
             Command::Act { session, site, from, device, n, cid, act }
         }
     };
+    let (command, is_too_large) = message_size::limit(command);
     let call = Arc::new(ShardCall::Propose(command));
-    let Some(key) = socket.start_send(Sent { id, session, call: call.clone(), is_message, started }) else {
+    let Some(key) = socket.start_send(Sent { id, session, call: call.clone(), is_message, is_too_large, started })
+    else {
         let wait = Duration::from_millis(200);
         return socket.error(
             Some(id),

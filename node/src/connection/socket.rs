@@ -380,7 +380,7 @@ impl ReplySink for Socket {
             other => {
                 let Some(sent) = self.with(|state| state.sends.remove(key)) else { return };
                 let session = sent.session;
-                self.error(Some(sent.id), error_of(&other));
+                self.error(Some(sent.id), sent.error(&other));
                 // If the event waited for this ack, it is written now instead.
                 let pumped = self.with(|state| state.pump(session));
                 self.after(session, pumped);

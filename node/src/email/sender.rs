@@ -111,7 +111,7 @@ impl Mailer {
             runtime: runtime.clone(),
             from,
             replies_to: settings.mail_replies_to.clone(),
-            breaker: Mutex::default(),
+            breaker: Mutex::new(Breaker::default().named("email")),
             refusals: Mutex::default(),
             places: Semaphore::new(CONNECTIONS_MAX),
             per_hour: settings.mails_per_hour,

@@ -109,7 +109,8 @@ impl Outbound {
     }
 
     fn with_breaker<T>(&self, key: &(String, String), work: impl FnOnce(&mut Breaker, Instant) -> T) -> T {
-        work(self.breakers.lock().get_or_insert_mut_ref(key, Breaker::default), Instant::now())
+        let new = || Breaker::default().named("external APIs");
+        work(self.breakers.lock().get_or_insert_mut_ref(key, new), Instant::now())
     }
 }
 

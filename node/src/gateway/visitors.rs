@@ -7,6 +7,7 @@ use crate::calls::sessions::of;
 use crate::calls::shards::call_shard;
 use crate::connection::error_of;
 use crate::rate_limits;
+use crate::shedding::{self, Work};
 use crate::site::storage_quota;
 use crate::util::client_address;
 use crate::util::secrets::{self, Bearer, IdentityKey, Secret};
@@ -62,6 +63,9 @@ pub async fn create(
     let made = match admit(&app, &request, &name, given).await {
         Ok((site, Some(proven))) => verified_visitor(&app, site, proven, was.as_deref()).await,
         Ok((site, None)) => {
+            if let Err(shed) = shedding::admit(Work::NewVisitors) {
+                return refuse_with(shed.into());
+            }
             if let Err(full) = storage_quota::check_room(&app, site) {
                 return refuse_with(ErrorInfo::retry(ErrorCode::Overloaded, full.detail, storage_quota::RETRY_AFTER));
             }

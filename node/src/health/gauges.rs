@@ -1,6 +1,7 @@
 //! Sets the gauges of the cluster, of replication lag and of desks when somebody reads the metrics.
 //! Invariant: this waits for no other node. Only the leader of a shard reports its figures, so sums over all nodes are right.
 
+use super::memory::AllocatorStats;
 use crate::app::App;
 use cluster::node::{ClusterNode, ClusterStatus};
 use proto::ids::SiteId;
@@ -47,6 +48,19 @@ async fn read(app: &App) {
     metrics::gauge!("chat_desk_waiting").set(desks.waiting as f64);
     metrics::gauge!("chat_desk_assigned").set(desks.assigned as f64);
     metrics::gauge!("chat_desk_agents_online").set(desks.agents_online as f64);
+    metrics::gauge!("chat_runtime_tasks").set(app.runtime.metrics().num_alive_tasks() as f64);
+    let node = app.cluster.clone();
+    // After a panic, these gauges keep their last values.
+    let _ = actix_web::web::block(move || set_resource_gauges(&node)).await;
+}
+
+fn set_resource_gauges(node: &ClusterNode) {
+    metrics::gauge!("chat_storage_compaction_debt_bytes").set(node.compaction_debt_bytes() as f64);
+    let allocator = AllocatorStats::read().unwrap_or_default();
+    metrics::gauge!("chat_allocator_allocated_bytes").set(allocator.allocated_bytes as f64);
+    metrics::gauge!("chat_allocator_active_bytes").set(allocator.active_bytes as f64);
+    metrics::gauge!("chat_allocator_resident_bytes").set(allocator.resident_bytes as f64);
+    metrics::gauge!("chat_allocator_fragmentation_ratio").set(allocator.fragmentation);
 }
 
 fn set_cluster_gauges(status: &ClusterStatus) {

@@ -4,6 +4,8 @@
 pub(crate) mod disk_watch;
 pub mod gauges;
 pub(crate) mod leader_history;
+pub(crate) mod load;
+pub(crate) mod memory;
 pub(crate) mod peer_watch;
 pub(crate) mod recent_figures;
 pub(crate) mod tcp_watch;
@@ -72,7 +74,8 @@ pub async fn figures(app: Data<App>) -> HttpResponse {
     // Reads the gauges now, so that they are current.
     crate::health::gauges::refresh(&app).await;
     metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app).is_empty())));
-    let text = crate::telemetry::metric_aliases::with_aliases(app.metrics.render());
+    let text =
+        crate::telemetry::metric_aliases::with_aliases(app.metrics.render()) + &crate::telemetry::cpu_time::render();
     HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(text)
 }
 

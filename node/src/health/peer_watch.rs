@@ -6,7 +6,9 @@ use crate::telemetry::warnings::{self, Debounce, Warning};
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use futures_util::future::join_all;
+use parking_lot::Mutex;
 use proto::ids::NodeId;
+use std::collections::VecDeque;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
@@ -19,6 +21,17 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(500);
 const SLOW: Duration = Duration::from_millis(150);
 /// Larger differences are reported, in milliseconds: people would see messages out of order.
 const CLOCK_SKEW_MAX_MS: i64 = 2_000;
+
+/// The probes of about a minute.
+const ROUND_TRIPS_MAX: usize = 150;
+
+/// The slowest answer of each recent probe, newest first.
+static ROUND_TRIPS: Mutex<VecDeque<Duration>> = Mutex::new(VecDeque::new());
+
+/// The round trip to the farthest node. It is the best of the last minute, so that it reflects distance rather than load.
+pub fn round_trip() -> Duration {
+    ROUND_TRIPS.lock().iter().copied().min().unwrap_or_default()
+}
 
 /// What another node answered.
 struct ProbeResult {
@@ -38,6 +51,7 @@ pub async fn watch(node: Weak<ClusterNode>) {
         let Some(node) = node.upgrade() else { return };
         let peers = node.transport.peers().into_iter().filter(|peer| node.is_reachable(peer.node));
         let answers: Vec<ProbeResult> = join_all(peers.map(|peer| ask(&node, peer.node))).await;
+        record_round_trip(&answers);
         let off = clock.measured(clock_warning(&answers), Instant::now());
         warnings::update(
             off,
@@ -61,6 +75,16 @@ async fn ask(node: &Arc<ClusterNode>, peer: NodeId) -> ProbeResult {
     let took = asked.elapsed();
     let then_ms = asked_ms + took.as_millis() as u64 / 2;
     ProbeResult { from: peer, took, ahead_ms: theirs_ms.map(|theirs_ms| difference(then_ms, theirs_ms)) }
+}
+
+fn record_round_trip(answers: &[ProbeResult]) {
+    // A probe that failed at once says nothing about the distance.
+    let timed = answers.iter().filter(|answer| answer.ahead_ms.is_some() || answer.took >= PROBE_TIMEOUT);
+    if let Some(slowest) = timed.map(|answer| answer.took).max() {
+        let mut recent = ROUND_TRIPS.lock();
+        recent.push_front(slowest);
+        recent.truncate(ROUND_TRIPS_MAX);
+    }
 }
 
 fn clock_warning(answers: &[ProbeResult]) -> Option<Warning> {

@@ -79,7 +79,7 @@ impl SystemMetrics {
         let disk = disk_space(data_dir);
         SystemMetrics {
             cpu: cpu_of(&stat),
-            memory_bytes: memory_of(&status),
+            memory_bytes: super::memory::proc_bytes(&status, "VmRSS:").unwrap_or(0),
             disk_free_bytes: disk.map(|disk| disk.free_bytes),
             disk_bytes: disk.map(|disk| disk.bytes),
         }
@@ -106,12 +106,6 @@ fn cpu_of(stat: &str) -> Duration {
     let fields = stat.rsplit_once(')').map_or("", |(_, rest)| rest).split_whitespace();
     let ticks: u32 = fields.skip(11).take(2).filter_map(|field| field.parse::<u32>().ok()).sum();
     TICK * ticks
-}
-
-/// The resident set in `/proc/self/status`, in bytes.
-fn memory_of(status: &str) -> u64 {
-    let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap_or_default();
-    line.split_whitespace().next().and_then(|kib| kib.parse::<u64>().ok()).unwrap_or_default() * 1024
 }
 
 /// Adds an entry every five seconds.

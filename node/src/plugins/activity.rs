@@ -55,7 +55,7 @@ pub struct Health {
 
 impl Default for Health {
     fn default() -> Health {
-        let breaker = || Mutex::new(Breaker::after_failures(FAILURES_MAX));
+        let breaker = || Mutex::new(Breaker::after_failures(FAILURES_MAX).named("plug-ins"));
         Health { events: Arc::new(breaker()), questions: breaker(), activity: Mutex::default() }
     }
 }
@@ -74,7 +74,7 @@ impl Health {
 
     pub fn close_breakers(&self) {
         for breaker in [&*self.events, &self.questions] {
-            *breaker.lock() = Breaker::after_failures(FAILURES_MAX);
+            *breaker.lock() = Breaker::after_failures(FAILURES_MAX).named("plug-ins");
         }
     }
 

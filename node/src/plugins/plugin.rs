@@ -3,6 +3,7 @@
 
 use super::activity::{Health, one_line};
 use crate::extensions::Outbound;
+use crate::telemetry::cpu_time;
 use crate::util::background;
 use crate::util::circuit_breaker::State;
 use chat::SessionView;
@@ -142,7 +143,10 @@ impl Runtime for OnNode<'_> {
             let module = code.compiled.get_or_init(|| Module::new(&code.bytes)).as_ref()?;
             module.call(&input, budget).map(|(output, _)| output)
         };
-        background::run(call).await.unwrap_or_else(|| Err("the sandbox failed".into()))
+        let owner = (self.plugin.key.site, None);
+        background::run(move || cpu_time::measure(owner, call))
+            .await
+            .unwrap_or_else(|| Err("the sandbox failed".into()))
     }
 
     async fn fetch(&self, request: host::Request) -> Result<host::Response, FetchError> {

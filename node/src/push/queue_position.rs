@@ -4,6 +4,7 @@
 use super::hub::Hub;
 use crate::connection::{Socket, Who};
 use crate::shard_calls::desk::PLACES_MAX;
+use crate::shedding::{self, Work};
 use parking_lot::Mutex;
 use proto::client::{Place, Reply, ServerFrame};
 use proto::ids::{SessionId, SiteId};
@@ -67,7 +68,8 @@ impl Hub {
         let hub = Arc::downgrade(self);
         self.spawn(async move {
             loop {
-                tokio::time::sleep(CHECK_INTERVAL).await;
+                let is_shed = shedding::is_shed(Work::LiveUpdates);
+                tokio::time::sleep(if is_shed { shedding::UPDATE_INTERVAL } else { CHECK_INTERVAL }).await;
                 let Some(hub) = hub.upgrade() else { return };
                 hub.refresh_positions().await;
             }

@@ -1,9 +1,10 @@
-//! Limits new anonymous visitors. Above the rate, a visitor gets in by solving a proof-of-work challenge (ALTCHA version 2).
+//! Limits new anonymous visitors. Above the rate or under overload, a visitor gets in by solving a proof-of-work challenge (ALTCHA version 2).
 //! Invariant: a solution is valid for one site and address, for two minutes, and once at each node.
 
 use super::buckets::Rate;
 use super::{Key, Limit, Limited};
 use crate::app::App;
+use crate::shedding::{self, Work};
 use actix_web::web;
 use altcha::{Challenge, CreateChallengeOptions, Payload, VerifySolutionOptions};
 use proto::ids::SiteId;
@@ -29,13 +30,15 @@ pub async fn admit_visitor(
     let limits = &app.hub.rate_limits;
     let of_address = network.map(|network| (Limit::AddressVisitors, Key::from(network)));
     let mut counts = of_address.into_iter().chain([(Limit::SiteVisitors, Key::from(site))]);
-    let Err(limited) = counts.clone().try_for_each(|(limit, key)| limits.take(limit, key, 1)) else { return Ok(()) };
+    let limited = counts.clone().try_for_each(|(limit, key)| limits.take(limit, key, 1)).err();
+    let shed = shedding::is_shed(Work::UnchallengedVisitors).then_some(Limited::BY_SHEDDING);
+    let Some(limited) = limited.or(shed) else { return Ok(()) };
     let Some(secret) = secret(app) else { return Err((limited, None)) };
     let data = BTreeMap::from([("for".to_owned(), Value::from(format!("{site} {network:?}")))]);
     if solution.is_some_and(|solution| redeem(app, solution, &data, &secret)) {
         return Ok(());
     }
-    if !counts.all(|(limit, key)| limits.take_challenge(limit, key)) {
+    if !counts.all(|(limit, key)| limits.take_challenge(limit, key)) || !limits.take_node_challenge() {
         return Err((limited, None));
     }
     Err((limited, web::block(move || create(data, secret)).await.ok().flatten().map(Box::new)))

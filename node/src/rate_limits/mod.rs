@@ -11,6 +11,7 @@ pub(crate) use rules::{Limit, SETTINGS};
 use crate::admin::settings;
 use crate::http::problem::Problem;
 use crate::push::Hub;
+use crate::shedding::{self, UPDATE_INTERVAL, Work};
 use actix_web::http::StatusCode;
 use buckets::{Buckets, Denied, Rate};
 use clap::ValueEnum;
@@ -29,6 +30,8 @@ use std::time::{Duration, Instant};
 pub const MODE: &str = "rate_limits";
 /// Challenges are given out at up to this many times a limit's rate.
 const CHALLENGE_FACTOR: u32 = 10;
+/// Creating a challenge takes CPU time, so an overloaded node creates at most 50 a second.
+const SHEDDING_CHALLENGES: Rate = Rate { interval: Duration::from_millis(20), burst: 100 };
 /// How often refilled buckets are forgotten.
 const CLEAN_EVERY: Duration = Duration::from_secs(5);
 
@@ -65,6 +68,11 @@ pub(crate) struct Limited {
     wait: Duration,
 }
 
+impl Limited {
+    /// The limits of load shedding apply in every mode.
+    const BY_SHEDDING: Limited = Limited { limit: "load_shedding", wait: UPDATE_INTERVAL };
+}
+
 /// The counts of one node. They are off until the settings have been read.
 #[derive(Default)]
 pub(crate) struct RateLimits {
@@ -81,6 +89,8 @@ struct Counts {
     rates: Vec<Rate>,
     requests: Buckets<(Limit, Key)>,
     challenges: Buckets<(Limit, Key)>,
+    shedding_challenges: Buckets<()>,
+    typing: Buckets<Key>,
 }
 
 impl RateLimits {
@@ -119,10 +129,24 @@ impl RateLimits {
         if mode == Mode::Enforce { Err(Limited { limit, wait: wait + Duration::from_millis(1) }) } else { Ok(()) }
     }
 
+    /// Counts a typing indicator during load shedding.
+    /// # Errors
+    /// The sender's last one is too recent.
+    pub fn take_typing(&self, sender: Key) -> Result<(), Limited> {
+        let rate = Rate { interval: UPDATE_INTERVAL, burst: 1 };
+        self.counts.lock().typing.take(sender, rate, 1, Instant::now()).map_err(|_| Limited::BY_SHEDDING)
+    }
+
+    /// Counts a challenge for the whole node. Returns false when the node is overloaded and has given out too many.
+    fn take_node_challenge(&self) -> bool {
+        !shedding::is_shed(Work::UnchallengedVisitors)
+            || self.counts.lock().shedding_challenges.take((), SHEDDING_CHALLENGES, 1, Instant::now()).is_ok()
+    }
+
     /// Counts a challenge. Returns false when too many were given out.
     fn take_challenge(&self, limit: Limit, key: Key) -> bool {
         let mut counts = self.counts.lock();
-        let Rate { interval, burst } = counts.rates[limit as usize];
+        let Some(&Rate { interval, burst }) = counts.rates.get(limit as usize) else { return true };
         let rate = Rate { interval: interval / CHALLENGE_FACTOR, burst: burst * CHALLENGE_FACTOR };
         !matches!(counts.challenges.take((limit, key), rate, 1, Instant::now()), Err(Denied::Wait(_)))
     }
@@ -148,6 +172,7 @@ impl RateLimits {
         let mut counts = self.counts.lock();
         counts.requests.forget_full(now);
         counts.challenges.forget_full(now);
+        counts.typing.forget_full(now);
     }
 }
 

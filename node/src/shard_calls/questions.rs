@@ -42,8 +42,11 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
         Ask::WarningCauses => told(&crate::telemetry::warnings::all()),
         Ask::Encoder => told(&crate::bots::encoder::status()),
         Ask::Https => told(&crate::https::status()),
+        Ask::Encryption(request) => told(&crate::encryption::answer(node.me, request).await?),
         Ask::Unheard => told(&node.unreachable_nodes()),
         Ask::Figures => told(&local.hub.figures.all()),
+        Ask::Load => told(&read(node, |node| Ok(crate::health::load::local(node))).await?),
+        Ask::AlertReport => told(&crate::alerts::local_report()),
         Ask::Leaders => told(&local.hub.leaders.remembered()),
         Ask::Lead { shard, to } => match node.transfer(shard, to).await {
             Ok(()) => told(&()),

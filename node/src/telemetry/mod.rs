@@ -1,6 +1,7 @@
 //! Writes the log of this process: to standard error, filtered, as text or JSON.
 //! Invariant: an event is one line, whatever text it contains. Standard output is kept for what the user asked for.
 
+pub(crate) mod cpu_time;
 pub mod message_trace;
 pub(crate) mod metric_aliases;
 pub mod metric_recorder;

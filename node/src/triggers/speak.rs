@@ -6,6 +6,7 @@ use crate::api::variables;
 use crate::calls::ask::{Ask, ask_leader};
 use crate::calls::sessions::{SessionState, SessionView};
 use crate::connection::{Socket, Visited, Who};
+use crate::shedding::{self, Work};
 use cluster::node::ClusterNode;
 use cluster::shard::now_ms;
 use proto::client::limits::TRIGGERS_WAITING_MAX;
@@ -86,6 +87,9 @@ async fn waiting(
     here: &CurrentVisit,
     of_site: &SiteTriggers,
 ) -> Vec<TriggerWaits> {
+    if shedding::is_shed(Work::Triggers) {
+        return Vec::new();
+    }
     let fitting: Vec<&(String, Rule)> =
         of_site.rules.iter().filter(|(_, rule)| fits(socket, here, of_site, rule)).collect();
     // The session is asked only if a trigger could be shown.
@@ -145,6 +149,8 @@ pub enum NotFired {
 /// # Errors
 /// See [`NotFired`].
 pub async fn speak(socket: &Arc<Socket>, name: &str) -> Result<(), NotFired> {
+    // Not an error to retry: a late greeting is worth less than the load that it causes.
+    shedding::admit(Work::Triggers).map_err(|_| NotFired::NoMatch)?;
     let unknown = || NotFired::Answered(ShardReply::Unknown);
     let (here, node) = (here(socket).ok_or(NotFired::Early)?, socket.hub.node().ok_or_else(unknown)?);
     let of_site = socket.hub.triggers.ensure(&node, here.site).await;

@@ -1,7 +1,8 @@
 //! A circuit breaker: it stops calls to a receiver that does not answer.
 //! Invariant: while it is open, only one call at a time tries whether the receiver is back.
 
-use std::collections::VecDeque;
+use parking_lot::Mutex;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
 
 /// Only calls within this time count.
@@ -15,6 +16,19 @@ const PAUSE_MIN: Duration = Duration::from_secs(1);
 /// The longest pause.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 
+/// When a breaker of each name last opened or failed its trial.
+static LAST_OPENED: Mutex<BTreeMap<&str, Instant>> = Mutex::new(BTreeMap::new());
+
+/// The names of the breakers that opened or failed a trial in the last two minutes. A receiver that nobody calls anymore drops out.
+pub fn failing() -> Vec<String> {
+    LAST_OPENED
+        .lock()
+        .iter()
+        .filter(|(_, at)| at.elapsed() < 2 * PAUSE_MAX)
+        .map(|(name, _)| (*name).to_owned())
+        .collect()
+}
+
 /// A circuit breaker over a sliding window: it opens when half of the calls fail.
 #[derive(Debug, Default)]
 pub struct Breaker {
@@ -22,6 +36,7 @@ pub struct Breaker {
     open: Option<Open>,
     /// If set, this many failures in a row open it too.
     failures_max: Option<usize>,
+    name: Option<&'static str>,
 }
 
 #[derive(Debug)]
@@ -44,6 +59,11 @@ impl Breaker {
     /// A breaker that also opens after this many failures in a row.
     pub fn after_failures(count: usize) -> Breaker {
         Breaker { failures_max: Some(count), ..Breaker::default() }
+    }
+
+    /// Names the kind of receiver. Only named breakers cause alerts.
+    pub fn named(self, name: &'static str) -> Breaker {
+        Breaker { name: Some(name), ..self }
     }
 
     pub fn state(&self, now: Instant) -> State {
@@ -85,6 +105,7 @@ impl Breaker {
             } else {
                 open.pause = (open.pause * 2).min(PAUSE_MAX);
                 open.until = now + open.pause;
+                self.report_open(now);
             }
             return;
         }
@@ -98,7 +119,12 @@ impl Breaker {
             || self.failures_max.is_some_and(|max| in_a_row >= max)
         {
             self.open = Some(Open { until: now + PAUSE_MIN, pause: PAUSE_MIN });
+            self.report_open(now);
         }
+    }
+
+    fn report_open(&self, now: Instant) {
+        LAST_OPENED.lock().extend(self.name.map(|name| (name, now)));
     }
 }
 

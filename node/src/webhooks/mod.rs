@@ -101,7 +101,8 @@ pub async fn watch(hub: Weak<Hub>, allowed: Arc<Allowed>, plugins: Arc<Plugins>)
         targets.retain(|id, (target, _)| known.get(id).is_some_and(|known| known.row == target.row && known.is_active));
         for (id, Subscriber { row, site, is_active, plugin }) in known {
             if is_active && !targets.contains_key(&id) {
-                let breaker = plugin.as_ref().map(|plugin| plugin.health.events.clone()).unwrap_or_default();
+                let of_webhook = || Arc::new(Mutex::new(Breaker::default().named("webhooks")));
+                let breaker = plugin.as_ref().map_or_else(of_webhook, |plugin| plugin.health.events.clone());
                 let plugins = plugin.map(|_| (plugins.clone(), Arc::downgrade(&hub)));
                 let in_flight = Semaphore::new(IN_FLIGHT_MAX);
                 let Some(egress) = senders.of_site(&site, &allowed) else { continue };

@@ -14,15 +14,18 @@ pub enum ConnectorKind {
     /// A WebAssembly module.
     Plugin,
     Experiment,
+    /// A receiver of the operators' alerts. It belongs to [`OPERATORS`](super::audit::OPERATORS), not to a site.
+    Alert,
 }
 
 impl ConnectorKind {
-    pub const ALL: [ConnectorKind; 5] = [
+    pub const ALL: [ConnectorKind; 6] = [
         ConnectorKind::Bot,
         ConnectorKind::Llm,
         ConnectorKind::Channel,
         ConnectorKind::Plugin,
         ConnectorKind::Experiment,
+        ConnectorKind::Alert,
     ];
 }
 

@@ -24,6 +24,8 @@ mod models;
 pub mod plugins;
 /// Dify, Coze, custom bots and llama.cpp.
 mod services;
+/// Bots under load shedding.
+mod shedding;
 
 use crate::asks::{ask, json_of};
 use anyhow::{Context, ensure};

@@ -1,8 +1,10 @@
 //! Tests what keeps one client from using up a node: budgets for bodies and sockets, rate limits, and storage quotas.
 //! The nodes trust loopback as their proxy, so a test names a public client address in a header.
 
+mod alerts;
 mod anonymous_work;
 mod rates;
+pub mod shedding;
 mod storage;
 
 use crate::asks::{ask, json_of};

@@ -83,7 +83,7 @@ async fn a_key_above_its_rate_gets_429_and_can_still_read() -> anyhow::Result<()
     Ok(())
 }
 
-fn solved(refusal: &Value) -> anyhow::Result<Value> {
+pub(super) fn solved(refusal: &Value) -> anyhow::Result<Value> {
     let challenge = serde_json::from_value(refusal["challenge"].clone()).with_context(|| refusal.to_string())?;
     let solution = altcha::solve_challenge(altcha::SolveChallengeOptions::new(&challenge))?.context("not solved")?;
     Ok(json!({ "altcha": { "challenge": challenge, "solution": solution } }))

@@ -11,6 +11,7 @@ use crate::calls::meta::unexpected;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::tenant::Tenant;
+use crate::shedding::{self, Work};
 use actix_web::HttpResponse;
 use actix_web::web::{Bytes, Data, Json, Path};
 use bots::KnowledgeBase;
@@ -173,6 +174,7 @@ pub async fn assist(
     Json(body): Json<AssistBody>,
 ) -> Result<HttpResponse, Problem> {
     let session = own(&app, site, &path.session).await?.session;
+    shedding::admit(Work::Llm)?;
     let llm = assist_llm(&bots, site)
         .ok_or_else(|| Problem::refused("agent assist is off: an admin can turn it on for an LLM"))?;
     let events = last_conversation(&app, site, session).await?;

@@ -3,6 +3,7 @@
 
 use crate::connection::socket::{Socket, Who};
 use crate::rate_limits::{Key, Limit, Limited};
+use crate::shedding::{self, Work};
 use proto::client::{Content, Verb};
 use proto::model::action::Act;
 
@@ -11,11 +12,24 @@ use proto::model::action::Act;
 /// A limit is exceeded, and the frame must not be carried out.
 pub fn count(socket: &Socket, who: Who, verb: &Verb<'_>) -> Result<(), Limited> {
     let limits = &socket.hub.rate_limits;
+    if let Verb::Typing(typing) = verb
+        && typing.on
+        && shedding::is_shed(Work::LiveUpdates)
+    {
+        limits.take_typing(match who {
+            Who::Visitor { session, .. } => session.into(),
+            Who::Agent { agent, .. } => agent.into(),
+        })?;
+    }
     match (verb, who) {
         (Verb::Ping(_), _) => Ok(()),
         (Verb::Send(send), Who::Visitor { session, .. }) => {
             limits.take(Limit::VisitorSends, session.into(), 1)?;
-            limits.take(Limit::VisitorText, session.into(), text_of(&send.content).len().div_ceil(1024) as u32)
+            let bytes = match &send.content {
+                Content::Encrypted { envelope, .. } => envelope.data.0.len(),
+                content => text_of(content).len(),
+            };
+            limits.take(Limit::VisitorText, session.into(), bytes.div_ceil(1024) as u32)
         }
         (Verb::Send(_), Who::Agent { agent, .. }) => limits.take(Limit::AgentSends, agent.into(), 1),
         (_, Who::Visitor { token, .. }) => limits.take(Limit::Frames, Key::from(&token), 1),
@@ -31,6 +45,6 @@ pub fn text_of<'a>(content: &'a Content<'_>) -> &'a str {
     match content {
         Content::Text { text, .. } => text,
         Content::Act(Act::Edit { text, .. } | Act::Rate { comment: text, .. }) => text,
-        Content::Act(_) => "",
+        Content::Act(_) | Content::Encrypted { .. } => "",
     }
 }
