@@ -1,13 +1,15 @@
 // Every section, in the order of the bar at the side. All of them come with the page: once its node is gone, nothing can be loaded.
 import type { ComponentType } from 'preact'
-import { save } from '../ui/action-icons.ts'
+import { save, warn } from '../ui/action-icons.ts'
 import { globe, shield } from '../ui/console-icons.ts'
+import { Alerts } from './alerts/alerts.tsx'
 import type { Role } from './api/types.ts'
 import { Audit } from './audit/audit.tsx'
 import { Backups } from './backups/backups.tsx'
 import { Certificates } from './certificates/certificates.tsx'
 import { Drills } from './drills/drills.tsx'
-import { braces, key, lines, play, server, settings, trace, upgrade } from './icons.ts'
+import { braces, gauge, key, lines, play, server, settings, trace, upgrade } from './icons.ts'
+import { Load } from './load/load.tsx'
 import { Overview } from './overview/overview.tsx'
 import { Reference } from './reference/reference.tsx'
 import { Settings } from './settings/settings.tsx'
@@ -28,6 +30,8 @@ interface Section {
 
 export const sections: readonly [Section, ...Section[]] = [
   { id: 'nodes', name: 'cluster.nodes', icon: server, role: 'monitor', View: Overview },
+  { id: 'load', name: 'load.title', icon: gauge, role: 'monitor', View: Load },
+  { id: 'alerts', name: 'alerts.title', icon: warn, role: 'monitor', View: Alerts },
   { id: 'trace', name: 'trace.title', icon: trace, role: 'viewer', View: Trace },
   { id: 'drills', name: 'drill.title', icon: play, role: 'monitor', View: Drills },
   { id: 'backups', name: 'backup.title', icon: save, role: 'monitor', View: Backups },

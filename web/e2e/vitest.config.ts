@@ -8,6 +8,8 @@ export default defineConfig({
     include: ['{e2e,loader,widget,console,admin,cluster}/**/*.e2e.ts'],
     // One browser at a time: two cores are not more.
     fileParallelism: false,
+    // A busy test machine must not switch features off.
+    env: { EVERDESK_LOAD_SHEDDING: '0' },
     testTimeout: 240_000,
     hookTimeout: 120_000,
   },

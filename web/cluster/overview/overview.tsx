@@ -1,6 +1,7 @@
 import { AddNode } from '../actions/add-node.tsx'
 import { useCluster } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
+import { EncryptionCard } from './encryption-card.tsx'
 import { FailoverList } from './failover-list.tsx'
 import { NodeCard } from './node-card.tsx'
 import './overview.css'
@@ -28,6 +29,7 @@ export function Overview() {
           </ul>
           <ShardTable view={view} />
           <FailoverList />
+          <EncryptionCard />
         </>
       )}
     </>

@@ -129,6 +129,8 @@ export const states: Readonly<Record<string, State>> = {
       await until(() => document.querySelector('.command'))
     },
   },
+  load: { section: 'load', act: () => until(() => document.querySelector('.cpu-table')) },
+  alerts: { section: 'alerts', act: () => until(() => document.querySelector('.report')) },
   certificates: { section: 'certificates', act: () => click('main header .btn') },
   audit: { section: 'audit', act: () => until(() => document.querySelector('.audit')) },
   api: { section: 'api', act: openRoute },

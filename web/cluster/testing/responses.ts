@@ -50,6 +50,41 @@ export function responsesAt(now: number): Record<string, unknown> {
         { kind: 'leader', node: 'n2', started_ms: now - 60_000, for_ms: 3000, shards: [drill('g2', 'n2', 'n1', 312)] },
       ],
     },
+    'GET load': {
+      nodes: [0, 2, 0].map((level, at) => ({
+        node: `n${at + 1}`,
+        level,
+        latency_ms: 15 + 140 * level,
+        memory_percent: 41 + at,
+        allocator: { fragmentation: 0.07 },
+        compaction_debt_bytes: level * 9e8,
+        search_lag: level * 24_000,
+        cpu: [
+          { site: 'site1', agent: null, seconds: 412, cores: 0.11 },
+          { site: 'site1', agent: `a${at + 1}`, seconds: 9, cores: 0.004 },
+        ],
+      })),
+    },
+    'GET settings/load_shedding': { name: 'load_shedding', value: null },
+    'GET alerts': {
+      targets: [
+        { name: 'on-call', format: 'wecom', host: 'qyapi.weixin.qq.com', has_url: true },
+        { name: 'pager', format: 'webhook', host: 'pager.example', has_url: false },
+      ],
+    },
+    'GET encryption': {
+      state: 'rewriting',
+      nodes: [0, 3e9, 0].map((left, at) => ({
+        node: `n${at + 1}`,
+        state: left ? 'rewriting' : 'encrypted',
+        cipher: 'aes',
+        encrypted_bytes: 8e9 - left,
+        plain_bytes: left,
+        remaining_bytes: left,
+        archive_objects: 0,
+        error: null,
+      })),
+    },
     'GET certificates': {
       authorities: [{ authority: 2, pin: 'b7' }],
       nodes: ['n1', 'n2', 'n3'].map(node => ({ node, authority: 2 })),

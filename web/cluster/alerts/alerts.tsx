@@ -1,0 +1,86 @@
+import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
+import type { Planner } from '../actions/plans.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { PlanDialog } from '../components/plan-dialog.tsx'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { useClusterSession, useHasRole } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+import { TargetForm } from './target-form.tsx'
+
+/** A node waits up to 15 seconds for the target. */
+const TEST_WITHIN_MS = 20_000
+
+/** The group bots and webhooks that receive the cluster's alerts. */
+export function Alerts() {
+  const say = useWords()
+  const list = useResource<AdminResponse<'AlertTargets'>>('alerts')
+  const isAdmin = useHasRole('admin')
+  return (
+    <Section title={say('alerts.title')} about={say('alerts.about')}>
+      {isAdmin && <TargetForm onSaved={list.load} />}
+      <AsyncContent from={list}>
+        {({ targets }) =>
+          targets.length === 0 ? (
+            <p class="about">{say('alerts.none')}</p>
+          ) : (
+            <ul class="reports">
+              {targets.map(target => (
+                <TargetCard key={target.name} target={target} onRemoved={list.load} />
+              ))}
+            </ul>
+          )
+        }
+      </AsyncContent>
+    </Section>
+  )
+}
+
+function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'>; onRemoved: () => void }) {
+  const say = useWords()
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
+  const [isDelivered, setDelivered] = useState(false)
+  const [isRemoving, setRemoving] = useState(false)
+  const mayTest = useHasRole('operator') && target.has_url
+  const mayRemove = useHasRole('admin')
+  const path = `alerts/${encodeURIComponent(target.name)}`
+  const test = async () => {
+    setDelivered(false)
+    await operators.request(`${path}/test`, { method: 'POST', within_ms: TEST_WITHIN_MS })
+    setDelivered(true)
+  }
+  const remove: Planner = () => ({
+    title: say('alerts.ask', { name: target.name }),
+    text: say('alerts.ask_why'),
+    refusal: null,
+    go: say('alerts.remove'),
+    isDanger: true,
+    path,
+    asked: { method: 'DELETE' },
+  })
+  return (
+    <li class="card report">
+      <h2>
+        {target.name} <span class="tag">{say(`alerts.${target.format}`)}</span>
+      </h2>
+      <p class="about">{target.has_url ? target.host : say('alerts.no_url')}</p>
+      <p role="status">{isDelivered && say('alerts.delivered')}</p>
+      <ErrorMessage problem={problem} />
+      <p class="form-do">
+        {mayTest && (
+          <button type="button" class="btn" aria-disabled={isBusy} onClick={() => void act(test)}>
+            {say('alerts.test')}
+          </button>
+        )}
+        {mayRemove && (
+          <button type="button" class="btn danger" onClick={() => setRemoving(true)}>
+            {say('alerts.remove')}
+          </button>
+        )}
+      </p>
+      {isRemoving && <PlanDialog planner={remove} onClose={() => setRemoving(false)} onDone={onRemoved} />}
+    </li>
+  )
+}

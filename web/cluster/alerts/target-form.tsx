@@ -1,0 +1,77 @@
+import { useState } from 'preact/hooks'
+import type { AdminSchema } from '../../api/schemas.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { SelectField, TextField } from '../components/fields.tsx'
+import { useAction } from '../components/use-resource.ts'
+import { useClusterSession } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+
+type Format = AdminSchema<'AlertFormat'>
+
+const FORMATS: readonly Format[] = ['wecom', 'feishu', 'webhook']
+
+/** Adds an alert target, or replaces the one with the same name. */
+export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
+  const say = useWords()
+  const { operators } = useClusterSession().watch
+  const { act, problem, isBusy } = useAction()
+  const [name, setName] = useState('')
+  const [format, setFormat] = useState<Format>('wecom')
+  const [url, setUrl] = useState('')
+  const [secret, setSecret] = useState('')
+  const isSigned = format !== 'wecom'
+  const save = async () => {
+    const body = { format, url, ...(isSigned && secret ? { secret } : {}) }
+    await operators.request(`alerts/${encodeURIComponent(name)}`, { method: 'PUT', body })
+    for (const set of [setName, setUrl, setSecret]) set('')
+    await onSaved()
+  }
+  return (
+    <form
+      class="form"
+      onSubmit={event => {
+        event.preventDefault()
+        void act(save)
+      }}
+    >
+      <div class="two">
+        <TextField
+          label={say('token.name')}
+          value={name}
+          onText={setName}
+          pattern="[A-Za-z0-9\-_.@]+"
+          maxLength={64}
+          placeholder="on-call"
+          required
+        />
+        <SelectField
+          label={say('alerts.format')}
+          value={format}
+          options={FORMATS.map(each => [each, say(`alerts.${each}`)])}
+          onPick={setFormat}
+        />
+      </div>
+      <TextField
+        label={say('alerts.url')}
+        hint={say('alerts.url_hint')}
+        value={url}
+        onText={setUrl}
+        maxLength={2048}
+        required
+      />
+      {isSigned && (
+        <TextField
+          label={say('alerts.secret')}
+          value={secret}
+          onText={setSecret}
+          maxLength={256}
+          placeholder={format === 'webhook' ? 'whsec_…' : ''}
+        />
+      )}
+      <ErrorMessage problem={problem} />
+      <button type="submit" class="btn main start" aria-disabled={isBusy}>
+        {say('alerts.save')}
+      </button>
+    </form>
+  )
+}

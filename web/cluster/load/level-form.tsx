@@ -1,0 +1,54 @@
+import { useState } from 'preact/hooks'
+import type { AdminResponse } from '../../api/schemas.ts'
+import { ErrorMessage } from '../components/error-message.tsx'
+import { SelectField } from '../components/fields.tsx'
+import { useAction, useResource } from '../components/use-resource.ts'
+import { useClusterSession, useHasRole } from '../use-cluster.ts'
+import { useWords } from '../words.ts'
+
+const PATH = 'settings/load_shedding'
+const MODES = ['unset', 'auto', '0', '1', '2', '3'] as const
+type Mode = (typeof MODES)[number]
+
+/** Pins the level on all nodes, or lets them measure it. */
+export function LevelForm() {
+  const say = useWords()
+  const { operators } = useClusterSession().watch
+  const setting = useResource<AdminResponse<'SettingView'>>(PATH)
+  const { act, problem, isBusy } = useAction()
+  const [picked, setPicked] = useState<Mode | null>(null)
+  const mayWrite = useHasRole('operator')
+  if (!mayWrite || !setting.value) return null
+  const saved = MODES.find(mode => mode === setting.value?.value) ?? 'unset'
+  const value = picked ?? saved
+  const save = async () => {
+    await operators.request(PATH, value === 'unset' ? { method: 'DELETE' } : { method: 'PUT', body: { value } })
+    await setting.load()
+  }
+  return (
+    <form
+      class="form"
+      onSubmit={event => {
+        event.preventDefault()
+        void act(save)
+      }}
+    >
+      <SelectField
+        label={say('load.mode')}
+        hint={say(`load.mode_${value}_hint`)}
+        value={value}
+        options={MODES.map(mode => [
+          mode,
+          mode === 'unset' || mode === 'auto' ? say(`load.mode_${mode}`) : say('load.pinned', { level: mode }),
+        ])}
+        onPick={setPicked}
+      />
+      <ErrorMessage problem={problem} />
+      {value !== saved && (
+        <button type="submit" class="btn main start" aria-disabled={isBusy}>
+          {say('set.save')}
+        </button>
+      )}
+    </form>
+  )
+}

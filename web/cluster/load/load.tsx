@@ -1,0 +1,69 @@
+import type { AdminResponse } from '../../api/schemas.ts'
+import { AsyncContent, Section } from '../components/section.tsx'
+import { useResource } from '../components/use-resource.ts'
+import { formatBytes, formatNumber, formatSpan } from '../format.ts'
+import { colorOf } from '../overview/node-card.tsx'
+import { useCluster } from '../use-cluster.ts'
+import { type ClusterKey, useWords } from '../words.ts'
+import { CpuTables } from './cpu-tables.tsx'
+import { LevelForm } from './level-form.tsx'
+import './load.css'
+
+const REFRESH_MS = 2000
+
+/** Each node's load shedding level, and the diagnostics that explain it. */
+export function Load() {
+  const say = useWords()
+  const load = useResource<AdminResponse<'ClusterLoad'>>('load', REFRESH_MS)
+  return (
+    <Section title={say('load.title')} about={say('load.about')}>
+      <LevelForm />
+      <AsyncContent from={load}>
+        {({ nodes }) => (
+          <>
+            <ul class="nodes">
+              {nodes.map(node => (
+                <LoadCard key={node.node} load={node} />
+              ))}
+            </ul>
+            <CpuTables uses={nodes.flatMap(node => node.cpu)} />
+          </>
+        )}
+      </AsyncContent>
+    </Section>
+  )
+}
+
+function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
+  const say = useWords()
+  const at = useCluster().view?.nodes.findIndex(({ node }) => node === load.node) ?? 0
+  const rows: [ClusterKey, string][] = [
+    ['load.latency', load.latency_ms > 0 ? formatSpan(say, load.latency_ms) : '–'],
+    ['load.memory', `${load.memory_percent}%`],
+    ['load.fragmentation', `${formatNumber(say, 100 * load.allocator.fragmentation)}%`],
+    ['load.debt', formatBytes(say, load.compaction_debt_bytes)],
+    ['load.search_lag', formatNumber(say, load.search_lag)],
+  ]
+  return (
+    <li class={`card node ${colorOf(at)}`}>
+      <header>
+        <i class="sq" />
+        <h2>{load.node}</h2>
+        <span class="gap" />
+        <span class={`tag ${load.level > 0 ? 'warn' : 'ok'}`}>
+          {load.level > 0 ? say('load.level', { level: load.level }) : say('load.normal')}
+        </span>
+      </header>
+      <table class="list diagnostics">
+        <tbody>
+          {rows.map(([name, value]) => (
+            <tr key={name}>
+              <th scope="row">{say(name)}</th>
+              <td class="num">{value}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </li>
+  )
+}
