@@ -87,7 +87,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The search index of a shard is {{ $value }} events behind"
-          description: The nodes are overloaded, or indexing is failing. At 1,000,000 events behind, the index is rebuilt from scratch. Check the logs, or add nodes.
+          description: The nodes are overloaded, or indexing is failing. The index catches up when the load falls. Check the logs, or add nodes.
 
       - alert: EverdeskSearchErrors
         expr: sum(increase(chat_search_errors_total[30m])) > 5
