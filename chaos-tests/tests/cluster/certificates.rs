@@ -75,7 +75,7 @@ async fn a_token_is_shown_only_to_the_cluster_that_made_it() -> anyhow::Result<(
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn links_change_to_sm4_and_back_while_visitors_talk() -> anyhow::Result<()> {
     let mut cluster = Cluster::start(3).await?;
-    let mut load = Workload::start(&cluster, &Shape::default()).await?;
+    let mut load = Workload::start(&cluster, &Shape { visitors: 12, agents: 2, ..Shape::default() }).await?;
     wait_for_cipher(&cluster, "aes").await?;
     cluster.command(&["admin", "settings", "set", "peer_cipher", "--value", "sm4"], "").await?;
     wait_for_cipher(&cluster, "sm4").await?;

@@ -395,6 +395,12 @@ fn print_new_cluster(drafted: &RestoreSummary, dir: &Path) {
     let key = at_rest::Keyring::of(dir)
         .map(|keyring| format!(" and the master key {}", keyring.master().id()))
         .unwrap_or_default();
+    if let Some(keyring) = at_rest::Keyring::of(dir) {
+        let cipher = format!("{:?}", keyring.current().cipher).to_uppercase();
+        println!(
+            "The directory is encrypted with {cipher}. Reading an archive needs the original cluster's newest master key."
+        );
+    }
     println!("Start the node with `everdesk start --data-dir {}`{key}, then add more nodes.", dir.display());
 }
 

@@ -101,6 +101,11 @@ pub fn start(config: &Config, masters: MasterKeys) -> anyhow::Result<()> {
     if let Some(keyring) = config.encryption.open(&config.data_dir, &masters)? {
         tracing::info!(master_key = %keyring.master().id(), "encryption at rest is on");
         let source = config.encryption.source.clone();
+        if source.is_in(&config.data_dir) {
+            tracing::warn!(
+                "the key file is in the data directory, so it protects no copy of it: move it to another disk"
+            );
+        }
         ENCRYPTION.get_or_init(|| Encryption { keyring, source, masters: Mutex::new(masters), work: Mutex::default() });
     }
     Ok(())

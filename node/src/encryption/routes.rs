@@ -66,6 +66,10 @@ async fn status(app: Data<App>) -> Answer<EncryptionView> {
 async fn rotate(app: Data<App>) -> Answer<EncryptionView> {
     let loaded = on_every_node(&app, Request::Reload).await?;
     let master_key = shared_key(&loaded, |report| &report.first_key)?;
+    if loaded.iter().all(|report| report.status.master_key == report.first_key) {
+        let advice = "to change it, put the new key on the first line of the key file";
+        return Err(Problem::conflict(format!("every node already uses the master key {master_key}: {advice}")));
+    }
     // Nodes that move the archive's keys in opposite directions could delete both copies.
     let is_rotating = |report: &Report| {
         report.status.state == EncryptionState::Rotating && report.status.master_key != report.first_key

@@ -7,7 +7,7 @@ use anyhow::{Context, anyhow, ensure};
 use at_rest::{KeyError, MasterKeys};
 use serde::{Deserialize, Serialize};
 use std::io::Read;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 use tokio::io::AsyncReadExt;
@@ -63,6 +63,12 @@ impl From<at_rest::Cipher> for StorageCipher {
 }
 
 impl KeySource {
+    /// Whether a copy of `dir` would include the key file.
+    pub(super) fn is_in(&self, dir: &Path) -> bool {
+        let file = self.encryption_key_file.as_ref().and_then(|file| file.canonicalize().ok());
+        file.zip(dir.canonicalize().ok()).is_some_and(|(file, dir)| file.starts_with(dir))
+    }
+
     /// Reads the file or runs the command, and blocks meanwhile. Without either there are no keys.
     /// # Errors
     /// A `KeyError` for the file. A command's failure is another error, because a KMS may be back soon.
@@ -71,6 +77,9 @@ impl KeySource {
             (None, None) => Ok(MasterKeys::default()),
             (Some(_), Some(_)) => {
                 Err(KeyError("use either --encryption-key-file or --encryption-key-command".into()).into())
+            }
+            (Some(file), None) if MasterKeys::parse(&file.to_string_lossy()).is_ok() => {
+                Err(KeyError("--encryption-key-file takes the name of a file, not the key itself".into()).into())
             }
             (Some(file), None) => {
                 let mut bytes = Vec::new();
@@ -86,7 +95,8 @@ impl KeySource {
 
 fn parse(bytes: &[u8]) -> anyhow::Result<MasterKeys> {
     ensure!(bytes.len() as u64 <= TEXT_BYTES_MAX, "the text is larger than 64 KiB");
-    let text = saved_text::decoded(bytes).ok().context("this is binary data, but a key is 64 hex digits")?;
+    // Only comments can be in a legacy encoding.
+    let text = saved_text::decoded(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes));
     Ok(MasterKeys::parse(&text)?)
 }
 

@@ -215,6 +215,8 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
     let (old, new) = (Key::generate(), Key::generate());
     let mut desk = Desk::start(3, Some((&old, "aes"))).await?;
     let mut load = desk.talk().await?;
+    write_keys(&desk.path("key"), &[&old, &new])?;
+    expect_refusal(desk.run("rotate").await, &["already uses", "first line"])?;
     write_keys(&desk.path("key"), &[&new, &old])?;
     desk.cluster.kill(3);
     expect_refusal(desk.run("rotate").await, &["n3 is not responding"])?;
@@ -267,6 +269,7 @@ async fn a_wrong_key_changes_no_file() -> anyhow::Result<()> {
         (&[][..], "status: 2", needed.as_str()),
         (&[KEY_FILE, &wrong], "status: 2", &needed),
         (&[KEY_FILE, &short], "status: 2", "line 1 has 3 characters"),
+        (&[KEY_FILE, &"a".repeat(64)], "status: 2", "not the key itself"),
         (&[KEY_FILE, &joiner], "status: 2", "No such file"),
         (&[KEY_FILE, "/dev/zero"], "status: 2", "larger than 64 KiB"),
         (&["--encryption-key-command", "exit 7"], "status: 1", "failed: exit status: 7"),
