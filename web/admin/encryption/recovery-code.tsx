@@ -84,7 +84,6 @@ export function Unlock({ signingKey }: { signingKey: string }) {
             label={say('crypt.code')}
             fault={code === wrongCode ? say('crypt.code_wrong') : undefined}
             required
-            isLong
             spellcheck={false}
             value={code}
             onText={setCode}

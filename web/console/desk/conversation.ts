@@ -287,12 +287,18 @@ export class Conversation extends Observable<ConversationState> {
     )
   }
 
-  /** Retries the messages that this device had no key for. */
+  /** Retries the messages that this device had no key for, and hides those whose key it has lost. */
   async decryptAgain(): Promise<void> {
-    const locked = this.#log.events.flatMap(({ unreadable }) => unreadable ?? [])
-    if (locked.length === 0) return
-    const events = await decryptAll(locked, this.#options.encryption.decryptWithKnownKeys)
-    this.#log.addHistory(events.filter(({ seq }) => this.#log.get(seq)?.unreadable))
+    const { keyring } = this.#options.encryption.state
+    const stale = this.#log.events.filter(
+      ({ encrypted, unreadable }) => encrypted?.data && keyring.has(encrypted.key) === Boolean(unreadable),
+    )
+    if (stale.length === 0) return
+    const events = await decryptAll(
+      stale.map(event => event.unreadable ?? event),
+      this.#options.encryption.decryptWithKnownKeys,
+    )
+    this.#log.addHistory(events.filter(({ seq }) => this.#log.get(seq)?.encrypted))
     this.#changed()
   }
 

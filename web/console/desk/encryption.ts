@@ -9,8 +9,8 @@ import type { OutboxEntry } from '../../protocol/outbox.ts'
 import type { Store } from '../../protocol/store.ts'
 
 const FRESH_MS = 60_000
-/** While a key is missing. */
-const FRESH_WAITING_MS = 2000
+/** On a site with keys, where this device can be approved or removed at any time. */
+const FRESH_WITH_KEYS_MS = 2000
 
 const loadKeys = () => import('../encryption/keys.ts')
 
@@ -41,8 +41,8 @@ export class DeskEncryption extends Observable<DeviceState> {
 
   /** Loads the keys again if they are stale. It never rejects. */
   refresh(): Promise<void> {
-    const isWaiting = this.#hasMissedKey || this.state.status === 'waiting'
-    if (Date.now() - this.#loadedAt >= (isWaiting ? FRESH_WAITING_MS : FRESH_MS)) {
+    const hasKeys = this.#hasMissedKey || this.state.status !== 'none'
+    if (Date.now() - this.#loadedAt >= (hasKeys ? FRESH_WITH_KEYS_MS : FRESH_MS)) {
       this.#hasMissedKey = false
       this.#loadedAt = Date.now()
       this.#loading = this.#load().catch(() => {
@@ -80,8 +80,8 @@ export class DeskEncryption extends Observable<DeviceState> {
   /** A reply uses the key of `latest`, the visitor's latest message. */
   async encrypt(session: string, entry: OutboxEntry, latest: Encrypted | undefined): Promise<SendBody> {
     const { note } = entry.body
-    // A note must not use a key that has been replaced, which a removed device may have.
-    if (note || !this.state.keyring.has(latest?.key ?? 0)) await this.#load()
+    // This device may have been removed, or the site key replaced.
+    await this.#load()
     const { keyring } = this.state
     const header = note
       ? { key: Math.max(0, ...keyring.keys()), note: true, mentions: note.mentions }

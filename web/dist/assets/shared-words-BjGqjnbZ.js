@@ -1,0 +1,1 @@
+import{X as e}from"./admin-5mkPejwj.js";var t=()=>e();export{t};

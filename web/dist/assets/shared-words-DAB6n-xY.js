@@ -1,1 +1,0 @@
-import{X as e}from"./admin-BCBq6FRf.js";var t=()=>e();export{t};
