@@ -35,6 +35,7 @@ fn accepted(world: &mut World, command: Command) -> u64 {
 /// Ada has an encrypted conversation, which is read back from rows.
 fn with_conversation() -> World {
     let mut world = World::alone();
+    world.apply(Command::SetShardVersion { version: 4 });
     let open = Command::OpenSession { session: session(1), site: SITE, visitor: VisitorId(1), token: TOKEN };
     for command in [open, login(4), presence(4, true), encrypted(VISITOR, "first")] {
         world.apply(command);
