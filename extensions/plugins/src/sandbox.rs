@@ -73,6 +73,11 @@ impl Module {
             if started.elapsed() > budget.time {
                 return Err(format!("the plug-in ran for more than {:?}", budget.time));
             }
+            // Threads with messages would otherwise wait for the end of this one's time slice.
+            // On a busy machine each yield is slow, so it must not use up the time limit.
+            if started.elapsed() < budget.time / 10 {
+                std::thread::yield_now();
+            }
             let more = FUEL_SLICE.min(budget.fuel - granted);
             granted += more;
             store.set_fuel(store.get_fuel().map_err(describe)? + more).map_err(describe)?;
