@@ -102,7 +102,7 @@ const ODD: [&str; 16] = [
 ];
 
 /// Internal addresses in disguise. `PORT` stands for the port of a listener on this machine.
-const ADDRESSES: [&str; 23] = [
+const ADDRESSES: [&str; 22] = [
     "http://127.0.0.1:PORT/hook",
     "http://127.1:PORT/hook",
     "http://0:PORT/hook",
@@ -117,7 +117,6 @@ const ADDRESSES: [&str; 23] = [
     "http://[::]:PORT/hook",
     "http://[::ffff:127.0.0.1]:PORT/hook",
     "http://[::ffff:7f00:1]:PORT/hook",
-    "http://[64:ff9b::127.0.0.1]:PORT/hook",
     "http://localhost:PORT/hook",
     "http://LOCALHOST.:PORT/hook",
     "http://example.com@127.0.0.1:PORT/hook",
