@@ -443,7 +443,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     ];
     // Files of golden bytes only grow: what is younger than `cursor` comes after it.
     let mut refused = each(refusals(), ShardReply::Refused);
-    let younger = refused.split_off(12);
+    let (youngest, younger) = (refused.split_off(28), refused.split_off(12));
     replies.extend(refused);
     replies.push(("cursor", ShardReply::Cursor { received: 13, read: 12 }));
     replies.extend(younger);
@@ -464,7 +464,7 @@ fn shard_replies() -> Vec<(&'static str, ShardReply)> {
     replies.push(emails::reply());
     replies.extend(bots::reply_samples());
     replies.extend(super::extensions::reply_samples());
-    replies
+    [replies, youngest].concat()
 }
 
 fn call_kinds() -> Vec<Kind> {
