@@ -7,7 +7,7 @@ import { sections } from './sections.ts'
 import { roleIncludes, useClusterSession } from './use-cluster.ts'
 import { useWords } from './words.ts'
 
-const read = () => sections.find(({ id }) => id === location.hash.slice(1)) ?? sections[0]
+const read = () => sections.find(({ id }) => id === location.hash.replace(/^#\/?/, '')) ?? sections[0]
 
 /** Where one can go, and the section that is open. */
 export function Layout() {
@@ -64,7 +64,7 @@ function Navigation({ shown }: { shown: string }) {
       {sections
         .filter(section => roleIncludes(role, section.role))
         .map(({ id, name, icon }) => (
-          <a key={id} href={`#${id}`} class={`nav ${id === shown ? 'on' : ''}`} aria-current={id === shown && 'page'}>
+          <a key={id} href={`#/${id}`} class={`nav ${id === shown ? 'on' : ''}`} aria-current={id === shown && 'page'}>
             <Icon path={icon} size={16} />
             <span class="cut">{say(name)}</span>
           </a>
