@@ -5,6 +5,7 @@ use super::collect::{Candidate, Newest};
 use super::disk::Unsynced;
 use super::query::{ParsedQuery, query};
 use super::schema::{FORMAT_VERSION, Fields, IndexedMessage, TEXT_SEQ, first_of};
+use super::word_list::{TOKENIZER, WordList};
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 use serde::{Deserialize, Serialize};
@@ -116,6 +117,7 @@ impl Index {
         if inner.schema() != fields.schema {
             return Err(IndexError::Damaged("its schema does not match".to_owned()));
         }
+        inner.tokenizers().register(TOKENIZER, WordList);
         // After a power loss a file may have its full length but not its content.
         let harmed = super::disk::damaged_files(&inner, dir)?;
         if let Some(first) = harmed.iter().next() {

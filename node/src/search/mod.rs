@@ -10,6 +10,7 @@ mod indexer;
 mod indexer_tests;
 mod searchable;
 mod throttle;
+mod word_list;
 /// Splits texts into words.
 pub mod words;
 
@@ -96,7 +97,8 @@ pub async fn watch(handle: Weak<NodeHandle>, indexes: Arc<Indexes>) {
     let mut followers: BTreeMap<ShardId, Follower> = BTreeMap::new();
     let mut gone: BTreeMap<PathBuf, Instant> = BTreeMap::new();
     let mut swept_at = Instant::now();
-    let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now()));
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let (mut is_busy, mut load) = (false, LoadMeter::new(Instant::now(), cores));
     loop {
         if !is_busy {
             tokio::time::sleep(CHECK_INTERVAL).await;

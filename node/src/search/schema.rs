@@ -1,12 +1,12 @@
 //! The fields of a search index.
 //! Invariant: each word is stored together with its site, so a search without a site finds nothing. The texts themselves are not stored.
 
+use super::word_list;
 use super::words::words_of_text;
 use proto::ids::{SessionId, SiteId};
 use proto::peer::search::{SaidBy, SearchPosition};
 use std::borrow::Cow;
 use tantivy::schema::{FAST, Field, INDEXED, IndexRecordOption, Schema, TextFieldIndexing, TextOptions};
-use tantivy::tokenizer::{PreTokenizedString, Token};
 use tantivy::{TantivyDocument, Term};
 
 /// Increase this when words are split differently or fields change: indexes with another number are rebuilt.
@@ -56,8 +56,7 @@ impl Fields {
         let positions = TextFieldIndexing::default()
             .set_index_option(IndexRecordOption::WithFreqsAndPositions)
             .set_fieldnorms(false)
-            // The words are split before they come here.
-            .set_tokenizer("raw");
+            .set_tokenizer(word_list::TOKENIZER);
         let words = schema.add_text_field("words", TextOptions::default().set_indexing_options(positions));
         let site = schema.add_u64_field("site", INDEXED);
         let place = schema.add_bytes_field("place", INDEXED);
@@ -70,16 +69,8 @@ impl Fields {
 
     pub fn document(&self, said: &IndexedMessage<'_>) -> TantivyDocument {
         let SearchPosition { session, seq, .. } = said.place;
-        let words = words_of_text(&said.text).into_iter().map(|word| Token {
-            offset_from: 0,
-            offset_to: 0,
-            position: word.at,
-            text: of_site(said.site, &word.text),
-            position_length: 1,
-        });
         let mut document = TantivyDocument::new();
-        let tokens = words.collect();
-        document.add_pre_tokenized_text(self.words, PreTokenizedString { text: String::new(), tokens });
+        document.add_text(self.words, word_list::encode(&of_site(said.site, ""), &words_of_text(&said.text)));
         document.add_u64(self.site, said.site.0.into());
         document.add_bytes(self.place, &place_key(session, seq));
         document.add_bytes(self.session, &session.0.to_be_bytes());

@@ -11,6 +11,9 @@ use std::time::{Duration, Instant};
 const LOADED_PER_S: f64 = 100.0;
 /// Above so many events per second the indexes could not keep up with their share of the time, so they wait for the peak to end.
 const PEAK_PER_S: f64 = 400.0;
+/// From this many cores, indexing need not compete with messages, and both rates above are `SPARE_CORE_FACTOR` times as high.
+const SPARE_CORE_FROM: usize = 4;
+const SPARE_CORE_FACTOR: u64 = 25;
 /// The longest back-off after a turn. So even during a peak the indexes open, commit and purge.
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// Time between two checks for new events, while no index is behind.
@@ -34,11 +37,14 @@ pub type Heads = BTreeMap<ReplicaId, u64>;
 pub struct LoadMeter {
     heads: Heads,
     read_at: Instant,
+    /// This many events count as one.
+    divisor: u64,
 }
 
 impl LoadMeter {
-    pub fn new(now: Instant) -> LoadMeter {
-        LoadMeter { heads: Heads::new(), read_at: now }
+    pub fn new(now: Instant, cores: usize) -> LoadMeter {
+        let divisor = if cores >= SPARE_CORE_FROM { SPARE_CORE_FACTOR } else { 1 };
+        LoadMeter { heads: Heads::new(), read_at: now, divisor }
     }
 
     /// Tells `pace` the load since the last time. It waits for `CHECK_INTERVAL`, because a single event in a short time would look like a peak.
@@ -46,8 +52,8 @@ impl LoadMeter {
         let during = now - self.read_at;
         if during >= CHECK_INTERVAL {
             let heads = read_heads();
-            pace.record_load(events_between(&self.heads, &heads), during);
-            *self = LoadMeter { heads, read_at: now };
+            pace.record_load(events_between(&self.heads, &heads) / self.divisor, during);
+            (self.heads, self.read_at) = (heads, now);
         }
     }
 }
@@ -181,9 +187,21 @@ mod tests {
     }
 
     #[test]
+    fn a_node_with_spare_cores_keeps_indexing_under_more_load() {
+        let turn = |cores, per_s: u64| {
+            let (pace, start) = (Pace::default(), Instant::now());
+            let mut meter = LoadMeter::new(start, cores);
+            meter.update(&pace, || Heads::from([(ReplicaId(1), per_s)]), start + SECOND);
+            meter.update(&pace, || Heads::from([(ReplicaId(1), 2 * per_s)]), start + 2 * SECOND);
+            pace.turn()
+        };
+        assert_eq!([turn(2, 2_000), turn(4, 2_000), turn(4, 3_000)], [LOADED_TURN, TURN, LOADED_TURN]);
+    }
+
+    #[test]
     fn a_few_events_in_a_short_time_are_no_load() {
         let (pace, start) = (Pace::default(), Instant::now());
-        let mut meter = LoadMeter::new(start);
+        let mut meter = LoadMeter::new(start, 2);
         let mut turn_at = |head: u64, after: Duration| {
             meter.update(&pace, || Heads::from([(ReplicaId(1), head)]), start + after);
             pace.turn()
