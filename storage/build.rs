@@ -1,8 +1,9 @@
-//! Compiles the adapter through which RocksDB reads and writes encrypted files.
+//! Compiles the adapters through which RocksDB uses our encrypted files and checksums.
 
 mod rpath;
 
 const ADAPTER: &str = "src/encrypted/file_system.cc";
+const CHECKSUM: &str = "src/checksum.cc";
 
 fn main() {
     rpath::main();
@@ -18,4 +19,7 @@ fn main() {
         .flag(format!("-isystem{sources}/rocksdb/include"))
         .file(ADAPTER)
         .compile("encrypted_file_system");
+    println!("cargo:rerun-if-changed={CHECKSUM}");
+    // Only RocksDB calls these functions, so the linker would otherwise leave them out.
+    cc::Build::new().cpp(true).std("c++20").link_lib_modifier("+whole-archive").file(CHECKSUM).compile("checksum");
 }

@@ -10,8 +10,8 @@ use rocksdb::{DBCompressionType, Options};
 /// This value selects zstd's default window.
 const ZSTD_WINDOW_DEFAULT: i32 = -14;
 
-/// Above this, compactions use the fast compression, in bytes of state a second. It is about 60,000 messages.
-const FAST_ABOVE: u64 = 16 << 20;
+/// Above this, compactions use the fast compression, in bytes of state a second. It is about 30,000 messages.
+const FAST_ABOVE: u64 = 8 << 20;
 /// Below this they use the strong one again. In between nothing changes, because each change writes a file.
 const STRONG_BELOW: u64 = FAST_ABOVE / 2;
 
@@ -64,10 +64,16 @@ impl WriteLoad {
         self.written.fetch_add(bytes as u64, Ordering::Relaxed);
     }
 
+    pub(crate) fn is_peak(&self) -> bool {
+        *self.chosen.lock() == Compression::FAST
+    }
+
     /// The compression to change to, if any. `elapsed`: the time since the last call.
-    pub(crate) fn choose(&self, elapsed: Duration) -> Option<Compression> {
+    /// `is_behind`: senders are being slowed, so a low rate does not mean that the peak is over.
+    pub(crate) fn choose(&self, elapsed: Duration, is_behind: bool) -> Option<Compression> {
         let per_second = self.written.swap(0, Ordering::Relaxed) as f64 / elapsed.as_secs_f64().max(0.001);
         let wanted = match per_second as u64 {
+            _ if is_behind => Compression::FAST,
             FAST_ABOVE.. => Compression::FAST,
             ..STRONG_BELOW => Compression::STRONG,
             _ => return None,
@@ -83,11 +89,12 @@ mod tests {
     #[test]
     fn a_load_near_the_limit_does_not_switch_back_and_forth() {
         let load = WriteLoad::new();
-        let choices = [1, 15, 17, 15, 17, 9, 7, 9, 7].map(|mib_per_second: usize| {
+        let choices = [1, 7, 9, 7, 9, 5, 3, 5, 3].map(|mib_per_second: usize| {
             load.count((2 * mib_per_second) << 20);
-            load.choose(Duration::from_secs(2))
+            load.choose(Duration::from_secs(2), false)
         });
         let (fast, strong) = (Some(Compression::FAST), Some(Compression::STRONG));
         assert_eq!(choices, [None, None, fast, None, None, None, strong, None, None]);
+        assert_eq!(load.choose(Duration::from_secs(2), true), fast);
     }
 }

@@ -96,6 +96,11 @@ pub trait Engine: View + 'static {
         0
     }
 
+    /// How close the engine is to stalling writes: 0 while compactions keep up, and 1 when it begins to stall.
+    fn write_pressure(&self) -> f64 {
+        0.0
+    }
+
     /// Writes the rows that wait in memory to files, unless they are few, and returns their memory to the system. Takes up to a few seconds.
     /// # Errors
     /// `NoSpace`, `Io`.
@@ -106,10 +111,10 @@ pub trait Engine: View + 'static {
     /// `NoSpace`, `Io`.
     fn extend_wal(&self) -> Result<(), StorageError>;
 
-    /// Lets compactions compress less while very much state is written. Call it every few seconds; `elapsed` is the time since the last call.
+    /// Reduces the work of compactions during a peak of writes. Call it every few seconds; `elapsed` is the time since the last call.
     /// # Errors
     /// `NoSpace`, `Io`.
-    fn adapt_compression(&self, elapsed: Duration) -> Result<(), StorageError>;
+    fn adapt_to_load(&self, elapsed: Duration) -> Result<(), StorageError>;
 
     /// Returns a view that later writes do not change. It keeps deleted rows on the disk until it is dropped.
     fn view(&self) -> Arc<dyn View>;

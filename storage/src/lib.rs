@@ -7,6 +7,8 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod batch;
+mod blobs;
+mod checksum;
 mod compression;
 mod encrypted;
 mod engine;
@@ -22,6 +24,7 @@ mod raft_log;
 mod raft_log_open;
 mod record_types;
 mod rocks;
+mod rocks_options;
 mod rocks_view;
 mod row_format;
 mod snapshot;
@@ -43,7 +46,8 @@ pub use mem::MemEngine;
 pub use priority::{BACKGROUND_NICE, lower_thread_priority};
 pub use raft_log::{BODY_BYTES_MAX, LogOptions, LogState, Opened, RaftLog};
 pub use raft_log_open::RETIRED_TEXT;
-pub use rocks::{RocksEngine, RocksOptions};
+pub use rocks::RocksEngine;
+pub use rocks_options::RocksOptions;
 pub use snapshot::{CHUNK_BYTES_MAX, StateSnapshot, decode_chunk};
 pub use state_table::{Installer, ROW_KEY_BYTES_MAX, ROW_VALUE_BYTES_MAX, StateTable};
 pub use tail::LogEntry;

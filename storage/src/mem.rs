@@ -340,7 +340,7 @@ impl Engine for MemEngine {
         Ok(())
     }
 
-    fn adapt_compression(&self, _: std::time::Duration) -> Result<(), StorageError> {
+    fn adapt_to_load(&self, _: std::time::Duration) -> Result<(), StorageError> {
         Ok(())
     }
 

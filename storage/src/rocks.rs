@@ -1,73 +1,31 @@
-//! Opens and configures a node's one RocksDB.
+//! Opens, reads and writes a node's one RocksDB.
 //! Invariant: there are three column families, whatever the number of shards, and all Raft writes reach the write-ahead log through the log writer's thread.
-//!
-//! Settings that are easy to break by mistake:
-//! - No FIFO compaction: it deletes the oldest file, which may hold rows of an idle shard that are still needed.
-//! - Point-in-time recovery: RocksDB stops at the first damaged record of its write-ahead log and opens what was before it. It accepts an emptied or shortened
-//!   log as complete, which is why the watermarks exist.
-//! - No prefix bloom filter: all keys of a replica begin with the same eight bytes, so it would always match. `get` uses the whole-key filter. Each scan gives
-//!   RocksDB both of its ends, so that it does not step through the tombstones of neighbouring rows.
 
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_PENDING_COMPACTION_BYTES};
+use parking_lot::Mutex;
+use rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES;
 use rocksdb::{
-    BlockBasedOptions, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBCompressionType, DBRawIterator,
-    DBRecoveryMode, Env, ErrorKind, FlushOptions, Options, ReadOptions, ReadTier, WriteBatch, WriteOptions,
+    Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator, Env, ErrorKind, FlushOptions, ReadOptions,
+    ReadTier, WriteBatch, WriteOptions,
 };
 
 use crate::batch::{Batch, Op};
-use crate::compression::{Compression, WriteLoad};
+use crate::blobs::{BlobFiles, BlobPolicy};
+use crate::compression::WriteLoad;
 use crate::engine::{Durability, Engine, Family, NotCached, View, Visit};
 use crate::error::StorageError;
 use crate::mem::check_families;
+use crate::rocks_options::{RocksOptions, db_options, family_options, log_buffers, pressure};
 use crate::rocks_view::RocksView;
 
-const MIB: usize = 1 << 20;
-
-/// So many flushed files start a compaction, in place of RocksDB's 4. Each compaction rewrites the level below them, so it should have much to add.
-/// Together with uncompressed flushes, this gave a fifth more throughput over 30 s at 4,096 messages in flight (one run each).
-const L0_COMPACTION_TRIGGER: i32 = 8;
-/// With so many flushed files RocksDB slows down all writes, the Raft log's too, in place of its 20. Up to there a burst leaves compactions for later.
-const L0_SLOWDOWN_TRIGGER: i32 = 32;
-/// With so many, writes wait for a compaction.
-const L0_STOP_TRIGGER: i32 = 48;
+const DEBT_PROPERTY: &str = "rocksdb.estimate-pending-compaction-bytes";
 
 /// Fewer buffered bytes are not worth a file: each brings the next compaction nearer.
 const RELEASED_BYTES_MIN: u64 = 512 << 10;
-
-/// Memory and file limits of a node's database. The defaults fit a node with 2 GiB of memory: buffers and cache use at most about 400 MiB.
-#[derive(Debug, Clone)]
-pub struct RocksOptions {
-    /// Block cache shared by all families, in bytes. Default 64 MiB.
-    pub block_cache_bytes: usize,
-    /// Log rows that are buffered in memory before they are written to a file, in bytes. Up to three such buffers exist. Default 64 MiB.
-    pub log_buffer_bytes: usize,
-    /// State rows that are buffered in memory before they are written to a file, in bytes. Up to three such buffers exist. Default 32 MiB.
-    pub state_buffer_bytes: usize,
-    /// Total size of the write-ahead log files, in bytes. Above it, the families that need the oldest file are flushed. Default 256 MiB.
-    pub wal_bytes_max: u64,
-    /// Most table files that are kept open. Default 512.
-    pub open_files_max: i32,
-    /// Threads for flushes and compactions. Default 2.
-    pub background_jobs_max: i32,
-}
-
-impl Default for RocksOptions {
-    fn default() -> RocksOptions {
-        RocksOptions {
-            block_cache_bytes: 64 * MIB,
-            log_buffer_bytes: 64 * MIB,
-            state_buffer_bytes: 32 * MIB,
-            wal_bytes_max: 256 * MIB as u64,
-            open_files_max: 512,
-            background_jobs_max: 2,
-        }
-    }
-}
 
 /// The RocksDB of a node.
 pub struct RocksEngine {
@@ -76,7 +34,10 @@ pub struct RocksEngine {
     logged: WriteOptions,
     buffered: WriteOptions,
     cached: ReadOptions,
+    options: RocksOptions,
     load: WriteLoad,
+    /// The current policy of each family.
+    blobs: Mutex<[BlobPolicy; 3]>,
 }
 
 impl RocksEngine {
@@ -93,7 +54,7 @@ impl RocksEngine {
         crate::record_types::repair(dir)?;
         let db = DB::open_cf_descriptors(&db_options(dir, &options), dir, families)
             .map_err(|error| from_rocks("open", &error))?;
-        Ok(Arc::new(RocksEngine::new(db)))
+        Ok(Arc::new(RocksEngine::new(db, options)))
     }
 
     /// Opens the database of a stopped node for reading. No file in `dir` is changed.
@@ -110,10 +71,10 @@ impl RocksEngine {
         settings.create_missing_column_families(false);
         let db = DB::open_cf_descriptors_read_only(&settings, dir, families, false)
             .map_err(|error| from_rocks("open", &error))?;
-        Ok(Arc::new(RocksEngine::new(db)))
+        Ok(Arc::new(RocksEngine::new(db, options)))
     }
 
-    fn new(db: DB) -> RocksEngine {
+    fn new(db: DB, options: RocksOptions) -> RocksEngine {
         let mut synced = WriteOptions::default();
         synced.set_sync(true);
         let mut buffered = WriteOptions::default();
@@ -126,12 +87,32 @@ impl RocksEngine {
             logged: WriteOptions::default(),
             buffered,
             cached,
+            options,
             load: WriteLoad::new(),
+            blobs: Mutex::default(),
         }
     }
 
     fn handle(&self, family: Family) -> &ColumnFamily {
         Families::of(&self.db).handle(family)
+    }
+
+    /// A numeric property, or 0 if RocksDB cannot report it.
+    fn property(&self, family: Family, name: &str) -> u64 {
+        self.db.property_int_value_cf(self.handle(family), name).ok().flatten().unwrap_or(0)
+    }
+
+    fn blob_files(&self, family: Family) -> BlobFiles {
+        BlobFiles {
+            count: self.property(family, "rocksdb.num-blob-files"),
+            bytes: self.property(family, "rocksdb.live-blob-file-size"),
+            garbage_bytes: self.property(family, "rocksdb.live-blob-file-garbage-size"),
+        }
+    }
+
+    fn set_options(&self, family: Family, options: &[(&str, String)]) -> Result<(), StorageError> {
+        let options: Vec<_> = options.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        self.db.set_options_cf(self.handle(family), &options).map_err(|error| from_rocks("change options", &error))
     }
 
     /// Writes the memtables of `families` to files, and waits for it.
@@ -205,9 +186,14 @@ impl Engine for RocksEngine {
     }
 
     fn compaction_debt_bytes(&self) -> u64 {
-        let debt =
-            |family| self.db.property_int_value_cf(self.handle(family), ESTIMATE_PENDING_COMPACTION_BYTES).ok()?;
-        Family::ALL.into_iter().filter_map(debt).sum()
+        Family::ALL.into_iter().map(|family| self.property(family, DEBT_PROPERTY)).sum()
+    }
+
+    fn write_pressure(&self) -> f64 {
+        let of = |family| {
+            pressure(family, self.property(family, "rocksdb.num-files-at-level0"), self.property(family, DEBT_PROPERTY))
+        };
+        Family::ALL.into_iter().map(of).fold(0.0, f64::max)
     }
 
     fn release_memory(&self) -> Result<(), StorageError> {
@@ -229,10 +215,20 @@ impl Engine for RocksEngine {
         crate::wal_length::extend(self.db.path())
     }
 
-    fn adapt_compression(&self, elapsed: Duration) -> Result<(), StorageError> {
-        let Some((name, value)) = self.load.choose(elapsed).map(Compression::as_option) else { return Ok(()) };
-        let changed = self.db.set_options_cf(self.handle(Family::State), &[(name, &value)]);
-        changed.map_err(|error| from_rocks("change the compression", &error))
+    fn adapt_to_load(&self, elapsed: Duration) -> Result<(), StorageError> {
+        if let Some(compression) = self.load.choose(elapsed, self.write_pressure() > 0.0) {
+            self.set_options(Family::State, &[compression.as_option()])?;
+            self.set_options(Family::Log, &log_buffers(&self.options, self.load.is_peak()))?;
+        }
+        let mut current = self.blobs.lock();
+        for family in [Family::Log, Family::State] {
+            let policy = BlobPolicy::choose(self.load.is_peak(), self.blob_files(family));
+            if policy != current[family as usize] {
+                self.set_options(family, &policy.as_options())?;
+                current[family as usize] = policy;
+            }
+        }
+        Ok(())
     }
 
     fn view(&self) -> Arc<dyn View> {
@@ -240,7 +236,11 @@ impl Engine for RocksEngine {
     }
 
     fn bytes_of(&self, family: Family, from: &[u8], to: &[u8]) -> u64 {
-        self.db.get_approximate_sizes_cf(self.handle(family), &[rocksdb::Range::new(from, to)]).into_iter().sum()
+        let sizes = self.db.get_approximate_sizes_cf(self.handle(family), &[rocksdb::Range::new(from, to)]);
+        let in_tables: u64 = sizes.into_iter().sum();
+        // Blob files have no key ranges, so the range gets the same share of them as of the tables.
+        let share = in_tables as f64 / self.property(family, "rocksdb.live-sst-files-size").max(1) as f64;
+        in_tables + (self.blob_files(family).bytes as f64 * share.min(1.0)) as u64
     }
 }
 
@@ -333,59 +333,31 @@ fn name(family: Family) -> &'static str {
     }
 }
 
-fn db_options(dir: &Path, options: &RocksOptions) -> Options {
-    let mut db = Options::default();
-    if at_rest::Keyring::of(dir).is_some() {
-        db.set_env(&crate::encrypted::env());
-    }
-    db.create_if_missing(true);
-    db.create_missing_column_families(true);
-    db.set_max_total_wal_size(options.wal_bytes_max);
-    db.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
-    db.set_max_open_files(options.open_files_max);
-    db.set_max_background_jobs(options.background_jobs_max);
-    // Large background files are written to the disk one megabyte at a time. Otherwise their final sync would delay the log writer's.
-    db.set_bytes_per_sync(MIB as u64);
-    db.set_keep_log_file_num(3);
-    db.set_max_log_file_size(4 * MIB);
-    db.set_stats_dump_period_sec(0);
-    db
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-fn family_options(family: Family, options: &RocksOptions, cache: &Cache) -> Options {
-    let mut table = BlockBasedOptions::default();
-    table.set_block_cache(cache);
-    table.set_format_version(5);
-    // Index and filter blocks are part of the cache. Otherwise memory would grow with the data.
-    table.set_cache_index_and_filter_blocks(true);
-    table.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    let mut family_options = Options::default();
-    family_options.set_level_compaction_dynamic_level_bytes(true);
-    family_options.set_max_write_buffer_number(3);
-    family_options.set_level_zero_file_num_compaction_trigger(L0_COMPACTION_TRIGGER);
-    family_options.set_level_zero_slowdown_writes_trigger(L0_SLOWDOWN_TRIGGER);
-    family_options.set_level_zero_stop_writes_trigger(L0_STOP_TRIGGER);
-    match family {
-        Family::Log => {
-            // Log rows are written once and mostly purged before a compaction. Their bodies may already be compressed. Rows are only scanned, never read with
-            // `get`.
-            table.set_block_size(32 << 10);
-            family_options.set_write_buffer_size(options.log_buffer_bytes);
-            // Flushed files also start a compaction when they are larger than this together.
-            family_options.set_max_bytes_for_level_base(options.log_buffer_bytes as u64 * L0_COMPACTION_TRIGGER as u64);
-            family_options.set_compression_type(DBCompressionType::None);
-        }
-        Family::State => {
-            table.set_block_size(8 << 10);
-            table.set_bloom_filter(10.0, false);
-            table.set_whole_key_filtering(true);
-            family_options.set_write_buffer_size(options.state_buffer_bytes);
-            // Flushes do not compress: writes wait for them, and the next compaction reads their files again.
-            family_options.set_compression_per_level(&[DBCompressionType::None, DBCompressionType::Lz4]);
-            Compression::STRONG.set_in(&mut family_options);
-        }
-        Family::Meta => family_options.set_write_buffer_size(2 * MIB),
+    #[test]
+    fn pressure_rises_with_the_files_that_wait_for_compaction() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = db_options(dir.path(), &RocksOptions::default());
+        let engine = RocksEngine::new(
+            DB::open_cf(&options, dir.path(), Family::ALL.map(name)).unwrap(),
+            RocksOptions::default(),
+        );
+        engine.set_options(Family::State, &[("disable_auto_compactions", "true".into())]).unwrap();
+        let percent = [(); 5].map(|()| {
+            for _ in 0..8 {
+                engine.db.put_cf(engine.handle(Family::State), "key", "value").unwrap();
+                engine.flush_state().unwrap();
+            }
+            (engine.write_pressure() * 100.0) as u32
+        });
+        assert_eq!(percent, [0, 0, 50, 100, 100]);
     }
-    family_options.set_block_based_table_factory(&table);
-    family_options
+
+    #[test]
+    fn pressure_rises_with_compaction_debt() {
+        assert_eq!([8, 20, 64].map(|gib| (pressure(Family::State, 0, gib << 30) * 100.0) as u32), [0, 50, 100]);
+    }
 }

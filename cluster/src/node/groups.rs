@@ -203,9 +203,13 @@ impl ClusterNode {
                 self.cuts.drop_unused();
                 let engine = self.engine.clone();
                 self.maintain("extending the write-ahead log", move || engine.extend_wal()).await;
-                let (engine, elapsed) = (self.engine.clone(), adapted_at.elapsed());
+                let (engine, round, elapsed) = (self.engine.clone(), self.round.clone(), adapted_at.elapsed());
                 adapted_at += elapsed;
-                self.maintain("adapting the compression", move || engine.adapt_compression(elapsed)).await;
+                let adapt = move || {
+                    round.backpressure.record(engine.write_pressure());
+                    engine.adapt_to_load(elapsed)
+                };
+                self.maintain("adapting the database to the load", adapt).await;
             }
             for replica in &running {
                 let core = replica.group.core.clone();

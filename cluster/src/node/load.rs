@@ -14,6 +14,11 @@ impl ClusterNode {
         self.engine.compaction_debt_bytes()
     }
 
+    /// How much this node slows its senders so that compactions can catch up, from 0 to 1.
+    pub fn write_pressure(&self) -> f64 {
+        self.round.backpressure.pressure()
+    }
+
     /// Limits the time that a busy shard gathers commands for one log entry.
     pub fn set_batch_delay_max(&self, delay: Duration) {
         *self.round.delay_max.lock() = Some(delay);

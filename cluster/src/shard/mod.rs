@@ -2,6 +2,7 @@
 //! Invariant: a call is answered only by the serving leader, and only after apply.
 
 mod archive;
+mod backpressure;
 mod command_queue;
 mod election;
 mod latency;

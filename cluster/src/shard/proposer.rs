@@ -150,7 +150,11 @@ async fn run(proposer: Arc<Proposer>) {
             FailPoint::AfterPushes.pass();
         };
         FailPoint::BeforePropose.pass();
+        let next_at = proposer.round.backpressure.charge(body.len());
         proposer.group.propose(epoch, Bytes::from(body), done).await;
+        if let Some(next_at) = next_at {
+            tokio::time::sleep_until(next_at).await;
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 //! A round ends when its entries are done. The next one begins when as many commands have come as were answered: senders that wait for each ack are then back.
 //! Invariant: this only tells when to propose. Whoever waits here sets a time limit.
 
+use super::backpressure::Backpressure;
 use super::latency::Latencies;
 use parking_lot::Mutex;
 use std::sync::Arc;
@@ -20,6 +21,7 @@ pub struct Round {
     /// The operator's limit on the time that a shard gathers commands.
     pub(crate) delay_max: Mutex<Option<Duration>>,
     pub(crate) latencies: Latencies,
+    pub(crate) backpressure: Backpressure,
 }
 
 /// An entry in flight. Drop it before its commands are answered.

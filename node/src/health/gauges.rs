@@ -56,6 +56,7 @@ async fn read(app: &App) {
 
 fn set_resource_gauges(node: &ClusterNode) {
     metrics::gauge!("chat_storage_compaction_debt_bytes").set(node.compaction_debt_bytes() as f64);
+    metrics::gauge!("chat_storage_write_pressure_ratio").set(node.write_pressure());
     let allocator = AllocatorStats::read().unwrap_or_default();
     metrics::gauge!("chat_allocator_allocated_bytes").set(allocator.allocated_bytes as f64);
     metrics::gauge!("chat_allocator_active_bytes").set(allocator.active_bytes as f64);

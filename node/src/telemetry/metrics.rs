@@ -155,6 +155,7 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Gauge, "chat_load_memory_ratio", Unit::Count, "Memory in use, as a share of this node's limit"),
     (Counter, "chat_alerts_total", Unit::Count, "Attempts to send an alert, by result"),
     (Gauge, "chat_storage_compaction_debt_bytes", Unit::Bytes, "Data that compactions still have to rewrite"),
+    (Gauge, "chat_storage_write_pressure_ratio", Unit::Count, "How much senders are slowed for compactions, 0 to 1"),
     (Gauge, "chat_allocator_allocated_bytes", Unit::Bytes, "Memory that the program has allocated"),
     (Gauge, "chat_allocator_active_bytes", Unit::Bytes, "Memory in pages that hold at least one allocation"),
     (Gauge, "chat_allocator_resident_bytes", Unit::Bytes, "Physical memory that the allocator keeps, at most"),

@@ -3,13 +3,14 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use storage::{Batch, Durability, Family};
+use storage::{Batch, Durability, Family, RocksEngine, RocksOptions};
 
-use crate::rocks::db_files;
+use crate::rocks::{crashed, db_files};
 use crate::support::{DEADLINE, Node};
 
-const ROWS_PER_FLUSH: usize = 100;
-const VALUE: [u8; 1_000] = [b'v'; 1_000];
+const ROWS_PER_FLUSH: usize = 400;
+/// Too small for a blob file.
+const VALUE: [u8; 250] = [b'v'; 250];
 
 fn key(flush: usize, row: usize) -> Vec<u8> {
     format!("{row}/{flush}").into_bytes()
@@ -68,11 +69,57 @@ fn the_dictionary_is_left_out_while_much_is_written() {
     let node = Node::rocks(dir.path());
     assert!(compacts_with_dictionary(&node, dir.path(), 0));
     // 800 KB in 10 ms.
-    node.engine.adapt_compression(Duration::from_millis(10)).unwrap();
+    node.engine.adapt_to_load(Duration::from_millis(10)).unwrap();
     assert!(!compacts_with_dictionary(&node, dir.path(), 8));
-    node.engine.adapt_compression(Duration::from_secs(2)).unwrap();
+    node.engine.adapt_to_load(Duration::from_secs(2)).unwrap();
     assert!(compacts_with_dictionary(&node, dir.path(), 16));
     for flush in 0..24 {
         assert_eq!(node.engine.get(Family::State, &key(flush, 0)).unwrap().as_deref(), Some(&VALUE[..]));
     }
+}
+
+/// Starts a peak, and flushes one large value in each of the log and the state.
+fn write_blobs(node: &Node) -> Vec<u8> {
+    flush_rows(node, 0);
+    node.engine.adapt_to_load(Duration::from_millis(1)).unwrap();
+    let value: Vec<u8> = (0..50_000u32).flat_map(u32::to_le_bytes).collect();
+    let mut batch = Batch::new();
+    batch.put(Family::Log, b"5/large", &value);
+    batch.put(Family::State, b"5/large", &value);
+    node.engine.write(batch, Durability::Logged).unwrap();
+    node.engine.flush_all().unwrap();
+    value
+}
+
+#[test]
+pub fn blobs_of_a_peak_survive_a_crash() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::rocks(dir.path());
+    let value = write_blobs(&node);
+    assert_eq!(db_files(dir.path(), "blob").len(), 2);
+    assert!(node.engine.bytes_of(Family::Log, b"0", b"9") > value.len() as u64 / 2);
+    let copied = crashed(dir.path());
+    let stopped = RocksEngine::open_read_only(&copied.path().join("db")).unwrap();
+    assert!(stopped.get(Family::State, b"5/large").unwrap().as_ref() == Some(&value));
+    let engine = RocksEngine::open(&copied.path().join("db"), RocksOptions::default()).unwrap();
+    for family in [Family::Log, Family::State] {
+        let cached = engine.get_cached(family, b"5/large").ok();
+        assert!(cached.is_none_or(|found| found.as_ref() == Some(&value)));
+        assert!(engine.get(family, b"5/large").unwrap().as_ref() == Some(&value));
+    }
+}
+
+#[test]
+fn blobs_move_back_into_tables_after_the_peak() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::rocks(dir.path());
+    let value = write_blobs(&node);
+    node.engine.adapt_to_load(Duration::from_secs(2)).unwrap();
+    (1..8).for_each(|flush| flush_rows(&node, flush));
+    let deadline = Instant::now() + DEADLINE;
+    while db_files(dir.path(), "blob").len() != 1 {
+        assert!(Instant::now() < deadline, "the blob file of the state was not collected");
+        std::thread::yield_now();
+    }
+    assert!(node.engine.get(Family::State, b"5/large").unwrap() == Some(value));
 }

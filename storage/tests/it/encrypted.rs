@@ -5,7 +5,7 @@ use storage::{Batch, Durability, Family, StorageError};
 
 use crate::rocks::{self, crashed, db_files, wal_files};
 use crate::support::{CIPHER, Node};
-use crate::wal_length;
+use crate::{compaction, wal_length};
 
 #[test]
 fn crash_tests_pass_with_a_key() {
@@ -19,6 +19,7 @@ fn crash_tests_pass_with_a_key() {
         rocks::buffered_state_is_lost_unless_flushed_and_the_log_is_not();
         rocks::release_memory_flushes_many_rows_but_not_a_few();
         rocks::cached_read_gives_the_true_value_or_none_at_all();
+        compaction::blobs_of_a_peak_survive_a_crash();
         wal_length::appends_fill_the_zeros_and_survive_a_crash();
         wal_length::zeros_in_an_older_file_do_not_hide_a_newer_one();
         wal_length::a_torn_last_write_is_dropped_whichever_part_is_missing();

@@ -49,6 +49,13 @@ pub fn crashed(from: &Path) -> tempfile::TempDir {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn rocksdb_uses_our_checksum_functions() {
+    let dir = used();
+    assert!(std::fs::read_to_string(dir.path().join("db/LOG")).unwrap().contains("by crc-fast"));
+}
+
+#[test]
 pub fn a_closed_node_opens_again() {
     let dir = used();
     let log = Node::rocks(dir.path()).log();
