@@ -23,6 +23,7 @@ pub struct Resources {
     pub threads: u64,
     pub tasks: Option<u64>,
     pub compaction_debt_mib: Option<u64>,
+    pub write_pressure: Option<f64>,
     pub search_lag: Option<u64>,
     pub shedding_level: Option<u64>,
 }
@@ -39,13 +40,15 @@ impl Resources {
             ensure!(process.ended().is_none(), "node {number} has exited:\n{}", cluster.log_tail(number));
             let count = |dir| std::fs::read_dir(format!("/proc/{pid}/{dir}")).map(|entries| entries.count() as u64);
             let text = http::get(&cluster.node(number).client, "/metrics", &[]).await.map(|answer| answer.text());
-            let gauge = |name| Some(counter(text.as_ref().ok()?, name).ok()? as u64);
+            let ratio = |name| counter(text.as_ref().ok()?, name).ok();
+            let gauge = |name| Some(ratio(name)? as u64);
             nodes.push(Resources {
                 memory_mib: memory >> 20,
                 files: count("fd")?,
                 threads: count("task")?,
                 tasks: gauge("chat_runtime_tasks"),
                 compaction_debt_mib: gauge("chat_storage_compaction_debt_bytes").map(|bytes| bytes >> 20),
+                write_pressure: ratio("chat_storage_write_pressure_ratio"),
                 search_lag: gauge("chat_search_behind"),
                 shedding_level: gauge("chat_load_shedding_level"),
             });

@@ -73,7 +73,9 @@ async fn measure(args: &ScenariosArgs, scenario: Scenario) -> anyhow::Result<u64
         None => scale(reference_users)?,
     };
     let think = Duration::from_secs(args.think_secs).mul_f64(count as f64 / users as f64);
-    let mut cluster = Target::own(&args.target.with_shedding()).await?;
+    let mut target = args.target.with_shedding();
+    target.node_args.push("--trusted-proxy=127.0.0.0/8".to_owned());
+    let mut cluster = Target::own(&target).await?;
     let (script, outcomes) = (Rc::new(script), Rc::new(Outcomes::default()));
     let agents = if matches!(scenario, Scenario::Bot) {
         bots::add_bot(&cluster, BOT_ENTRIES).await?;
