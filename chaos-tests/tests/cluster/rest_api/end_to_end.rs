@@ -166,6 +166,40 @@ async fn no_node_ever_holds_the_text() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
+    let site = Site::start(1, Suite::P256).await?;
+    let put = |path, body| done_by_any(&site.cluster, &site.token, "PUT", path, Some(body));
+    put("/v1/knowledge/Hours", json!({ "answer": "Nine to five" })).await?;
+    put("/v1/bots/helper", json!({})).await?;
+    let bearer = format!("Bearer {}", site.token);
+    let headers = [("Authorization", bearer.as_str()), ("Content-Type", "application/wasm")];
+    let module = include_bytes!("../../../../extensions/plugins/samples/card-filter.wasm");
+    let mut connection = chaos_tests::http::Connection::open(site.addr()).await?;
+    ensure!(connection.request("PUT", "/v1/plugins/cards/module", &headers, module).await?.status == 200);
+    put("/v1/plugins/cards", json!({ "filter": true })).await?;
+    wait_for_bots(&site.cluster, &site.token).await?;
+
+    let (card, ann, visitor) = ("4111 1111 1111 1111", site.agent("ann", Via::Ws).await?, site.visitor().await?);
+    let sent = visitor.send(card.into()).await?;
+    ann.person.wait("ann is assigned", |told| told.holder(visitor.session)).await?;
+    ensure!(AgentSession::new(visitor.session).decrypt(&ann.secrets, &sent)?.text == card);
+    let events = format!("/v1/conversations/{}/events", visitor.session);
+    let stored = done_by_any(&site.cluster, &site.token, "GET", &events, None).await?.to_string();
+    ensure!(!stored.contains("helper"), "{stored}");
+
+    // Without encryption, both act on the same message.
+    site.owner.enable(false).await?;
+    let (new, plain) = Person::visitor(&site.cluster, 0).await?;
+    plain.client.send(new.session, card).await?;
+    let events = format!("/v1/conversations/{}/events", new.session);
+    wait::until("the filter and the bot have acted", SOON, async || {
+        let stored = done_by_any(&site.cluster, &site.token, "GET", &events, None).await.ok()?.to_string();
+        (stored.contains("helper") && !stored.contains(card)).then_some(())
+    })
+    .await
+}
+
+#[tokio::test]
 async fn an_agent_reads_the_past_after_a_transfer() -> anyhow::Result<()> {
     let mut site = Site::start(1, Suite::Sm).await?;
     let (ann, mut visitor) = (site.agent("ann", Via::Protobuf).await?, site.visitor().await?);
