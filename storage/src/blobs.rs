@@ -23,7 +23,7 @@ pub(crate) struct BlobFiles {
 pub(crate) struct BlobPolicy {
     writes_blobs: bool,
     /// The share of the files, oldest first, whose values a compaction moves.
-    collected_share: f64,
+    gc_age_cutoff: f64,
 }
 
 impl BlobPolicy {
@@ -32,15 +32,15 @@ impl BlobPolicy {
         let collects = files.count > 0 && (is_wasteful || !is_peak);
         // Powers of two make changes rare, because each change writes a file.
         let parts = files.count.div_ceil(COLLECTED_FILES_MAX).next_power_of_two();
-        BlobPolicy { writes_blobs: is_peak, collected_share: if collects { 1.0 / parts as f64 } else { 0.0 } }
+        BlobPolicy { writes_blobs: is_peak, gc_age_cutoff: if collects { 1.0 / parts as f64 } else { 0.0 } }
     }
 
     pub(crate) fn as_options(self) -> [(&'static str, String); 4] {
         [
             ("enable_blob_files", self.writes_blobs.to_string()),
             ("blob_compression_opts", BLOB_COMPRESSION.to_owned()),
-            ("enable_blob_garbage_collection", (self.collected_share > 0.0).to_string()),
-            ("blob_garbage_collection_age_cutoff", self.collected_share.to_string()),
+            ("enable_blob_garbage_collection", (self.gc_age_cutoff > 0.0).to_string()),
+            ("blob_garbage_collection_age_cutoff", self.gc_age_cutoff.to_string()),
         ]
     }
 }
@@ -51,7 +51,7 @@ mod tests {
 
     fn collected(is_peak: bool, count: u64, garbage_bytes: u64) -> u64 {
         let policy = BlobPolicy::choose(is_peak, BlobFiles { count, bytes: 100, garbage_bytes });
-        (policy.collected_share * count as f64) as u64
+        (policy.gc_age_cutoff * count as f64) as u64
     }
 
     #[test]

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use rocksdb::properties::CUR_SIZE_ALL_MEM_TABLES;
+use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_PENDING_COMPACTION_BYTES, LIVE_SST_FILES_SIZE};
 use rocksdb::{
-    Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator, Env, ErrorKind, FlushOptions, ReadOptions,
-    ReadTier, WriteBatch, WriteOptions,
+    CStrLike, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator, Env, ErrorKind, FlushOptions,
+    ReadOptions, ReadTier, WriteBatch, WriteOptions,
 };
 
 use crate::batch::{Batch, Op};
@@ -21,8 +21,6 @@ use crate::error::StorageError;
 use crate::mem::check_families;
 use crate::rocks_options::{RocksOptions, db_options, family_options, log_buffers, pressure};
 use crate::rocks_view::RocksView;
-
-const DEBT_PROPERTY: &str = "rocksdb.estimate-pending-compaction-bytes";
 
 /// Fewer buffered bytes are not worth a file: each brings the next compaction nearer.
 const RELEASED_BYTES_MIN: u64 = 512 << 10;
@@ -98,7 +96,7 @@ impl RocksEngine {
     }
 
     /// A numeric property, or 0 if RocksDB cannot report it.
-    fn property(&self, family: Family, name: &str) -> u64 {
+    fn property(&self, family: Family, name: impl CStrLike) -> u64 {
         self.db.property_int_value_cf(self.handle(family), name).ok().flatten().unwrap_or(0)
     }
 
@@ -186,12 +184,13 @@ impl Engine for RocksEngine {
     }
 
     fn compaction_debt_bytes(&self) -> u64 {
-        Family::ALL.into_iter().map(|family| self.property(family, DEBT_PROPERTY)).sum()
+        Family::ALL.into_iter().map(|family| self.property(family, ESTIMATE_PENDING_COMPACTION_BYTES)).sum()
     }
 
     fn write_pressure(&self) -> f64 {
         let of = |family| {
-            pressure(family, self.property(family, "rocksdb.num-files-at-level0"), self.property(family, DEBT_PROPERTY))
+            let files = self.property(family, "rocksdb.num-files-at-level0");
+            pressure(family, files, self.property(family, ESTIMATE_PENDING_COMPACTION_BYTES))
         };
         Family::ALL.into_iter().map(of).fold(0.0, f64::max)
     }
@@ -239,7 +238,7 @@ impl Engine for RocksEngine {
         let sizes = self.db.get_approximate_sizes_cf(self.handle(family), &[rocksdb::Range::new(from, to)]);
         let in_tables: u64 = sizes.into_iter().sum();
         // Blob files have no key ranges, so the range gets the same share of them as of the tables.
-        let share = in_tables as f64 / self.property(family, "rocksdb.live-sst-files-size").max(1) as f64;
+        let share = in_tables as f64 / self.property(family, LIVE_SST_FILES_SIZE).max(1) as f64;
         in_tables + (self.blob_files(family).bytes as f64 * share.min(1.0)) as u64
     }
 }

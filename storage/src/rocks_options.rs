@@ -31,7 +31,7 @@ const L0_STOP_TRIGGER: i32 = 48;
 const DEBT_PRESSURE_BYTES: (u64, u64) = (8 << 30, 32 << 30);
 /// Write buffers per family.
 const BUFFERS: i32 = 3;
-/// During a peak, each log buffer is split into this many, because syncs wait behind a large flush. That lowers the p99 by about a fifth.
+/// During a peak, each log buffer is split into this many, because syncs wait behind a large flush.
 const PEAK_LOG_PARTS: i32 = 4;
 
 /// Memory and file limits of a node's database. The defaults fit a node with 2 GiB of memory: buffers and cache use at most about 400 MiB.

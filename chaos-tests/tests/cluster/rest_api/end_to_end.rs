@@ -171,12 +171,8 @@ async fn bots_and_filters_skip_encrypted_conversations() -> anyhow::Result<()> {
     let put = |path, body| done_by_any(&site.cluster, &site.token, "PUT", path, Some(body));
     put("/v1/knowledge/Hours", json!({ "answer": "Nine to five" })).await?;
     put("/v1/bots/helper", json!({})).await?;
-    let bearer = format!("Bearer {}", site.token);
-    let headers = [("Authorization", bearer.as_str()), ("Content-Type", "application/wasm")];
-    let module = include_bytes!("../../../../extensions/plugins/samples/card-filter.wasm");
-    let mut connection = chaos_tests::http::Connection::open(site.addr()).await?;
-    ensure!(connection.request("PUT", "/v1/plugins/cards/module", &headers, module).await?.status == 200);
-    put("/v1/plugins/cards", json!({ "filter": true })).await?;
+    plugin_samples::upload_sample(site.addr(), &site.token, "card-filter").await?;
+    put("/v1/plugins/card-filter", json!({ "filter": true })).await?;
     wait_for_bots(&site.cluster, &site.token).await?;
 
     let (card, ann, visitor) = ("4111 1111 1111 1111", site.agent("ann", Via::Ws).await?, site.visitor().await?);

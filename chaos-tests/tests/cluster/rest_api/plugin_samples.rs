@@ -110,13 +110,17 @@ async fn refund_label_creates_one_approval_whose_result_is_one_note() -> anyhow:
 }
 
 async fn install(shop: &Shop, name: &str, settings: Value) -> anyhow::Result<()> {
+    upload_sample(&shop.cluster.node(1).client, &shop.owner.token, name).await?;
+    shop.put(&format!("/v1/plugins/{name}"), settings).await.map(drop)
+}
+
+pub(super) async fn upload_sample(addr: &str, token: &str, name: &str) -> anyhow::Result<()> {
     let module = std::fs::read(format!("{}/../extensions/plugins/samples/{name}.wasm", env!("CARGO_MANIFEST_DIR")))?;
-    let (path, bearer) = (format!("/v1/plugins/{name}"), format!("Bearer {}", shop.owner.token));
+    let (path, bearer) = (format!("/v1/plugins/{name}/module"), format!("Bearer {token}"));
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "application/wasm")];
-    let mut connection = Connection::open(&shop.cluster.node(1).client).await?;
-    let uploaded = connection.request("PUT", &format!("{path}/module"), &headers, &module).await?;
-    ensure!(uploaded.status < 300, "{}", uploaded.text());
-    shop.put(&path, settings).await.map(drop)
+    let uploaded = Connection::open(addr).await?.request("PUT", &path, &headers, &module).await?;
+    ensure!(uploaded.status == 200, "{}", uploaded.text());
+    Ok(())
 }
 
 fn host(mock: &Mock) -> &str {
