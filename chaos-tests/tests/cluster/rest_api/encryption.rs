@@ -189,6 +189,9 @@ async fn a_plain_cluster_is_encrypted_while_visitors_talk() -> anyhow::Result<()
     // The restart turns the write-ahead log into plain tables.
     desk.crash(&[2]).await?;
     desk.until("off").await?;
+    // Tables are checked before the key exists, because any later compaction encrypts them.
+    let has_plain_table = async || format!("{:?}", desk.readable_files().ok()?).contains(".sst").then_some(());
+    wait::until("a table is readable", SOON, has_plain_table).await?;
     let key_file = desk.path("key");
     desk.cluster.offline(&["encryption", "keygen", &key_file], "").await?;
     desk.cluster.args.extend([KEY_FILE.to_owned(), key_file]);
@@ -199,7 +202,7 @@ async fn a_plain_cluster_is_encrypted_while_visitors_talk() -> anyhow::Result<()
         load.talk(20, SOON).await?;
     }
     let before = format!("{:?}", desk.readable_files()?);
-    ensure!([".sst", "/archive/", "/search/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
+    ensure!(["/archive/", "/search/", "/bots/"].iter().all(|kind| before.contains(kind)), "{before}");
     desk.run("rewrite").await?;
     desk.until("encrypted").await?;
     assert_eq!(desk.readable_files()?, [] as [PathBuf; 0]);
