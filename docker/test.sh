@@ -111,7 +111,7 @@ make_base_image() {
 # The last two stages, with the host's binary in place of the stage that compiles.
 build_with_host_binary() {
   mkdir -p "$work/binary"
-  strip --strip-debug -o "$work/binary/everdesk" "$EVERDESK_BIN"
+  strip --strip-debug --wildcard -N 'GCC_except_table*' -N 'anon.*' -o "$work/binary/everdesk" "$EVERDESK_BIN"
   printf 'FROM scratch\nCOPY everdesk /everdesk\n' | docker build --quiet -t everdesk-binary -f - "$work/binary" >/dev/null
   made_images+=(everdesk-binary)
   { grep '^ARG ' docker/Dockerfile; awk '/^FROM .* AS assemble$/ { on = 1 } on' docker/Dockerfile; } \
