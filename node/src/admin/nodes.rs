@@ -138,9 +138,10 @@ pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
         of_earlier.flat_map(|(node, told)| told.into_iter().map(move |text| format!("{node}: {text}"))).collect();
     let of_nodes = told.into_iter().flat_map(|(node, told)| told.into_iter().map(move |what| (Some(node), what)));
     let of_links = broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (Some(node), Warning::CutLink { to }));
-    let founder = founder_token_warning(&app).map(|what| (None, what));
+    let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
+    let of_cluster = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
     let causes: Vec<WarningView> =
-        of_nodes.chain(of_links).chain(founder).map(|(node, what)| WarningView::new(node, what)).collect();
+        of_nodes.chain(of_links).chain(of_cluster).map(|(node, what)| WarningView::new(node, what)).collect();
     texts.extend(causes.iter().map(|cause| cause.text.clone()));
     texts.extend(crate::site::storage_quota::warnings(&app));
     let mut health = Verdict { causes, ..assess(&nodes, &shards, texts) };

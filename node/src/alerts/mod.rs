@@ -5,7 +5,7 @@ mod delivery;
 mod schedule;
 mod targets;
 
-pub(crate) use targets::routes;
+pub(crate) use targets::{missing_url_warning, routes};
 
 use crate::app::App;
 use crate::calls::ask::{Ask, ask_responsive};

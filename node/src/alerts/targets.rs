@@ -8,6 +8,7 @@ use crate::calls::meta::{catch_up, propose, read_meta};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use crate::http::route::Route;
+use crate::telemetry::warnings::Warning;
 use actix_web::HttpResponse;
 use actix_web::web::{self, Data, Json, Path};
 use cluster::meta::MetaState;
@@ -93,6 +94,14 @@ pub(crate) fn routes() -> Vec<Route> {
 pub(super) fn usable(state: &MetaState) -> Vec<Target> {
     let all = state.connectors_of(OPERATORS, ConnectorKind::Alert);
     all.filter_map(|(key, _)| serde_json::from_slice(&state.connector_secrets.get(key)?.secret.0).ok()).collect()
+}
+
+/// Names the targets that have had no URL since a restore.
+pub(crate) fn missing_url_warning(state: &MetaState) -> Option<Warning> {
+    let keys = state.connectors_of(OPERATORS, ConnectorKind::Alert).map(|(key, _)| key);
+    let names: Vec<String> =
+        keys.filter(|key| !state.connector_secrets.contains_key(key)).map(|key| key.name.clone()).collect();
+    (!names.is_empty()).then_some(Warning::AlertTargets { names })
 }
 
 async fn list(app: Data<App>) -> Answer<AlertTargets> {

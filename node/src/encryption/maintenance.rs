@@ -3,6 +3,7 @@
 
 use super::Encryption;
 use crate::archive::Archive;
+use crate::telemetry::warnings::{self, Warning};
 use anyhow::{Context, bail};
 use at_rest::{Layout, StoredFile, file_name};
 use cluster::node::ClusterNode;
@@ -30,10 +31,9 @@ pub async fn maintain(node: Weak<ClusterNode>, archive: Arc<Archive>) {
     let Some(encryption) = Encryption::get() else { return };
     while let Some(node) = node.upgrade() {
         let error = Box::pin(encryption.step(node, &archive)).await.err().map(|error| format!("{error:#}"));
-        let before = std::mem::replace(&mut encryption.work.lock().error, error.clone());
-        if error.is_some() && error != before {
-            tracing::warn!(error, "encryption at rest cannot finish its work and will try again");
-        }
+        encryption.work.lock().error = error.clone();
+        let warning = error.clone().map(|why| Warning::EncryptionStalled { why });
+        warnings::replace(warning, |known| matches!(known, Warning::EncryptionStalled { .. }));
         tokio::time::sleep(if error.is_some() { RETRY_INTERVAL } else { CHECK_INTERVAL }).await;
     }
 }

@@ -95,6 +95,10 @@ pub enum Warning {
         /// When the next attempt begins, in milliseconds since 1970.
         retry_ms: u64,
     },
+    /// The node cannot finish a key rotation or a rewrite of its encrypted data.
+    EncryptionStalled { why: String },
+    /// These alert targets receive nothing, because a restore does not bring back their URLs.
+    AlertTargets { names: Vec<String> },
 }
 
 impl fmt::Display for Warning {
@@ -158,12 +162,17 @@ impl fmt::Display for Warning {
             }
             Warning::SmFiles { why } => write!(out, "the previous SM2 certificate stays in use, because {why}"),
             Warning::HttpsOrder { why, retry_ms } => {
-                write!(
-                    out,
-                    "cannot get the HTTPS certificate: {why}; the next attempt is on {}",
-                    format_time(*retry_ms)
-                )
+                let retry = format_time(*retry_ms);
+                write!(out, "cannot get the HTTPS certificate: {why}; the next attempt is on {retry}")
             }
+            Warning::EncryptionStalled { why } => {
+                write!(out, "encryption at rest cannot finish its work and will try again: {why}")
+            }
+            Warning::AlertTargets { names } => write!(
+                out,
+                "no alerts are sent to {}, because backups contain no URLs: run `everdesk admin alerts set` for each, or remove them",
+                names.join(", ")
+            ),
         }
     }
 }

@@ -801,6 +801,12 @@ export interface components {
             about: "https_order";
             retry_ms: number;
             why: string;
+        } | {
+            about: "encryption_stalled";
+            why: string;
+        } | {
+            about: "alert_targets";
+            names: string[];
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

@@ -57,3 +57,15 @@ it('HTTPS warnings name the date or the cause', async () => {
     expect.stringMatching(/cannot reach the CA.*12:00/),
   ])
 })
+
+it('stalled encryption and lost alert targets name the cause or the targets', async () => {
+  const causes: WarningCause[] = [
+    { node: 'n1', text: 'a', about: 'encryption_stalled', why: 'the archive is unavailable' },
+    { node: null, text: 'b', about: 'alert_targets', names: ['ops', 'on-call'] },
+  ]
+  const shown = warningsOf({ warnings: causes.map(cause => cause.text), causes }, await loadClusterTranslator('en'))
+  expect(shown.map(warning => warning.text)).toEqual([
+    expect.stringMatching(/^n1 can't finish.*the archive is unavailable/),
+    expect.stringMatching(/^No alerts are sent to ops and on-call,/),
+  ])
+})

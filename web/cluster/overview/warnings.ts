@@ -61,5 +61,9 @@ function describeCause(cause: WarningCause, say: ClusterTranslator): string | un
       return say('warn.sm_files', { node, why: cause.why })
     case 'https_order':
       return say('warn.https_order', { why: cause.why, time: formatShortTime(say, cause.retry_ms) })
+    case 'encryption_stalled':
+      return say('warn.encryption_stalled', { node, why: cause.why })
+    case 'alert_targets':
+      return say('warn.alert_targets', { names: joinWithAnd(say, cause.names) })
   }
 }

@@ -63,6 +63,9 @@ export const clusterEn = {
   'warn.sm_expired': 'The SM2 certificate on {node} expired on {date}. Renew it so that SM clients can connect.',
   'warn.sm_files': "{node} is still using its previous SM2 certificate because the new files can't be used ({why}).",
   'warn.https_order': "The cluster can't get its HTTPS certificate: {why}. The next attempt is at {time}.",
+  'warn.encryption_stalled': "{node} can't finish rotating keys or rewriting its data ({why}). It will keep trying.",
+  'warn.alert_targets':
+    "No alerts are sent to {names}, because backups don't contain their URLs. Set them again under Alerts, or remove them.",
   'health.electing': { one: '{shards} has no leader right now', other: '{shards} have no leader right now' },
   'health.electing_why': 'A leader election is in progress. Messages are delayed until it finishes, but none are lost.',
   'health.all_stand': 'All conversations are unavailable',

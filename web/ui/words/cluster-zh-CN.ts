@@ -46,6 +46,8 @@ export const clusterZhCN: Readonly<Record<keyof typeof clusterEn, Word>> = {
   'warn.sm_expired': '{node} 的 SM2 证书已于 {date} 过期，续期之前国密客户端无法连接',
   'warn.sm_files': '新的证书文件无法使用（{why}），{node} 仍在使用之前的 SM2 证书',
   'warn.https_order': '集群无法获取 HTTPS 证书（{why}），将于 {time} 重试',
+  'warn.encryption_stalled': '{node} 无法完成密钥轮换或数据重写（{why}），将持续重试',
+  'warn.alert_targets': '备份不包含接收方的 URL，{names} 目前收不到告警。请在“告警”页重新设置或删除',
   'health.electing': '{shards} 暂时没有 leader',
   'health.electing_why': '正在选举新的 leader，期间消息会延迟，但不会丢失',
   'health.all_stand': '所有对话已中断',

@@ -103,6 +103,25 @@ async fn each_format_has_its_body_signature_and_errors() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn restored_cluster_warns_until_its_targets_are_set_again() -> anyhow::Result<()> {
+    let (old, mut new) = (Cluster::start_with(1, &FLAGS).await?, Cluster::empty(&FLAGS[2..])?);
+    add_target(&old, "ops", json!({ "format": "webhook" })).await?;
+    let [place, restored] = ["backups", "restored"].map(|name| new.dir().join(name).display().to_string());
+    old.command(&["backup", "create", &place], "").await?;
+    new.offline(&["backup", "restore", &place, "--keep-credentials", "--data-dir", &restored], "").await?;
+    new.add_node(Some(restored.into()))?;
+    new.run(1).await?;
+    let warns = async || {
+        let view = operate(&new, "GET", "/admin/v1/cluster", &json!({})).await?;
+        anyhow::Ok(view["health"]["warnings"].to_string().contains("no alerts are sent to ops"))
+    };
+    ensure!(warns().await?);
+    add_target(&new, "ops", json!({ "format": "webhook" })).await?;
+    ensure!(!warns().await?);
+    Ok(())
+}
+
+#[tokio::test]
 async fn target_in_a_private_network_must_be_allowed() -> anyhow::Result<()> {
     let refused = add_target(&start().await?, "ops", json!({ "format": "webhook" })).await;
     ensure!(refused.is_err_and(|error| error.to_string().contains("--webhook-allow")));

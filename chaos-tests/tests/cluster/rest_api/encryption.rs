@@ -126,6 +126,14 @@ impl Desk {
         Ok(last)
     }
 
+    async fn until_stalled(&self, is_stalled: bool) -> anyhow::Result<()> {
+        wait::until(&format!("the warning about stalled work is shown: {is_stalled}"), MOVED_WITHIN, async || {
+            let view = operate(&self.cluster, "GET", "/admin/v1/cluster", &json!({})).await.ok()?;
+            (view["health"]["causes"].to_string().contains("encryption_stalled") == is_stalled).then_some(())
+        })
+        .await
+    }
+
     async fn crash(&mut self, numbers: &[u64]) -> anyhow::Result<()> {
         numbers.iter().for_each(|number| self.cluster.kill(*number));
         self.cluster.restart(numbers).await
@@ -234,8 +242,10 @@ async fn a_kill_at_every_step_of_a_rotation_loses_nothing() -> anyhow::Result<()
         desk.run(verb).await?;
         desk.crash(&[1, 2, 3]).await?;
         desk.until(state).await?;
+        desk.until_stalled(true).await?;
         std::fs::write(&marker, "")?;
         desk.until("encrypted").await?;
+        desk.until_stalled(false).await?;
         write_keys(&desk.path("key"), &[&new])?;
         load.talk(20, SOON).await?;
     }
