@@ -53,6 +53,24 @@ test('a visitor is made by the first message, and not before', async () => {
   chat.stop()
 })
 
+test.each([
+  ['text that is typed while the saved draft loads is kept', 'Typed', 'Typed'],
+  ['the saved draft is restored when nothing is typed', '', 'Saved'],
+])('%s', async (_, typed, expected) => {
+  begin(9)
+  await store.write([[['draft', 'demo'], 'Saved']])
+  const { get } = store
+  const chat = new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect })
+  vi.spyOn(store, 'get').mockImplementation(async key => {
+    const saved = await get(key)
+    if (key[0] === 'draft') chat.typing(typed)
+    return saved
+  })
+  await chat.start()
+  expect(chat.state.draft).toBe(expected)
+  chat.stop()
+})
+
 test('two tabs are one visitor, and each has what the other said', async () => {
   begin(2)
   const [first, second] = [await openTab(), await openTab()]

@@ -143,7 +143,9 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       siteInfo: () => this.#site,
     }
     const online = new Online(parts, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
-    this.#draft ||= (await this.#store.get<string>(this.#draftKey).catch(() => undefined)) ?? ''
+    const savedDraft = await this.#store.get<string>(this.#draftKey).catch(() => undefined)
+    // A separate statement, because the draft may be set during the read.
+    this.#draft ||= savedDraft ?? ''
     if (this.#isStopped) return
     this.#online = online
     this.#setOnline(online)
