@@ -1,6 +1,7 @@
 // Stories in a real browser; those of e2e/ run on real nodes (EVERDESK_BIN).
 import { resolve } from 'node:path'
 import { defineConfig } from 'vitest/config'
+import { failureList } from './failure-list.ts'
 
 export default defineConfig({
   root: resolve(import.meta.dirname, '..'),
@@ -12,5 +13,6 @@ export default defineConfig({
     env: { EVERDESK_LOAD_SHEDDING: '0' },
     testTimeout: 240_000,
     hookTimeout: 120_000,
+    reporters: ['default', failureList],
   },
 })
