@@ -13,7 +13,7 @@ use proto::testing::failpoints::FailPoint;
 use crate::Args;
 use crate::one::Line;
 
-/// A seed that takes longer counts as hanging. Most seeds take a second or two.
+/// A seed that takes longer counts as hanging. Most seeds take about five seconds.
 const SEED_WITHIN: Duration = Duration::from_secs(120);
 /// From this many seeds and seconds on, the run fails if its bots left a case untested.
 const BOT_CASES_FROM: (u64, u64) = (30, 30);
