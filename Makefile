@@ -132,7 +132,7 @@ sim: build-tests simulate ## simulate SEEDS runs of a minute with faults each, 6
 simulate:
 	@'$(TEST_BIN_DIR)/everdesk-sim' --seeds '$(SEEDS)' --out '$(CARGO_TARGET_DIR)/sim' $(ARGS)
 
-# Not in CI: an hour and a half on two cores. As root, because the lab breaks networks, disks and clocks of its own.
+# Not in CI: about two hours on two cores, after the builds. As root, because the lab breaks networks, disks and clocks of its own.
 .PHONY: test-long
 test-long: build-tests ## run what takes too long for every change: the lab's tests, more accessibility checks, 1,000 simulated runs, 30 minutes of chaos, an upgrade
 	@$(NEXTEST) --profile long
