@@ -63,7 +63,8 @@ fn a_clock_that_is_hours_ahead_is_told_at_every_node() -> anyhow::Result<()> {
         return Ok(());
     }
     let mut rig = Rig::new(3)?;
-    let clock = NodeClock::new(rig.dir.path(), "3", 3 * HOUR_MS)?;
+    // The measured offset can be slightly lower, so a whole number of hours could show as "2h 59m 59s".
+    let clock = NodeClock::new(rig.dir.path(), "3", 3 * HOUR_MS + HOUR_MS / 2)?;
     rig.node(3).prefix = clock.vars().prefix();
     rig.start_all()?;
     let told = |number: u64| {

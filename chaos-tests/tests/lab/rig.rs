@@ -15,6 +15,7 @@ use chaos_tests::lab::owner;
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 pub const READY_WITHIN: Duration = Duration::from_secs(60);
+const SHARD_REPLICAS: usize = 3;
 
 /// Calls `look` until it returns something.
 pub fn until<T>(what: &str, within: Duration, mut look: impl FnMut() -> Option<T>) -> anyhow::Result<T> {
@@ -83,7 +84,7 @@ impl Rig {
         Ok(Rig { nodes, binary: binary().map_err(anyhow::Error::msg)?, network, dir })
     }
 
-    /// Starts `count` nodes and waits until each votes in every group.
+    /// Starts `count` nodes and waits until every group has all its replicas.
     pub fn started(count: u64) -> anyhow::Result<Rig> {
         let mut rig = Rig::new(count)?;
         rig.start_all()?;
@@ -108,6 +109,8 @@ impl Rig {
         for (flag, port) in [("--listen", CLIENT_PORT), ("--peer-listen", PEER_PORT), ("--admin-listen", ADMIN_PORT)] {
             args.extend([flag.to_owned(), self.network.host_port(number, port)]);
         }
+        // Tests write far faster than people.
+        args.push("--rate-limits=off".to_owned());
         if number > 1 && !self.node(number).is_member {
             let token = self.command(1, &["token", "create"])?;
             let token = token.lines().last().context("no token")?.to_owned();
@@ -144,6 +147,8 @@ impl Rig {
     /// Waits until every group has a leader and all its replicas vote, and all nodes agree on that.
     pub fn wait_whole(&self) -> anyhow::Result<()> {
         let numbers = self.network.numbers();
+        // The meta group comes first, and has a replica on every node of these clusters.
+        let wanted = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(SHARD_REPLICAS) };
         let mut last = String::new();
         let whole = until("every node sees a leader and all replicas of every group", READY_WITHIN, || {
             let mut seen = None;
@@ -151,13 +156,16 @@ impl Rig {
                 last = self.command(number, &["status"]).unwrap_or_else(|error| format!("{error:#}"));
                 let groups = leaders_in(&last);
                 let is_whole = !groups.is_empty()
-                    && groups.iter().all(|(leader, replicas)| leader.is_some() && *replicas == numbers.len());
+                    && groups
+                        .iter()
+                        .enumerate()
+                        .all(|(at, (leader, replicas))| leader.is_some() && *replicas == wanted(at));
                 // A node that was cut off may still name the previous leader.
                 let leaders: Vec<_> = groups.into_iter().map(|(leader, _)| leader).collect();
                 let detail = self.command(number, &["status", "--json"]).unwrap_or_default();
                 let voters = detail.matches("\"voter\":true").count();
                 if !is_whole
-                    || voters != leaders.len() * numbers.len()
+                    || voters != (0..leaders.len()).map(wanted).sum::<usize>()
                     || *seen.get_or_insert_with(|| leaders.clone()) != leaders
                 {
                     return None;
