@@ -241,7 +241,7 @@ grpc-test: build-tests ## read, write and watch settings over TLS with grpcurl, 
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::grpcurl::/)' $(ARGS)
 
 .PHONY: upgrade-test
-upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 4 minutes after the builds)
+upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 7 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
 	@install -m 755 "$(CARGO_TARGET_DIR)/release/everdesk" '$(TEST_BIN_DIR)/everdesk-next'
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --ignore-default-filter -E 'binary(upgrade)' --no-capture $(ARGS)
