@@ -120,6 +120,12 @@ impl Watermarks {
         self.persist()
     }
 
+    /// Whether the replica was created on this node and has not been retired.
+    #[must_use]
+    pub fn contains(&self, replica: ReplicaId) -> bool {
+        self.record(replica).is_some()
+    }
+
     pub(crate) fn record(&self, replica: ReplicaId) -> Option<Record> {
         self.shared.table.lock().records.get(&replica).copied()
     }

@@ -21,6 +21,8 @@ const ROUND_EVERY: Duration = Duration::from_millis(250);
 const LAG_MAX: u64 = 500;
 /// Longest wait for a change of a group's members.
 const CHANGE_WITHIN: Duration = Duration::from_secs(5);
+/// Longest wait in one round for this node's meta state to catch up before it creates replicas.
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(1);
 /// The epoch of a shard's first leader.
 const FIRST_EPOCH: Epoch = Epoch(1);
 /// A shard keeps its leader for at least this long before it moves to the preferred one.
@@ -121,7 +123,7 @@ impl ClusterNode {
     }
 
     /// Runs the replicas that the meta group assigned to this node, and stops those that it retired.
-    async fn sync_replicas(self: &Arc<Self>) {
+    pub(super) async fn sync_replicas(self: &Arc<Self>) {
         let retired: Vec<ReplicaId> = {
             let running = self.running.read();
             self.with_meta(|state| {
@@ -133,17 +135,30 @@ impl ClusterNode {
         for replica in retired {
             self.stop_replica(replica).await;
         }
-        let Some(wanted) = self.with_meta(|state| replicas_on(state, self.me)) else { return };
-        for (replica, shard, founder) in &wanted {
-            let started = if *shard == META_SHARD && !founder {
-                self.start_meta_replica(*replica).await
+        // A meta state that is behind can list a replica that this node has deleted. If the database was lost since, nothing here shows
+        // that, and a founder's replica would start as a second, empty group. So only a current meta state may create replicas.
+        if self.start_assigned_replicas(false).await && self.meta_catch_up(CATCH_UP_WITHIN).await {
+            self.start_assigned_replicas(true).await;
+        }
+    }
+
+    /// Starts this node's replicas. Without `may_create` it skips those that are not on the disk, and returns whether there are any.
+    async fn start_assigned_replicas(self: &Arc<Self>, may_create: bool) -> bool {
+        let mut has_skipped = false;
+        for (replica, shard, founder) in self.with_meta(|state| replicas_on(state, self.me)).unwrap_or_default() {
+            let started = if shard == META_SHARD && !founder {
+                self.start_meta_replica(replica).await
+            } else if may_create || self.writer.watermarks().contains(replica) {
+                self.start_replica(replica, shard, founder).await
             } else {
-                self.start_replica(*replica, *shard, *founder).await
+                has_skipped = true;
+                continue;
             };
             if let Err(error) = started {
-                self.fail_replica_start(*replica, *shard, &error);
+                self.fail_replica_start(replica, shard, &error);
             }
         }
+        has_skipped
     }
 
     /// Reports replicas that lost their log to the meta group, which replaces them.
