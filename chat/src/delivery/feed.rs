@@ -271,13 +271,20 @@ impl Shard {
         let feed = &self.work.feed;
         let (head, first) = (feed.head(), feed.first());
         let mut page = ShardEvents { events: Vec::new(), next: after.max(first - 1).min(head), head, first };
-        for (number, FeedEntryRow { site, session, seq }) in feed.read(rows, page.next, limit)? {
-            page.next = number;
-            if !is_wanted(site) {
-                continue;
+        let mut entries = feed.read(rows, page.next, limit)?;
+        page.next = entries.last().map_or(page.next, |(number, _)| *number);
+        entries.retain(|(_, entry)| is_wanted(entry.site));
+        // The events of a session are read together, so that their block is decoded once per page.
+        let last_seqs: BTreeMap<SessionId, u64> = entries.iter().map(|(_, entry)| (entry.session, entry.seq)).collect();
+        let mut events = BTreeMap::new();
+        for (number, FeedEntryRow { site, session, seq }) in entries {
+            if !events.contains_key(&(session, seq)) {
+                let count = last_seqs[&session].saturating_sub(seq) as usize + 1;
+                let found = self.history(rows, session, HistoryRange::After(seq - 1), count.min(limit), usize::MAX)?;
+                let found = found.into_iter().flat_map(|page| page.events);
+                events.extend(found.map(|event| ((session, event.seq), event)));
             }
-            let event = self.event(rows, session, seq)?;
-            page.events.push(ShardEvent { number, site, session, seq, event });
+            page.events.push(ShardEvent { number, site, session, seq, event: events.remove(&(session, seq)) });
         }
         Ok(page)
     }

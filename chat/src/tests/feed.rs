@@ -101,6 +101,29 @@ fn events_of_a_long_session_are_read_many_at_once() {
 }
 
 #[test]
+fn a_page_of_all_sites_reads_the_events_of_each_session_together() {
+    let mut world = World::alone();
+    for id in 1..=2 {
+        world.apply(open(id));
+    }
+    for n in 1..=200 {
+        for id in 1..=2 {
+            world.apply(say(id, Party::Visitor, n, &format!("{id}/{n}")));
+        }
+    }
+    world.chill();
+    world.rows.reads.set(0);
+    let page = world.shard.feed_of_all(&world.rows, 100, 64).unwrap();
+    let reads = world.rows.reads.get();
+    assert!(reads < 32, "64 events took {reads} reads");
+    assert_eq!((page.events.len(), page.next), (64, 164));
+    for found in page.events {
+        assert!(found.event.is_some());
+        assert_eq!(found.event, world.shard.event(&world.rows, found.session, found.seq).unwrap());
+    }
+}
+
+#[test]
 fn who_keeps_something_beside_the_state_reads_the_events_of_all_sites_as_they_are_now() {
     let mut world = World::alone();
     for (id, site) in [(1, SITE), (2, OTHER)] {
