@@ -12,10 +12,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use chaos_tests::lab::net::{ADMIN_PORT, CLIENT_PORT, End, Network, PEER_PORT};
 use chaos_tests::lab::owner;
+use cluster::meta::REPLICATION;
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 pub const READY_WITHIN: Duration = Duration::from_secs(60);
-const SHARD_REPLICAS: usize = 3;
 
 /// Calls `look` until it returns something.
 pub fn until<T>(what: &str, within: Duration, mut look: impl FnMut() -> Option<T>) -> anyhow::Result<T> {
@@ -148,7 +148,7 @@ impl Rig {
     pub fn wait_whole(&self) -> anyhow::Result<()> {
         let numbers = self.network.numbers();
         // The meta group comes first, and has a replica on every node of these clusters.
-        let wanted = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(SHARD_REPLICAS) };
+        let wanted = |group: usize| if group == 0 { numbers.len() } else { numbers.len().min(REPLICATION) };
         let mut last = String::new();
         let whole = until("every node sees a leader and all replicas of every group", READY_WITHIN, || {
             let mut seen = None;
