@@ -2,7 +2,7 @@
 
 use crate::config::Compaction;
 use crate::node::StartError;
-use crate::node::test_node::start_alone;
+use crate::node::test_node::{start_alone, until};
 use crate::raft::Machine;
 use proto::codec;
 use proto::ids::{META_SHARD, ShardId};
@@ -10,15 +10,6 @@ use proto::log::command::{MetaBatch, MetaCommand};
 use proto::peer::LogPoint;
 use std::time::Duration;
 use storage::{Batch, Durability, Family};
-
-async fn until(is_done: impl Fn() -> bool) {
-    let wait = async {
-        while !is_done() {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(60), wait).await.unwrap();
-}
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_node_that_stops_starts_no_replica_again_and_ends_well() {
@@ -37,15 +28,15 @@ async fn a_meta_state_that_is_behind_does_not_recreate_a_deleted_replica() {
     let data = tempfile::tempdir().unwrap();
     let compaction = Compaction { checkpoint_every: Duration::from_secs(3600), ..Compaction::default() };
     let node = start_alone(data.path(), compaction).await;
-    until(|| node.running_of(ShardId(1)).is_some_and(|running| running.group.leadership().serving)).await;
-    let replica = node.running_of(ShardId(1)).unwrap().group.replica;
+    let serving = || node.running_of(ShardId(1)).filter(|running| running.group.leadership().serving);
+    let replica = until("the shard is served", serving).await.group.replica;
     let (meta, machine) = (node.meta_group().unwrap(), node.meta.read().clone().unwrap());
     meta.core.checkpoint().unwrap();
     meta.raft.shutdown().await.unwrap();
 
     let retire = MetaBatch { now_ms: 1, commands: vec![MetaCommand::RetireReplica { replica }] };
     machine.apply(LogPoint { term: 1, index: 0 }, &codec::encode(&retire).into(), false).unwrap();
-    until(|| !node.writer.watermarks().contains(replica)).await;
+    until("the replica is deleted", || (!node.writer.watermarks().contains(replica)).then_some(())).await;
 
     // The database loses the mark of the deleted replica, and the meta state returns to the checkpoint.
     let mut loss = Batch::new();

@@ -37,22 +37,11 @@ impl ClusterNode {
 #[cfg(test)]
 mod tests {
     use crate::config::Compaction;
-    use crate::node::test_node::start_alone;
+    use crate::node::test_node::{start_alone, until};
     use crate::router::ReplyTo;
     use proto::ids::{SessionId, ShardId};
     use proto::log::command::{Command, Party};
-    use std::time::{Duration, Instant};
-
-    async fn until<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
-        let deadline = Instant::now() + Duration::from_secs(30);
-        loop {
-            if let Some(found) = look() {
-                return found;
-            }
-            assert!(Instant::now() < deadline, "{what}");
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    }
+    use std::time::Duration;
 
     #[tokio::test(flavor = "multi_thread")]
     async fn quiet_node_reads_old_log_entries_from_disk() {

@@ -14,7 +14,7 @@ use proto::model::archive::ArchivedObject;
 use proto::peer::{Pushes, ShardCall};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 struct NoHooks;
 
@@ -32,6 +32,18 @@ impl Hooks for NoHooks {
         Box::pin(async { None })
     }
     fn lost(&self, _: &str) {}
+}
+
+/// Calls `look` until it returns something, and panics with `what` after 30 s.
+pub(crate) async fn until<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(30);
+    loop {
+        if let Some(found) = look() {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "{what}");
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
 }
 
 pub(crate) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<ClusterNode> {
