@@ -2,6 +2,7 @@
 import { render } from 'preact'
 import { loadAccount } from '../api/account.ts'
 import type { Queue } from '../npm/index.d.ts'
+import { nodesFromUrl } from '../protocol/nodes.ts'
 import { Shop } from './shop.tsx'
 import { languageOf, texts } from './texts.ts'
 
@@ -15,10 +16,10 @@ const chat: Queue = window.$everdesk ?? ([] as unknown as Queue)
 window.$everdesk = chat
 
 // `/demo?nodes=127.0.0.1:8082,127.0.0.1:8083`: the chat goes on with these when this node dies.
-const nodes = (query.get('nodes') ?? '').split(',').filter(Boolean)
+const nodes = nodesFromUrl()
 // Messages should reach the console that this browser is signed in to.
 const site = query.get('site') || loadAccount()?.site || 'demo'
-chat.push(['boot', { site, nodes: nodes.map(node => `${location.protocol}//${node}/`) }])
+chat.push(['boot', { site, nodes }])
 
 const root = document.getElementById('shop')
 if (root) render(<Shop language={language} site={site} chat={chat} />, root)

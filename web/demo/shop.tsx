@@ -21,7 +21,7 @@ const ARTICLES: readonly { name: Name; picture: string; price: number; section: 
 const SECTIONS = ['tents', 'sleeping', 'cooking'] as const
 
 /** Keeps the sub-path of a proxy, and the `lang` and `nodes` parameters. */
-const consolePage = () => `${location.pathname.replace(/demo\/?(index\.html)?$/, 'console/')}${location.search}`
+const consolePage = () => `../console/${location.search}`
 
 function withLanguage(language: Language) {
   const query = new URLSearchParams(location.search)

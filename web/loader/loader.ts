@@ -139,6 +139,8 @@ function createFrame() {
   // The newest features that the panel needs.
   if (!window.structuredClone || !window.HTMLDialogElement) return giveUp('unsupported_browser')
   let tries = 0
+  // The node tells the panel which of these are members of its cluster.
+  const url = panelUrl() + (options?.nodes?.length ? `&nodes=${encodeURIComponent(`${options.nodes}`)}` : '')
   const own = document.createElement('iframe')
   frame = own
   own.hidden = true
@@ -159,11 +161,11 @@ function createFrame() {
     retrying = setTimeout(() => {
       if (port) return
       render()
-      if (tries < TRIES_MAX) own.src = panelUrl()
+      if (tries < TRIES_MAX) own.src = url
       else giveUp('unavailable')
     }, RETRY_MS * ++tries)
   }
-  own.src = panelUrl()
+  own.src = url
   stage.append(own)
   loadLauncher(own)
   ticking = setInterval(tick, 1000)

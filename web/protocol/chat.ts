@@ -23,6 +23,8 @@ export interface ChatOptions {
   site: string
   /** Other nodes to go on with when this one does not answer. */
   nodes?: readonly string[]
+  /** More nodes, which any host page may have chosen: see host-nodes.ts. */
+  hostNodes?: readonly string[]
   locale?: string
   /** The site's fingerprint. With it, the chat is end-to-end encrypted or does not work at all. */
   fingerprint?: string
@@ -80,7 +82,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   /** The device's store did not open, so a logout cannot delete what it holds. */
   isStoreUnavailable = false
   #options: ChatOptions
-  #nodes: readonly string[]
+  #nodes: string[]
   #store: Store
   #outbox: Outbox
   #online: Online | null = null
@@ -105,13 +107,19 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   constructor(options: ChatOptions) {
     super()
-    const { base, site, nodes = [], storage, store, locale, onLogoutFinished } = options
+    const { base, site, nodes = [], hostNodes, storage, store, locale, onLogoutFinished } = options
     this.#options = options
     this.#nodes = [base, ...nodes]
     const onFallback = () => {
       this.isStoreUnavailable = true
     }
-    const device = store ?? (storage === 'memory' ? memoryStore() : deferredStore(openStore(onFallback)))
+    const open = async (name?: string) => (storage === 'memory' ? memoryStore() : openStore(onFallback, name))
+    const choose = async (named: readonly string[]) => {
+      const [chosen, allowed] = await (await loadOnline()).chooseStore(site, named, open)
+      this.#nodes.push(...allowed)
+      return chosen
+    }
+    const device = store ?? deferredStore(hostNodes?.length ? choose(hostNodes) : open())
     const forgetting =
       onLogoutFinished &&
       loadOnline()

@@ -107,7 +107,7 @@ function startChat(
   const chat: Chat = new Chat({
     base,
     site,
-    nodes,
+    hostNodes: nodes,
     storage,
     locale,
     isProactive: proactive,

@@ -22,9 +22,10 @@ import { Uploads } from './uploads.ts'
 import { VisitorApi } from './visitor-api.ts'
 import { withLock } from './with-lock.ts'
 
-// The first screen needs none of these, so they load with this module.
 export { loadGreeting, reportConversion } from './experiments.ts'
 export { reportEvents } from './host-events.ts'
+// The first screen needs none of these, so they load with this module.
+export { chooseStore } from './host-nodes.ts'
 export { clearVisitor }
 
 const AGAIN_MS = 2000

@@ -45,17 +45,17 @@ const promisify = <T>(request: IDBRequest<T>) =>
     request.onerror = () => reject(request.error)
   })
 
-function openDatabase(): Promise<IDBDatabase> {
-  const opening = indexedDB.open('everdesk', 1)
+function openDatabase(name: string): Promise<IDBDatabase> {
+  const opening = indexedDB.open(name, 1)
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE)
   const late = new Promise<never>((_, reject) => setTimeout(reject, OPEN_WITHIN_MS))
   return Promise.race([promisify(opening), late])
 }
 
 /** The device's store, or one in memory when there is none or it does not answer. */
-export async function openStore(onFallback?: () => void): Promise<Store> {
+export async function openStore(onFallback?: () => void, name = 'everdesk'): Promise<Store> {
   try {
-    return new DeviceStore(await openDatabase())
+    return new DeviceStore(await openDatabase(name))
   } catch {
     onFallback?.()
     return memoryStore()
@@ -75,7 +75,7 @@ class DeviceStore implements Store {
       return begin()
     } catch {
       // Browsers end the connection of pages that were asleep.
-      this.#database = await openDatabase()
+      this.#database = await openDatabase(this.#database.name)
       return begin()
     }
   }

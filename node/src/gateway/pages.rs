@@ -1,6 +1,7 @@
 //! Serves what browsers load: the loader that other people's pages include, the widget's own page, the agents' console, a site's administration, the
 //! demo. Addresses in them are relative, so that everything works below a sub-path of a proxy.
 //! Invariant: a page runs only the node's own scripts, and is embedded only where its site allows it.
+//! A link can make a page connect only to members of the cluster.
 
 use super::cors::operators_origins;
 use super::refuse;
@@ -9,7 +10,7 @@ use crate::app::App;
 use crate::http::clients_server::is_https;
 use crate::http::registry::register_public;
 use actix_web::http::header;
-use actix_web::web::{self, Data, Query, ServiceConfig};
+use actix_web::web::{self, Bytes, Data, Query, ServiceConfig};
 use actix_web::{HttpRequest, HttpResponse};
 use cluster::meta::MetaState;
 use proto::client::ErrorCode;
@@ -17,10 +18,10 @@ use proto::ids::SiteId;
 use serde::Deserialize;
 use std::sync::LazyLock;
 
-/// Scripts and styles come from this node only. Conversations may continue at other nodes, and pictures and files may lie elsewhere.
+/// Scripts and styles come from this node only. Pictures and files may lie elsewhere.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
     img-src 'self' data: blob: https: http:; media-src 'self' blob: https: http:; \
-    connect-src 'self' https: wss: http: ws:; frame-src 'self'; manifest-src 'self'; form-action 'self'; base-uri 'none'";
+    frame-src 'self'; manifest-src 'self'; form-action 'self'; base-uri 'none'";
 
 /// The same for the pages about the cluster. They ask only the members' operators' listeners, because they hold an operator's password.
 const OPERATORS_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; \
@@ -29,6 +30,9 @@ const OPERATORS_POLICY: &str = "default-src 'none'; script-src 'self'; style-src
 /// The console's service worker shows notices and loads nothing.
 const WORKER_POLICY: &str = "default-src 'none'; frame-ancestors 'none'";
 const WORKER: &str = "/console/notices.js";
+
+/// Stands for all origins in `frame-ancestors`, and for all addresses in a page's list of nodes.
+const ANY: &str = "*";
 
 /// The pages about the cluster, which only the operators' listener serves.
 const OPERATORS_PAGES: &str = "/cluster";
@@ -60,10 +64,13 @@ static WIDGET_PRELOADS: LazyLock<String> = LazyLock::new(|| {
     links.collect::<Vec<_>>().join(", ")
 });
 
-/// The query of the widget's page: the site's name.
-#[derive(Debug, Deserialize)]
-struct WidgetQuery {
+/// The query of a page.
+#[derive(Debug, Default, Deserialize)]
+struct PageQuery {
+    /// The name of the widget's site.
     site: Option<String>,
+    /// Fallback nodes, as addresses or URLs with commas between them. Anyone can write these into a link.
+    nodes: Option<String>,
 }
 
 /// Registers the pages on the clients' listener.
@@ -98,7 +105,7 @@ async fn home(app: Data<App>) -> HttpResponse {
     HttpResponse::Found().insert_header((header::LOCATION, first)).finish()
 }
 
-async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery>, actix_web::Error>) -> HttpResponse {
+async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<PageQuery>, actix_web::Error>) -> HttpResponse {
     let Some(asset) = ::web::asset(request.path()).filter(|_| !is_demo(&request) || has_demo(&app)) else {
         return refuse(ErrorCode::NotFound, "no such path");
     };
@@ -110,7 +117,8 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery
     }
     let cache = asset.cache_control;
     let accepted = request.headers().get(header::ACCEPT_ENCODING).and_then(|value| value.to_str().ok());
-    let (bytes, encoding) = asset.encoded(accepted.unwrap_or_default());
+    let (bytes, mut encoding) = asset.encoded(accepted.unwrap_or_default());
+    let mut body = Bytes::from_static(bytes);
     let mut response = HttpResponse::Ok();
     response
         .insert_header((header::CACHE_CONTROL, cache))
@@ -130,16 +138,21 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery
         response.insert_header((header::ETAG, tag));
     }
     if is_page {
-        let site = of.ok().and_then(|query| query.into_inner().site);
-        let ancestors = ancestors(&app, &request, site).await;
+        let query = of.map(Query::into_inner).unwrap_or_default();
+        let ancestors = ancestors(&app, &request, query.site).await;
+        let nodes = fallback_nodes(&app, query.nodes.as_deref().unwrap_or_default());
         let policy = if [OPERATORS_PAGES, API_VIEWER].iter().any(|page| request.path().starts_with(page)) {
             format!("{OPERATORS_POLICY}; connect-src 'self' {}", operators_origins(&app).join(" "))
-        } else if request.path().starts_with("/widget") {
-            // The matcher for suggestions is WebAssembly.
-            POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'")
         } else {
-            POLICY.to_owned()
+            policy(request.path(), &nodes)
         };
+        // A page that the site allows by name may choose any nodes for the widget.
+        let is_host_trusted = request.path().starts_with("/widget") && ancestors != ANY;
+        let listed = if is_host_trusted { ANY.to_owned() } else { nodes.join(" ") };
+        if !listed.is_empty() {
+            body = Bytes::from(with_nodes(asset.bytes, &listed));
+            encoding = None;
+        }
         response.insert_header((header::CONTENT_SECURITY_POLICY, format!("{policy}; frame-ancestors {ancestors}")));
         if request.path().starts_with("/widget") {
             // A page with an embedder policy loads only frames that have one too.
@@ -161,7 +174,47 @@ async fn page(app: Data<App>, request: HttpRequest, of: Result<Query<WidgetQuery
     if let Some(encoding) = encoding {
         response.insert_header((header::CONTENT_ENCODING, encoding));
     }
-    response.content_type(asset.content_type).body(bytes)
+    response.content_type(asset.content_type).body(body)
+}
+
+/// The client addresses of the members that `requested` names. The others are not listed, because they may be private.
+fn fallback_nodes(app: &App, requested: &str) -> Vec<String> {
+    let find = |state: &MetaState| -> Vec<String> {
+        let addresses = state.members().map(|(_, row)| &row.address.client);
+        addresses.filter(|address| is_requested(address, requested)).cloned().collect()
+    };
+    app.cluster.with_meta(find).unwrap_or_default()
+}
+
+fn is_requested(address: &str, requested: &str) -> bool {
+    // The address is written into a header and into HTML.
+    let is_plain = address.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._[]:".contains(&byte));
+    is_plain && !address.is_empty() && requested.split([',', '/']).any(|part| part == address)
+}
+
+/// The policy of a page on the clients' listener, without `frame-ancestors`.
+fn policy(path: &str, nodes: &[String]) -> String {
+    if path.starts_with("/widget") {
+        // The matcher for suggestions is WebAssembly.
+        let policy = POLICY.replace("script-src 'self'", "script-src 'self' 'wasm-unsafe-eval'");
+        // The host page may name any nodes. `web/protocol/host-nodes.ts` keeps other pages' visitors away from them.
+        return format!("{policy}; connect-src 'self' https: wss: http: ws:");
+    }
+    let mut policy = format!("{POLICY}; connect-src 'self'");
+    for node in nodes {
+        // A proxy may have added TLS, so the page's scheme is not known here.
+        for scheme in [" http://", " ws://", " https://", " wss://"] {
+            policy.push_str(scheme);
+            policy.push_str(node);
+        }
+    }
+    policy
+}
+
+/// Adds the list that `web/protocol/nodes.ts` reads to a page.
+fn with_nodes(page: &[u8], listed: &str) -> String {
+    let end = format!("<meta name=\"everdesk-nodes\" content=\"{listed}\">\n</head>");
+    String::from_utf8_lossy(page).replacen("</head>", &end, 1)
 }
 
 /// Redirects to a relative path, and keeps the query.
@@ -197,9 +250,40 @@ async fn ancestors(app: &Data<App>, request: &HttpRequest, site: Option<String>)
     let Some(found) = app.cluster.with_meta(find).flatten() else { return OWN.to_owned() };
     app.hub.embedding_pages.note(found, request.headers());
     match app.hub.public_sites.appearance(app, found).await {
-        Ok(appearance) if appearance.origins.is_empty() => "*".to_owned(),
+        Ok(appearance) if appearance.origins.is_empty() => ANY.to_owned(),
         Ok(appearance) => format!("{OWN} {}", appearance.origins.join(" ")),
         // The site's list cannot be read now. Loading the page again is better than showing it where it is not allowed.
         Err(_) => OWN.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_member_is_listed_only_if_the_link_names_it() {
+        assert!(is_requested("n2:8080", "n1:8080,n2:8080"));
+        assert!(is_requested("[::1]:8080", "http://n1:8080/,http://[::1]:8080/"));
+        assert!(!is_requested("n2:8080", "") && !is_requested("n2:80", "n2:8080"));
+        assert!(!is_requested("", "") && !is_requested("n2; img-src *", "n2; img-src *"));
+    }
+
+    #[test]
+    fn staff_pages_connect_only_to_listed_nodes() {
+        for path in ["/console/", "/admin/", "/admin/preview/", "/demo/"] {
+            assert!(policy(path, &[]).ends_with("; connect-src 'self'"), "{path}");
+            let policy = policy(path, &["n2:80".to_owned()]);
+            assert!(policy.ends_with("; connect-src 'self' http://n2:80 ws://n2:80 https://n2:80 wss://n2:80"));
+            assert_eq!(policy.matches("connect-src").count(), 1, "{path}");
+        }
+    }
+
+    #[test]
+    fn pages_with_fallback_nodes_get_the_list() {
+        for path in ["/console/", "/demo/", "/widget/"] {
+            let page = with_nodes(::web::asset(path).unwrap().bytes, "n2:80 n3:80");
+            assert!(page.contains(r#"<meta name="everdesk-nodes" content="n2:80 n3:80">"#), "{path}");
+        }
     }
 }

@@ -1,1 +1,0 @@
-import{X as e}from"./admin-5mkPejwj.js";var t=()=>e();export{t};

@@ -1,0 +1,21 @@
+// Lets a host page use fallback nodes that the serving node does not list.
+// Invariant: such nodes receive only what was stored by pages that named the same nodes.
+import { isListed } from './nodes.ts'
+import type { Store } from './store.ts'
+
+/**
+ * Returns the store for a chat whose host page names `nodes`, and those of them that the chat may use.
+ * A visitor who is in the shared store keeps their conversations, and does without the unlisted nodes.
+ */
+export async function chooseStore(
+  site: string,
+  nodes: readonly string[],
+  open: (name?: string) => Promise<Store>,
+): Promise<[Store, readonly string[]]> {
+  const named = Array.from(nodes, String)
+  const unlisted = named.filter(node => !isListed(node))
+  const shared = await open()
+  if (unlisted.length === 0 || (await shared.get(['account', site]).catch(() => true)))
+    return [shared, named.filter(isListed)]
+  return [await open(`everdesk ${JSON.stringify(unlisted.sort())}`), named]
+}
