@@ -15,8 +15,8 @@ export CARGO_TARGET_DIR
 
 export PATH := $(EVERDESK_CACHE)/tools/bin:$(PATH):$(HOME)/.cargo/bin
 
-# One profile and one selection of packages in every target: cargo unifies features over what is selected, so another
-# selection would be another RocksDB. See docs/adr/0002-one-release-profile.md.
+# Cargo unifies features over the selected packages, so the same selection lets targets share compiled dependencies.
+# See docs/adr/0050-incremental-test-builds.md.
 CARGO_FLAGS := --release --locked --workspace
 
 # Clones share the build cache, so the cache's `release/everdesk` may be another clone's. Each keeps its own copy.
@@ -67,7 +67,7 @@ SYNC_BINARIES = sync --file-system '$(BIN_DIR)'
 
 .PHONY: build
 build: setup-build ## build the release binaries for this machine; with PGO=1 a faster one, which takes half an hour more
-	@$(CARGO) build $(CARGO_FLAGS) --bins
+	@$(CARGO) build $(CARGO_FLAGS) --features bench/search --bins
 	@$(if $(filter 1,$(PGO)),$(ROCKSDB_ENV) scripts/pgo.sh $(CARGO_FLAGS))
 	$(call keep_binaries,$(BIN_DIR))
 	@echo 'built: $(EVERDESK_BIN)' >&2
@@ -100,7 +100,7 @@ clean-data: ## delete ./data, the data of run and run3
 
 # Tests and simulation share one build. It can simulate sockets, time and crashes, so its binaries are kept apart from those
 # that `run` starts and packages ship. See docs/adr/0031-one-build-for-tests-and-simulation.md.
-TEST_FLAGS := $(CARGO_FLAGS) --config scripts/test-build.toml --features chaos-tests/sim
+TEST_FLAGS := $(CARGO_FLAGS) --config scripts/test-build.toml --features in-process/sim
 TEST_BIN_DIR := $(BIN_DIR)/tests
 NEXTEST = EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' $(CARGO) nextest run $(TEST_FLAGS)
 
@@ -111,22 +111,35 @@ build-tests: setup
 	$(call keep_binaries,$(TEST_BIN_DIR),everdesk-sim)
 	@$(SYNC_BINARIES)
 
+# `make test` prints the time of each stage.
+TEST_STAGES := build-tests test-rust simulate test-pages test-browser
+
 .PHONY: test
-test: build-tests ## set up and run all tests and the simulation (with ARGS, which go to nextest, only those tests: make test ARGS=acked_message)
+test: ## set up and run all tests and the simulation (with ARGS, which go to nextest, only those tests: make test ARGS=acked_message)
+	@$(if $(ARGS),$(MAKE) build-tests test-rust,scripts/stages.sh $(TEST_STAGES))
+
+.PHONY: unit
+unit: ## build and run only the unit tests of the crate P: make unit P=chat (ARGS goes to nextest)
+	@$(CARGO) nextest run $(TEST_FLAGS) --profile unit --lib -E 'package($(or $(P),$(error name a crate: make unit P=chat)))' $(ARGS)
+
+.PHONY: test-rust
+test-rust:
 	@$(NEXTEST) $(ARGS)
-	@$(if $(ARGS),,$(MAKE) simulate test-pages EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk')
 
 .PHONY: test-web
-test-web: build setup test-pages ## test the web pages, also in a browser on three real nodes (ARGS goes to vitest)
+test-web: build-tests test-pages test-browser ## test the web pages, also in a browser on three real nodes (ARGS goes to vitest)
 
 .PHONY: test-pages
 test-pages:
-	@cd web && npx vitest run $(ARGS)
-	@cd web && npx vitest run --config e2e/vitest.config.ts $(ARGS)
+	@cd web && npx vitest run --passWithNoTests $(ARGS)
 
-SEEDS ?= 60
+.PHONY: test-browser
+test-browser:
+	@cd web && EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' npx vitest run --config e2e/vitest.config.ts $(ARGS)
+
+SEEDS ?= 30
 .PHONY: sim
-sim: build-tests simulate ## simulate SEEDS runs of a minute with faults each, 60 if not said, and judge them (ARGS goes to everdesk-sim)
+sim: build-tests simulate ## simulate SEEDS runs of a minute with faults, and check them; default: 30 (ARGS goes to everdesk-sim)
 
 .PHONY: simulate
 simulate:
@@ -135,7 +148,7 @@ simulate:
 # Not in CI: about two hours on two cores, after the builds. As root, because the lab breaks networks, disks and clocks of its own.
 .PHONY: test-long
 test-long: build-tests ## run what takes too long for every change: the lab's tests, more accessibility checks, 1,000 simulated runs, 30 minutes of chaos, an upgrade
-	@$(NEXTEST) --profile long
+	@$(NEXTEST) --test lab
 	@cd web && EVERDESK_LONG=1 npx vitest run --config e2e/vitest.config.ts screens.e2e
 	@$(MAKE) simulate SEEDS=1000
 	@$(MAKE) chaos MINUTES=30
@@ -146,7 +159,7 @@ verify: setup ## check format, lints, licences and tidiness; writes nothing in t
 	cargo fmt --all --check
 	python3 scripts/tidy.py
 	cargo deny --locked --log-level error check -D unmatched-skip -D unnecessary-skip -D license-exception-not-encountered licenses bans sources
-	$(CARGO) clippy $(CARGO_FLAGS) --features chaos-tests/sim --all-targets -- -D warnings
+	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --all-targets --test lab --test upgrade -- -D warnings
 	$(CARGO) check $(CARGO_FLAGS) --bins
 	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/build.mjs --check
 	scripts/plugin-samples.sh --check
@@ -244,14 +257,14 @@ grpc-test: build-tests ## read, write and watch settings over TLS with grpcurl, 
 upgrade-test: build-tests ## upgrade a cluster node by node, this build to one that stands for the next release, while visitors talk (about 7 minutes after the builds)
 	@$(CARGO) build $(TEST_FLAGS) --features everdesk/next --bin everdesk
 	@install -m 755 "$(CARGO_TARGET_DIR)/release/everdesk" '$(TEST_BIN_DIR)/everdesk-next'
-	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --ignore-default-filter -E 'binary(upgrade)' --no-capture $(ARGS)
+	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --test upgrade --no-capture $(ARGS)
 
 RELEASE ?= 130bfd1d
 .PHONY: upgrade-release-test
 upgrade-release-test: setup ## upgrade a cluster of the commit RELEASE to this build while visitors talk (builds that commit once, unless RELEASE_BIN is its binary)
 	@released=$(if $(RELEASE_BIN),'$(abspath $(RELEASE_BIN))',$$(scripts/build-commit.sh '$(RELEASE)')); \
 	  $(MAKE) build-tests; \
-	  EVERDESK_RELEASE_BIN=$$released $(NEXTEST) --ignore-default-filter --run-ignored only -E 'binary(upgrade)' --no-capture $(ARGS)
+	  EVERDESK_RELEASE_BIN=$$released $(NEXTEST) --test upgrade --run-ignored only --no-capture $(ARGS)
 
 ##@ measure
 

@@ -31,12 +31,14 @@ mod idle;
 
 mod backup;
 
+#[cfg(feature = "search")]
 mod search;
 
 mod bots;
 
 mod channels;
 
+#[cfg_attr(not(feature = "search"), expect(dead_code, reason = "only `search` uses the queries"))]
 mod talk;
 mod texts;
 mod tls;
@@ -82,6 +84,7 @@ struct Args {
     backup: backup::BackupArgs,
     #[command(flatten)]
     growth: growth::GrowthArgs,
+    #[cfg(feature = "search")]
     #[command(flatten)]
     search: search::SearchArgs,
     #[command(flatten)]
@@ -247,6 +250,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         None if args.backup.is_asked() => backup::run(&args.backup, &args.target, &args.load).await,
         None if args.growth.is_asked() => growth::run(&args.growth, &args.target, &args.load).await,
         None if args.pushes.is_asked() => pushes::run(&args.pushes, &args.target, &args.load).await,
+        #[cfg(feature = "search")]
         None if args.search.is_asked() => search::run(&args.search),
         None if args.idle.is_asked() => idle::run(&args.idle, &args.target, args.load.json).await,
         None => {

@@ -27,12 +27,6 @@ pub mod report;
 
 pub mod chaos;
 
-/// The bodies of the fuzz targets. They call the parsers of every crate.
-pub mod fuzz;
-
-#[cfg(feature = "sim")]
-pub mod sim;
-
 pub mod dice;
 pub mod guide_examples;
 pub mod http;

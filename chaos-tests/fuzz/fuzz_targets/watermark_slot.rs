@@ -1,10 +1,10 @@
-//! See `chaos_tests::fuzz`.
+//! See `in_process::fuzz`.
 
 #![no_main]
 
 #[global_allocator]
-static ALLOCATOR: chaos_tests::fuzz::Counting = chaos_tests::fuzz::Counting;
+static ALLOCATOR: in_process::fuzz::Counting = in_process::fuzz::Counting;
 
-libfuzzer_sys::fuzz_target!(init: chaos_tests::fuzz::prepare("watermark_slot"), |bytes: &[u8]| {
-    chaos_tests::fuzz::named("watermark_slot").run(bytes);
+libfuzzer_sys::fuzz_target!(init: in_process::fuzz::prepare("watermark_slot"), |bytes: &[u8]| {
+    in_process::fuzz::named("watermark_slot").run(bytes);
 });

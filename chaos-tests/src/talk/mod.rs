@@ -2,7 +2,7 @@
 //! Invariant: an operation is recorded before its request is sent.
 
 mod agent;
-pub(crate) mod bot;
+pub mod bot;
 mod client;
 mod deeds;
 mod finals;
@@ -230,7 +230,7 @@ impl<W: Ways> Talk<W> {
 }
 
 /// Random numbers for one person. They do not come from the operating system, so that they depend only on the seed.
-pub(crate) struct Dice(u64);
+pub struct Dice(u64);
 
 impl Dice {
     pub fn new(seed: u64, person: u64) -> Dice {

@@ -17,8 +17,8 @@ use super::faults::{Faults, Plan};
 use super::machine;
 use super::node::{Machine, host};
 use super::ways::SimWays;
-use crate::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
-use crate::talk::{Shape, Talk};
+use chaos_tests::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
+use chaos_tests::talk::{Shape, Talk};
 
 /// A step of the simulation. It is the shortest time between two machines.
 const TICK: Duration = Duration::from_millis(1);

@@ -9,7 +9,7 @@ use proto::ids::{AgentId, SessionId, ShardId, SiteId};
 use proto::log::command::Target;
 
 use super::run::World;
-use crate::cluster::SITE;
+use chaos_tests::cluster::SITE;
 
 impl World {
     /// What differs between them, or an empty text if nothing does.

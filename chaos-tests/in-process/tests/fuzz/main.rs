@@ -3,7 +3,7 @@
 
 #![allow(clippy::unwrap_used)]
 
-use chaos_tests::fuzz::{Counting, Mutations, TARGETS, golden_tags};
+use in_process::fuzz::{Counting, Mutations, TARGETS, golden_tags};
 use std::path::Path;
 
 #[global_allocator]

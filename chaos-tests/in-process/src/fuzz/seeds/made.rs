@@ -36,7 +36,7 @@ pub fn server_frames() -> Seeds {
 }
 
 pub fn protobuf_frames() -> Seeds {
-    let lines = golden_lines(include_bytes!("../../../../proto/golden/protobuf.txt"));
+    let lines = golden_lines(include_bytes!("../../../../../proto/golden/protobuf.txt"));
     lines.into_iter().map(|(_, bytes)| bytes).collect()
 }
 

@@ -14,9 +14,9 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use turmoil::net::TcpStream;
 
 use super::node::{CALLS_PORT, CLIENTS_PORT, Machine, host};
-use crate::cluster::SITE;
-use crate::history::NodeId;
-use crate::talk::{Answer, Ways};
+use chaos_tests::cluster::SITE;
+use chaos_tests::history::NodeId;
+use chaos_tests::talk::{Answer, Ways};
 
 const WITHIN: Duration = Duration::from_secs(8);
 

@@ -17,8 +17,8 @@ use proto::peer::{ShardCall, ShardReply};
 use serde_json::json;
 use tokio::task::JoinSet;
 
-use crate::cluster::SITE;
-use crate::talk::{Dice, bot};
+use chaos_tests::cluster::SITE;
+use chaos_tests::talk::{Dice, bot};
 
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 const META_WITHIN: Duration = Duration::from_secs(5);

@@ -8,7 +8,7 @@ use chaos_tests::checkers::verdict::{Outcome, Verdict};
 use chaos_tests::checkers::{bots, check_all};
 use chaos_tests::history::{Body, Record};
 use chaos_tests::report;
-use chaos_tests::sim::{Settings, run as simulate};
+use in_process::sim::{Settings, run as simulate};
 use serde::{Deserialize, Serialize};
 
 use crate::Args;

@@ -15,8 +15,8 @@ use super::machine::{self, set_skew};
 use super::members::WantedNodes;
 use super::node::host;
 use super::run::{Settings, World};
-use crate::history::{Body, FaultId, NodeId};
-use crate::talk::Dice;
+use chaos_tests::history::{Body, FaultId, NodeId};
+use chaos_tests::talk::Dice;
 
 /// Time without new faults at the beginning and at the end.
 const QUIET: Duration = Duration::from_secs(3);

@@ -3,7 +3,7 @@
 
 #![allow(unsafe_code)] // This is the only code between the program and the C library.
 
-use chaos_tests::sim::machine::{monotonic, next_random, wall};
+use in_process::sim::machine::{monotonic, next_random, wall};
 use libc::{c_int, c_long, c_uint, c_void, clockid_t, size_t, ssize_t, timespec};
 
 /// Overrides the C library's function. `std::time` calls it, and so does everything else in the program.
