@@ -1,5 +1,5 @@
 //! A command and a row field that stand for the next release in tests of upgrades. They are not part of a released build.
-//! Invariant: nothing of them is written before version 5 is in force.
+//! Invariant: nothing of them is written before version 6 is in force.
 
 use crate::apply::Shard;
 use crate::outcome::{ApplyError, Reply};
@@ -11,7 +11,7 @@ use proto::ids::SessionId;
 use proto::version::Versions;
 
 /// The version that introduces this command and field.
-const VERSION: u16 = 5;
+const VERSION: u16 = 6;
 
 /// A session's row with an additional field.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -23,7 +23,7 @@ pub(crate) struct TalliedRow {
 proto::frozen!(TalliedRow = 240);
 
 impl Shard {
-    /// At most `max` sessions in memory that can be counted; none before version 5.
+    /// At most `max` sessions in memory that can be counted; none before version 6.
     pub fn to_tally(&self, max: usize) -> Vec<SessionId> {
         if self.work.version < VERSION {
             return Vec::new();

@@ -7,7 +7,7 @@ use std::fmt;
 /// Oldest version that this build speaks.
 pub const VERSION_MIN: u16 = 1;
 /// Newest version that this build speaks. The feature `next` stands for the next release, in tests of upgrades.
-pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 5 } else { 4 };
+pub const VERSION_MAX: u16 = if cfg!(feature = "next") { 6 } else { 5 };
 /// The first released version, of commit ffdbc82. What belongs to it is written in every version.
 pub const VERSION_FIRST: u16 = 1;
 

@@ -1,5 +1,5 @@
 //! Stands for a feature of the next release in tests of upgrades: it counts sessions and tells the other nodes. Not part of a shipped build.
-//! Invariant: none of its messages is sent before version 5 is in force for the shard.
+//! Invariant: none of its messages is sent before version 6 is in force for the shard.
 
 use super::Shard;
 use crate::router::Router;

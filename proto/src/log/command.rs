@@ -302,7 +302,7 @@ impl Command {
     pub fn version(&self) -> u16 {
         match self {
             #[cfg(feature = "next")]
-            Command::Tally { .. } => 5,
+            Command::Tally { .. } => 6,
             Command::SendOpening { .. }
             | Command::BotAnswer { .. }
             | Command::Handoff { .. }
