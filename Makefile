@@ -4,7 +4,7 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 
-# The build cache lies outside the checkout, so that a fresh clone does not compile RocksDB again (12 minutes). Where
+# The build cache lies outside the checkout, so that a fresh clone does not compile RocksDB again. Where
 # that directory cannot be made, ./target serves.
 EVERDESK_CACHE ?= $(or $(XDG_CACHE_HOME),$(or $(HOME),/tmp)/.cache)/everdesk
 export EVERDESK_CACHE
@@ -118,9 +118,13 @@ TEST_STAGES := build-tests test-rust simulate test-pages test-browser
 test: ## set up and run all tests and the simulation (with ARGS, which go to nextest, only those tests: make test ARGS=acked_message)
 	@$(if $(ARGS),$(MAKE) build-tests test-rust,scripts/stages.sh $(TEST_STAGES))
 
+# Selected alone, `node` would get other features and compile most dependencies again. Few crates depend on it.
+UNIT_FLAGS = $(if $(filter node everdesk,$(P)),$(TEST_FLAGS) -E 'package(everdesk)',--release --locked --config scripts/test-build.toml -p '$(P)')
+
 .PHONY: unit
-unit: ## build and run only the unit tests of the crate P: make unit P=chat (ARGS goes to nextest)
-	@$(CARGO) nextest run $(TEST_FLAGS) --profile unit --lib -E 'package($(or $(P),$(error name a crate: make unit P=chat)))' $(ARGS)
+unit: setup ## build and run only the unit tests of the crate P: make unit P=chat (ARGS goes to nextest)
+	@$(if $(P),,$(error name a crate: make unit P=chat))
+	@$(CARGO) nextest run $(UNIT_FLAGS) --profile unit --lib $(ARGS)
 
 .PHONY: test-rust
 test-rust:

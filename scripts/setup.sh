@@ -80,7 +80,7 @@ install_toolchain() {
   rustc --version >/dev/null || fail "failed to run the rustc pinned in rust-toolchain.toml"
 }
 
-# Compiling RocksDB is most of a clean build: 20 minutes on two cores. Where micromamba is there, conda-forge's build of the
+# Compiling RocksDB is most of a clean build: 12 to 20 minutes on two cores. Where micromamba is there, conda-forge's build of the
 # same version is linked instead. Packages always compile their own.
 install_rocksdb() {
   local dir=$cache/rocksdb version

@@ -338,7 +338,7 @@ def check_places():
 def check_make_help():
     makefile = read("Makefile")
     helped = set(re.findall(r"^([a-z0-9-]+):.*## \S", makefile, flags=re.M))
-    quiet = {"setup-build", "build-tests", "test-pages", "simulate"}  # parts of others, not for people
+    quiet = {"setup-build", "build-tests", "test-rust", "test-pages", "test-browser", "simulate"}  # parts of others, not for people
     for target in set(re.findall(r"^([a-z0-9-]+):(?!=)", makefile, flags=re.M)) - helped - quiet:
         yield f"Makefile: target {target} has no `## help`"
     for path in project_files():

@@ -50,9 +50,9 @@ pub struct Compaction {
     pub checkpoint_every: Duration,
     /// How often checkpoints are flushed to disk, so that the log below them can be purged. Default 30 s.
     pub flush_every: Duration,
-    /// A flush needs at least this many entries applied since the last one: fewer are simply replayed after a restart. Default 512.
+    /// A flush needs at least this many entries applied since the last one: fewer are simply replayed after a restart. A purge needs as many. Default 512.
     pub flush_entries_min: u64,
-    /// Log entries kept behind a snapshot, so that a follower that was briefly away needs no snapshot. Default 2,000.
+    /// Log entries kept behind the flushed state, even if no member needs them. Default 2,000.
     pub logs_kept: u64,
 }
 

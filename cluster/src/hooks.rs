@@ -11,6 +11,17 @@ use proto::model::archive::ArchivedObject;
 use proto::peer::{Pushes, ShardCall};
 use std::sync::Arc;
 
+/// What a node reports about its replica of a group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ReplicaReport {
+    /// The index after which some member still needs the log; `None` unless the replica leads.
+    pub log_needed_after: Option<u64>,
+    /// The approximate size of the rows on the disk.
+    pub state_bytes: u64,
+    /// See [`Hooks::is_index_rebuilding`].
+    pub is_index_rebuilding: bool,
+}
+
 /// Implemented by `node`.
 pub trait Hooks: Send + Sync + 'static {
     /// A call for a shard that this node leads.
@@ -29,6 +40,10 @@ pub trait Hooks: Send + Sync + 'static {
     fn peer_changed(&self, peer: NodeId, up: bool);
     /// Answers an administrator's question that another node forwarded. The future runs on a task of its own.
     fn asked(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>>;
+    /// Asks a node, possibly this one, about its replica. `None`: it has none, runs an older build, or did not answer within half a second.
+    fn replica_report(&self, node: NodeId, shard: ShardId) -> BoxFuture<'static, Option<ReplicaReport>>;
+    /// Whether searches would miss many messages if this node led the shard.
+    fn is_index_rebuilding(&self, shard: &Shard) -> bool;
     /// Fetches an object of the archive. `None`: it is not available now. The future ends in bounded time.
     fn archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>>;
     /// The archive does not have this object, although rows of a shard still name it.

@@ -17,6 +17,7 @@ pub mod shard;
 pub mod sim;
 pub mod tls;
 pub mod transport;
+mod vital;
 
 pub use blocking::blocking;
 

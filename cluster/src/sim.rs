@@ -24,7 +24,6 @@ pub fn disk_pause() -> Duration {
 /// Opens a node's storage on a simulated disk. The log writer is a task of the current runtime and ends with it.
 pub fn open_storage(engine: Arc<MemEngine>, on_fatal: OnFatal) -> Storage {
     let watermarks = Watermarks::in_memory(&engine);
-    let holds_replicas = !watermarks.is_empty();
     let queued = Arc::new(Notify::new());
     let wake = queued.clone();
     let (writer, driven) = LogWriter::driven(
@@ -36,7 +35,7 @@ pub fn open_storage(engine: Arc<MemEngine>, on_fatal: OnFatal) -> Storage {
     );
     #[expect(clippy::disallowed_methods, reason = "stands for the writer's thread, which ends with the machine")]
     tokio::spawn(write(driven, queued));
-    Storage { engine, writer, holds_replicas }
+    Storage { engine, writer }
 }
 
 async fn write(mut writer: DrivenWriter, queued: Arc<Notify>) {

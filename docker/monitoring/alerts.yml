@@ -16,8 +16,8 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is not accepting clients"
-          description: The node is draining, or it does not know the leader of a shard. Run `everdesk status`.
+          summary: "{{ $labels.instance }} cannot serve all clients"
+          description: The node is draining or catching up, or it does not know the leader of a shard. Run `everdesk status`.
 
       - alert: EverdeskShardWithoutLeader
         expr: min(chat_cluster_shards_leaderless) > 0

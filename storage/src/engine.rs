@@ -121,4 +121,13 @@ pub trait Engine: View + 'static {
 
     /// The approximate size on the disk of the rows with `from <= key < to`, in bytes. Rows that are still in memory may be left out.
     fn bytes_of(&self, family: Family, from: &[u8], to: &[u8]) -> u64;
+
+    /// Like [`Engine::bytes_of`], before compression. May read the index of every file.
+    fn raw_bytes_of(&self, family: Family, from: &[u8], to: &[u8]) -> u64 {
+        self.bytes_of(family, from, to)
+    }
+
+    /// Frees the disk space of the large ranges that were deleted since the last call. May take minutes.
+    /// Regular compactions would do that only after enough new writes.
+    fn reclaim_space(&self) {}
 }

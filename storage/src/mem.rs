@@ -264,6 +264,11 @@ impl MemEngine {
         inner.tail.clear();
     }
 
+    /// Deletes the watermark file but keeps the rows.
+    pub fn wipe_watermarks(&self) {
+        self.file.bytes.lock().clear();
+    }
+
     pub(crate) fn file(&self) -> MemFile {
         self.file.clone()
     }

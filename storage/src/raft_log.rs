@@ -118,6 +118,11 @@ impl RaftLog {
         self.engine.bytes_of(Family::Log, &log_key(self.replica, 0), &log_end(self.replica))
     }
 
+    /// Like [`RaftLog::bytes`], for a range of indexes.
+    pub fn bytes_in(&self, range: Range<u64>) -> u64 {
+        self.engine.bytes_of(Family::Log, &log_key(self.replica, range.start), &log_key(self.replica, range.end))
+    }
+
     /// Deletes all rows of a replica, except one that marks it as removed. The change is on the disk when the call returns. Then call
     /// [`crate::Watermarks::retire`].
     /// No [`RaftLog`] of the replica may be in use, and none can be opened again. The votes and entries of the replica are forgotten, while a node that starts

@@ -9,8 +9,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use rocksdb::properties::{CUR_SIZE_ALL_MEM_TABLES, ESTIMATE_PENDING_COMPACTION_BYTES, LIVE_SST_FILES_SIZE};
 use rocksdb::{
-    CStrLike, Cache, ColumnFamily, ColumnFamilyDescriptor, DB, DBRawIterator, Env, ErrorKind, FlushOptions,
-    ReadOptions, ReadTier, WriteBatch, WriteOptions,
+    CStrLike, Cache, ColumnFamily, ColumnFamilyDescriptor, CompactOptions, DB, DBRawIterator, Env, ErrorKind,
+    FlushOptions, ReadOptions, ReadTier, WriteBatch, WriteOptions,
 };
 
 use crate::batch::{Batch, Op};
@@ -25,6 +25,11 @@ use crate::rocks_view::RocksView;
 /// Fewer buffered bytes are not worth a file: each brings the next compaction nearer.
 const RELEASED_BYTES_MIN: u64 = 512 << 10;
 
+/// A deleted range that takes this much disk space gets a compaction of its own.
+const RECLAIMED_BYTES_MIN: u64 = 512 << 20;
+/// Most deleted ranges that wait for [`Engine::reclaim_space`]. Regular compactions take care of further ones.
+const DELETED_RANGES_MAX: usize = 1_024;
+
 /// The RocksDB of a node.
 pub struct RocksEngine {
     db: Arc<DB>,
@@ -36,7 +41,10 @@ pub struct RocksEngine {
     load: WriteLoad,
     /// The current policy of each family.
     blobs: Mutex<[BlobPolicy; 3]>,
+    deleted: Mutex<Vec<DeletedRange>>,
 }
+
+type DeletedRange = (Family, Vec<u8>, Vec<u8>);
 
 impl RocksEngine {
     /// Opens the database in `dir`, or creates it. Only one process can use it at a time, because RocksDB locks the directory.
@@ -88,6 +96,7 @@ impl RocksEngine {
             options,
             load: WriteLoad::new(),
             blobs: Mutex::default(),
+            deleted: Mutex::default(),
         }
     }
 
@@ -111,6 +120,27 @@ impl RocksEngine {
     fn set_options(&self, family: Family, options: &[(&str, String)]) -> Result<(), StorageError> {
         let options: Vec<_> = options.iter().map(|(name, value)| (*name, value.as_str())).collect();
         self.db.set_options_cf(self.handle(family), &options).map_err(|error| from_rocks("change options", &error))
+    }
+
+    /// The bytes of a range in tables, and in blob files.
+    fn sizes_of(&self, family: Family, from: &[u8], to: &[u8]) -> (u64, u64) {
+        let sizes = self.db.get_approximate_sizes_cf(self.handle(family), &[rocksdb::Range::new(from, to)]);
+        let in_tables: u64 = sizes.into_iter().sum();
+        // Blob files have no key ranges, so the range gets the same share of them as of the tables.
+        let share = in_tables as f64 / self.property(family, LIVE_SST_FILES_SIZE).max(1) as f64;
+        (in_tables, (self.blob_files(family).bytes as f64 * share.min(1.0)) as u64)
+    }
+
+    /// Compacts the deleted ranges that still take at least `bytes_min` on the disk.
+    fn compact_deleted(&self, bytes_min: u64) {
+        let deleted = std::mem::take(&mut *self.deleted.lock());
+        for (family, from, to) in deleted {
+            if self.bytes_of(family, &from, &to) >= bytes_min {
+                let mut options = CompactOptions::default();
+                options.set_exclusive_manual_compaction(false);
+                self.db.compact_range_cf_opt(self.handle(family), Some(from), Some(to), &options);
+            }
+        }
     }
 
     /// Writes the memtables of `families` to files, and waits for it.
@@ -160,11 +190,15 @@ impl Engine for RocksEngine {
         let handles = Family::ALL.map(|family| self.handle(family));
         // Each record has a tag, a family number and two lengths before its bytes.
         let mut rows = WriteBatch::with_capacity_bytes(64 + batch.bytes() + 12 * batch.len());
+        let mut deleted = Vec::new();
         for op in batch.ops() {
             match op {
                 Op::Put { family, key, value } => rows.put_cf(handles[family as usize], key, value),
                 Op::Delete { family, key } => rows.delete_cf(handles[family as usize], key),
-                Op::DeleteRange { family, from, to } => rows.delete_range_cf(handles[family as usize], from, to),
+                Op::DeleteRange { family, from, to } => {
+                    rows.delete_range_cf(handles[family as usize], from, to);
+                    deleted.push((family, from.to_vec(), to.to_vec()));
+                }
             }
         }
         let options = match durability {
@@ -172,7 +206,13 @@ impl Engine for RocksEngine {
             Durability::Logged => &self.logged,
             Durability::Synced => &self.synced,
         };
-        self.db.write_opt(rows, options).map_err(|error| from_rocks("write", &error))
+        self.db.write_opt(rows, options).map_err(|error| from_rocks("write", &error))?;
+        if !deleted.is_empty() {
+            let mut all = self.deleted.lock();
+            all.extend(deleted);
+            all.truncate(DELETED_RANGES_MAX);
+        }
+        Ok(())
     }
 
     fn flush_state(&self) -> Result<(), StorageError> {
@@ -235,11 +275,24 @@ impl Engine for RocksEngine {
     }
 
     fn bytes_of(&self, family: Family, from: &[u8], to: &[u8]) -> u64 {
-        let sizes = self.db.get_approximate_sizes_cf(self.handle(family), &[rocksdb::Range::new(from, to)]);
-        let in_tables: u64 = sizes.into_iter().sum();
-        // Blob files have no key ranges, so the range gets the same share of them as of the tables.
-        let share = in_tables as f64 / self.property(family, LIVE_SST_FILES_SIZE).max(1) as f64;
-        in_tables + (self.blob_files(family).bytes as f64 * share.min(1.0)) as u64
+        let (in_tables, in_blobs) = self.sizes_of(family, from, to);
+        in_tables + in_blobs
+    }
+
+    fn raw_bytes_of(&self, family: Family, from: &[u8], to: &[u8]) -> u64 {
+        let properties = self.db.property_value_cf(self.handle(family), "rocksdb.aggregated-table-properties");
+        let properties = properties.ok().flatten().unwrap_or_default();
+        let number = |name: &str| {
+            let value = properties.split("; ").find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
+            value.and_then(|value| value.parse::<f64>().ok()).unwrap_or(0.0)
+        };
+        let ratio = (number("raw key size") + number("raw value size")) / number("data block size").max(1.0);
+        let (in_tables, in_blobs) = self.sizes_of(family, from, to);
+        (in_tables as f64 * ratio.max(1.0)) as u64 + in_blobs
+    }
+
+    fn reclaim_space(&self) {
+        self.compact_deleted(RECLAIMED_BYTES_MIN);
     }
 }
 
@@ -353,6 +406,38 @@ mod tests {
             (engine.write_pressure() * 100.0) as u32
         });
         assert_eq!(percent, [0, 0, 50, 100, 100]);
+    }
+
+    /// An engine with 8 MB of compressible state rows in files.
+    fn filled(dir: &Path) -> RocksEngine {
+        let db = DB::open_cf(&db_options(dir, &RocksOptions::default()), dir, Family::ALL.map(name)).unwrap();
+        let engine = RocksEngine::new(db, RocksOptions::default());
+        engine.set_options(Family::State, &[("compression", "kLZ4Compression".into())]).unwrap();
+        for row in 0..8_000 {
+            engine.db.put_cf(engine.handle(Family::State), format!("k{row:05}"), [b'x'; 1_000]).unwrap();
+        }
+        engine.flush_state().unwrap();
+        engine
+    }
+
+    #[test]
+    fn raw_size_is_the_size_before_compression() {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = filled(dir.path());
+        assert!(engine.bytes_of(Family::State, b"k", b"l") < 1_000_000);
+        assert!((7_000_000..11_000_000).contains(&engine.raw_bytes_of(Family::State, b"k", b"l")));
+    }
+
+    #[test]
+    fn a_deleted_range_frees_its_space_without_further_writes() {
+        let dir = tempfile::tempdir().unwrap();
+        let engine = filled(dir.path());
+        let mut batch = Batch::new();
+        batch.delete_range(Family::State, b"k", b"l");
+        engine.write(batch, Durability::Buffered).unwrap();
+        assert!(engine.property(Family::State, LIVE_SST_FILES_SIZE) > 50_000);
+        engine.compact_deleted(50_000);
+        assert!(engine.property(Family::State, LIVE_SST_FILES_SIZE) < 5_000);
     }
 
     #[test]

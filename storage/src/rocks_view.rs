@@ -39,7 +39,10 @@ impl View for RocksView {
             return Ok(());
         }
         let handle = Families::of(&self.db).handle(family);
-        scan(self.snapshot.raw_iterator_cf_opt(handle, read_options(from, to)), from, visit)
+        let mut options = read_options(from, to);
+        // Snapshots and backups read every row once, which would evict what live traffic needs.
+        options.fill_cache(false);
+        scan(self.snapshot.raw_iterator_cf_opt(handle, options), from, visit)
     }
 
     fn scan_back(&self, family: Family, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {

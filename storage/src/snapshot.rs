@@ -76,6 +76,11 @@ impl StateSnapshot {
                 chunk.extend_from_slice(part);
             }
             rows += 1;
+            if chunk.len() >= bytes_max {
+                // Stop before the next row is read. With large rows, each would be read twice.
+                next = Some([full, &[0]].concat());
+                return ControlFlow::Break(());
+            }
             ControlFlow::Continue(())
         })?;
         self.next = next;

@@ -59,6 +59,17 @@ impl StateTable {
         self.engine.bytes_of(Family::State, &state_prefix(self.replica, 0), &state_end(self.replica))
     }
 
+    /// The number of snapshots that this replica has installed.
+    pub fn generation(&self) -> u32 {
+        *self.generation.read()
+    }
+
+    /// The approximate size of a snapshot of the rows, in bytes. May wait for the disk.
+    pub fn snapshot_bytes(&self) -> u64 {
+        let prefix = state_prefix(self.replica, self.generation());
+        self.engine.raw_bytes_of(Family::State, &prefix, &prefix_end(&prefix))
+    }
+
     /// Deletes all rows of a replica. The change is on the disk when the call returns. No [`StateTable`] of the replica may be in use.
     /// # Errors
     /// `Io`, `NoSpace`.

@@ -23,7 +23,8 @@
 //! - **Birth.** A replica's birth row is synced before its first mark. A birth row alone, without mark, vote or entries, means a crash in between, and the
 //!   birth is completed. Anything else without a mark causes an alarm. So does a mark without a birth row or with another incarnation, because files of two
 //!   replicas or backups were mixed.
-//! - **Watermark file deleted, or damaged in both slots.** Every replica with rows causes an alarm. A new directory has no rows and no marks.
+//! - **Watermark file deleted, or damaged in both slots.** Every replica with rows causes an alarm. One without rows looks new here, so the node checks
+//!   its identity first, and does not start.
 //! - **Whole data directory deleted.** This cannot be detected here, but the node has then lost its identity too.
 
 use std::path::Path;

@@ -160,6 +160,7 @@ impl Observer {
 
 /// Whether a node is ready for clients.
 pub async fn is_ready(client: &str) -> bool {
-    let asked = tokio::time::timeout(ANSWERS_WITHIN, http::get(client, "/health/ready", &[("Connection", "close")]));
+    let asked =
+        tokio::time::timeout(ANSWERS_WITHIN, http::get(client, "/health/ready?all=1", &[("Connection", "close")]));
     matches!(asked.await, Ok(Ok(answer)) if answer.status == 200)
 }

@@ -285,7 +285,7 @@ impl Cluster {
         binary.clone_into(&mut self.node_mut(number).binary);
     }
 
-    /// Waits for `/health/ready`.
+    /// Waits for `/health/ready?all=1`.
     /// # Errors
     /// The node ended or is not ready in time. The text contains the end of its log.
     pub async fn wait_ready(&mut self, number: u64) -> anyhow::Result<()> {
@@ -296,7 +296,7 @@ impl Cluster {
             if let Some(status) = node.process.as_mut().and_then(NodeProcess::ended) {
                 return Some(Err(status));
             }
-            let answer = http::get(&client, "/health/ready", &[]).await.ok()?;
+            let answer = http::get(&client, "/health/ready?all=1", &[]).await.ok()?;
             (answer.status == 200).then_some(Ok(()))
         });
         let why = match ready.await {

@@ -21,6 +21,7 @@ mod lost_pushes;
 mod vanished;
 mod without_websocket;
 
+mod catch_up;
 mod storage;
 
 mod backups;

@@ -27,7 +27,7 @@ mod webhooks;
 
 pub use access::ONCE_BODY_BYTES_MAX;
 pub use machine::MetaMachine;
-pub use plan::{GroupPlan, REPLICATION, missing_replicas, next_move, preferred_leaders, replicas_on};
+pub use plan::{GroupPlan, REPLICATION, majority_zone, missing_replicas, next_move, preferred_leaders, replicas_on};
 pub use plugins::MODULE_CHUNK_BYTES;
 pub use profiles::DISPLAY_NAME_BYTES_MAX;
 pub use restore::{Ended, NewClusterParams};

@@ -56,8 +56,11 @@ impl GroupPlan {
             rank => rank,
         };
         best.sort_by_key(rank_of);
-        let voters: Option<BTreeSet<u64>> =
-            (best.len() >= voters_max).then(|| best.iter().copied().take(voters_max).collect());
+        let zone_of = |replica: &u64| row_of(replica).map_or("", |row| row.zone.as_str());
+        let voters: Option<BTreeSet<u64>> = (best.len() >= voters_max).then(|| match shard {
+            META_SHARD => spread_over_zones(best, voters_max, rank_of, zone_of),
+            _ => best.into_iter().take(voters_max).collect(),
+        });
         let leaders =
             voters.iter().flatten().copied().filter(|id| row_of(id).is_some_and(NodeRow::is_placeable)).collect();
         let is_whole = voters.as_ref().is_some_and(|voters| {
@@ -72,6 +75,34 @@ impl GroupPlan {
         };
         GroupPlan { members, voters, leaders, excess }
     }
+}
+
+/// Chooses the meta group's voters by rank, then by the fewest voters in the zone, then by ID.
+/// It settles for three if only that keeps every zone below a majority.
+fn spread_over_zones<'a>(
+    mut candidates: Vec<u64>,
+    count: usize,
+    rank_of: impl Fn(&u64) -> u8,
+    zone_of: impl Fn(&u64) -> &'a str,
+) -> BTreeSet<u64> {
+    let mut chosen: Vec<u64> = Vec::new();
+    while chosen.len() < count {
+        let in_zone = |id: &u64| chosen.iter().filter(|other| zone_of(other) == zone_of(id)).count();
+        let Some(next) = candidates.iter().copied().min_by_key(|id| (rank_of(id), in_zone(id), *id)) else { break };
+        candidates.retain(|id| *id != next);
+        chosen.push(next);
+    }
+    let is_crowded = |voters: &[u64]| majority_zone(voters.iter().map(&zone_of)).is_some();
+    if chosen.len() > REPLICATION && is_crowded(&chosen) && !is_crowded(&chosen[..REPLICATION]) {
+        chosen.truncate(REPLICATION);
+    }
+    chosen.into_iter().collect()
+}
+
+/// The zone that holds a majority, given the zone of each voter.
+pub fn majority_zone<'a>(zones: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let zones: Vec<&str> = zones.collect();
+    zones.iter().copied().find(|zone| 2 * zones.iter().filter(|other| *other == zone).count() > zones.len())
 }
 
 /// The replica that should lead each data shard, so that leaders are spread evenly.

@@ -208,3 +208,34 @@ fn a_leaving_node_that_lives_votes_rather_than_a_dead_one() {
     let on_leaving = meta.members.iter().find(|(_, node)| **node == NodeId(1)).map(|(id, _)| *id).expect("it follows");
     assert!(!meta.voters.expect("four are live").contains(&on_leaving), "of meta it must lose its vote");
 }
+
+fn zones_with_a_majority(state: &MetaState) -> Vec<(u32, String)> {
+    let crowded = |shard: u32| {
+        let plan = GroupPlan::of(state, ShardId(shard));
+        let zones = plan.voters.iter().flatten().map(|id| state.nodes[&plan.members[id]].zone.as_str());
+        Some((shard, majority_zone(zones)?.to_owned()))
+    };
+    (0..=6).filter_map(crowded).collect()
+}
+
+#[test]
+fn meta_voters_are_spread_over_zones() {
+    let voters = |zones: &[&str]| {
+        let plan = GroupPlan::of(&nodes(zones.len() as u32, zones), META_SHARD);
+        plan.voters.iter().flatten().map(|id| plan.members[id].0).collect::<Vec<_>>()
+    };
+    assert_eq!(voters(&["a", "a", "a", "b", "b", "c", "c"]), [1, 2, 4, 5, 6]);
+    assert_eq!(voters(&["a", "a", "a", "b", "c"]), [1, 4, 5], "five voters would put three into zone a");
+    assert_eq!(voters(&["a", "a", "a", "b", "b"]), [1, 2, 3, 4, 5]);
+}
+
+proptest::proptest! {
+    #![proptest_config(proptest::test_runner::Config { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..Default::default() })]
+
+    #[test]
+    fn no_zone_has_a_majority_in_any_join_order(zones in proptest::collection::vec(proptest::sample::select(&["a", "b", "c", "d"]), 3..=9)) {
+        if zones.iter().collect::<BTreeSet<_>>().len() >= 3 {
+            proptest::prop_assert_eq!(zones_with_a_majority(&nodes(zones.len() as u32, &zones)), []);
+        }
+    }
+}

@@ -29,6 +29,15 @@ impl ClusterNode {
         shard: ShardId,
         founder: bool,
     ) -> Result<(), StartError> {
+        self.vital(self.open_replica(replica, shard, founder)).await
+    }
+
+    async fn open_replica(
+        self: &Arc<Self>,
+        replica: ReplicaId,
+        shard: ShardId,
+        founder: bool,
+    ) -> Result<(), StartError> {
         let known_lost = self.amnesiac.lock().iter().any(|(lost, _, _)| *lost == replica);
         // A node that stops takes its replicas out of `running` before they have ended. The reconciler must not start them a second time.
         if known_lost || self.running.read().contains_key(&replica) || self.stop.is_cancelled() {
@@ -76,7 +85,7 @@ impl ClusterNode {
             return Ok(());
         }
         let config =
-            GroupConfig { shard, replica, timings: self.timings.clone(), logs_kept: self.compaction.logs_kept };
+            GroupConfig { shard, replica, timings: self.timings.clone(), limits: self.snapshot_limits.clone() };
         let group = Group::start(config, log, core, self.transport.clone(), &self.tasks)
             .await
             .map_err(|error| StartError::Invalid(format!("{shard}: {error}")))?;
@@ -234,7 +243,7 @@ impl ClusterNode {
                 if index >= *last + self.compaction.flush_entries_min {
                     *last = index;
                     replica.group.core.reuse_checkpoint();
-                    // This builds a snapshot, which is a flushed checkpoint. openraft then purges the log below it.
+                    // This builds a snapshot, which is a flushed checkpoint. The log below it may then be purged.
                     let _ = replica.group.raft.trigger().snapshot().await;
                 }
             }

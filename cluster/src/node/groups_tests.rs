@@ -1,8 +1,9 @@
 //! Tests of starting replicas, on a cluster of one node.
 
 use crate::config::Compaction;
-use crate::node::StartError;
+use crate::node::test_cluster::TestCluster;
 use crate::node::test_node::{start_alone, until};
+use crate::node::{PANIC_TEXT, StartError};
 use crate::raft::Machine;
 use proto::codec;
 use proto::ids::{META_SHARD, ShardId};
@@ -49,4 +50,18 @@ async fn a_meta_state_that_is_behind_does_not_recreate_a_deleted_replica() {
     assert!(node.running_of(ShardId(1)).is_none());
     assert!(!node.writer.watermarks().contains(replica));
     node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_panic_in_any_task_of_raft_ends_the_node() {
+    for is_in_core in [true, false] {
+        let cluster = TestCluster::start(1).await;
+        let (node, raft) = (cluster.node(1), cluster.group(1).unwrap().raft.clone());
+        if is_in_core {
+            raft.external_request(|_| panic!("in the core")).await.unwrap();
+        } else {
+            raft.external_state_machine_request(|_| panic!("in the state machine")).await.unwrap();
+        }
+        assert_eq!(until("the node ends", || node.watch_end().borrow().clone()).await, PANIC_TEXT);
+    }
 }

@@ -5,7 +5,7 @@ use super::ClusterNode;
 use crate::meta::NodeRow;
 use crate::node::reconciler::lags;
 use crate::raft::Group;
-use proto::ids::{NodeId, ShardId};
+use proto::ids::{META_SHARD, NodeId, ShardId};
 use proto::testing::failpoints::FailPoint;
 use std::sync::Arc;
 use std::time::Duration;
@@ -71,12 +71,32 @@ impl ClusterNode {
 
     /// Tries each voter that can lead.
     pub(super) async fn hand_over_group(&self, group: &Arc<Group>, at_any_cost: bool) -> bool {
-        for target in self.successors(group, at_any_cost) {
+        let mut successors = self.successors(group, at_any_cost);
+        let best = self.best_leader(group, successors.clone()).await;
+        successors.sort_by_key(|replica| Some(*replica) != best);
+        for target in successors {
             if self.can_lead(group, target) && transfer_to(group, target, TAKEN_WITHIN).await.is_ok() {
                 return true;
             }
         }
         false
+    }
+
+    /// The first candidate whose search index is not being rebuilt, or else the first one.
+    pub(super) async fn best_leader(&self, group: &Group, candidates: Vec<u64>) -> Option<u64> {
+        let (_, members) = group.members();
+        for replica in candidates.iter().filter(|_| group.shard != META_SHARD) {
+            let is_rebuilding = match members.get(replica) {
+                Some(node) if *node != self.me => {
+                    self.hooks.replica_report(*node, group.shard).await.is_some_and(|of| of.is_index_rebuilding)
+                }
+                _ => self.is_index_rebuilding(group.shard),
+            };
+            if !is_rebuilding {
+                return Some(*replica);
+            }
+        }
+        candidates.first().copied()
     }
 
     /// The other voters that this node hears, in the order in which they are tried. The first one differs by shard, to spread the leaders.

@@ -62,7 +62,7 @@ pub struct Identity {
     pub cluster: u128,
     pub node: NodeId,
     pub shards: u32,
-    /// This node's replica of the meta group, once it has one.
+    /// This node's replica of the meta group, once that exists on the disk.
     pub meta_replica: Option<ReplicaId>,
     /// Whether this node founded the cluster.
     pub founder: bool,
@@ -88,7 +88,7 @@ impl Identity {
     /// Whether this start founds the cluster, or completes a founding that a crash interrupted. A node that lost its first replica or knows other nodes must
     /// not found a second cluster, which it would lead alone.
     pub fn is_founding(&self) -> bool {
-        self.founder && self.peers.is_empty() && self.meta_replica == Some(FOUNDING_REPLICA)
+        self.founder && self.peers.is_empty() && self.meta_replica.is_none_or(|replica| replica == FOUNDING_REPLICA)
     }
 
     /// Replaces the file in one step. It is on the disk once this returns.

@@ -4,7 +4,8 @@
 use super::ClusterNode;
 use super::identity::REMOVED_TEXT;
 use crate::raft::Group;
-use crate::raft::inbound::{AppendFeed, SnapshotFeed, election, refuse, take_replica, wait_link_down};
+use crate::raft::inbound::{AppendFeed, election, refuse, take_replica, wait_link_down};
+use crate::raft::snapshot_receiver::SnapshotFeed;
 use crate::transport::{Caller, Inbound, Lane, Message, MessageKind, Peer};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -48,7 +49,7 @@ impl NodeInbound {
                 let mut feeds = self.feeds.lock();
                 let feed = feeds.entry((caller.link(), replica)).or_insert_with(|| Feeds {
                     appends: AppendFeed::start(group.clone(), &node.tasks),
-                    snapshots: SnapshotFeed::start(group.clone(), &node.tasks),
+                    snapshots: SnapshotFeed::start(group.clone(), node.hooks.clone(), &node.tasks),
                 });
                 if message.kind == MessageKind::Append {
                     feed.appends.push(caller, message);
@@ -266,7 +267,7 @@ impl ClusterNode {
         }
         let node = self.clone();
         self.tasks.spawn(async move {
-            if let Err(error) = node.start_meta_replica(replica).await {
+            if let Err(error) = node.start_meta_replica(replica, false).await {
                 node.fail_replica_start(replica, META_SHARD, &error);
             }
         });

@@ -1,6 +1,7 @@
-//! Reports how loaded this node is, and takes the operator's limit on batching.
+//! Reports how loaded this node is, and takes the operator's limits.
 
 use super::ClusterNode;
+use crate::raft::Disk;
 use std::time::Duration;
 
 impl ClusterNode {
@@ -17,6 +18,16 @@ impl ClusterNode {
     /// How much this node slows its senders so that compactions can catch up, from 0 to 1.
     pub fn write_pressure(&self) -> f64 {
         self.round.backpressure.pressure()
+    }
+
+    /// Limits the bytes per second that this node sends in snapshots.
+    pub fn set_copy_rate(&self, bytes_per_s: u64) {
+        self.snapshot_limits.set_rate(bytes_per_s);
+    }
+
+    /// Takes a measurement of the disk. It limits held logs and arriving snapshots.
+    pub fn set_disk(&self, disk: Disk) {
+        *self.snapshot_limits.disk.lock() = Some(disk);
     }
 
     /// Limits the time that a busy shard gathers commands for one log entry.

@@ -12,6 +12,7 @@ use proto::log::command::{MetaBatch, MetaCommand};
 use proto::peer::{MetaCall, MetaReply};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use storage::{LogOptions, RaftLog};
 use tokio::sync::oneshot;
 
 /// Time limit of one attempt.
@@ -110,18 +111,33 @@ impl ClusterNode {
         }
     }
 
-    /// Starts the replica of the meta group that was assigned to this node after it joined.
-    pub(crate) async fn start_meta_replica(self: &Arc<Self>, replica: ReplicaId) -> Result<(), StartError> {
+    /// Creates and starts a new replica of the meta group, unless this node has that one or a later one.
+    pub(crate) async fn start_meta_replica(
+        self: &Arc<Self>,
+        replica: ReplicaId,
+        founder: bool,
+    ) -> Result<(), StartError> {
+        // Every append to a replica that has not started calls this, and only one call may create it.
+        let _one_at_a_time = self.creating_meta.lock().await;
+        if self.identity.lock().meta_replica.is_some_and(|known| known >= replica) {
+            return Ok(());
+        }
+        // The watermark comes before the identity that names it: see `data_loss`.
+        let (engine, writer) = (self.engine.clone(), self.writer.clone());
+        let created = crate::blocking(move || RaftLog::open(engine, writer, replica, LogOptions::default())).await;
+        let created = created.map_err(|error| StartError::Invalid(error.to_string()))?;
+        created.inspect_err(|error| self.writer.handle_error(error))?;
+        if !self.writer.watermarks().contains(replica) {
+            // A late append named a replica that this node has deleted.
+            return Ok(());
+        }
         let identity = {
             let mut identity = self.identity.lock();
-            if identity.meta_replica.is_some_and(|known| known >= replica) {
-                return Ok(());
-            }
             identity.meta_replica = Some(replica);
             identity.clone()
         };
         self.save_identity(identity).await?;
-        self.start_replica(replica, META_SHARD, false).await
+        self.start_replica(replica, META_SHARD, founder).await
     }
 }
 

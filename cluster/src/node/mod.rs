@@ -2,19 +2,26 @@
 //! Invariant: a replica runs here only under the id that the meta group assigned to this node.
 
 mod backup_reads;
+#[cfg(test)]
+mod catch_up_tests;
 mod certificates;
+mod data_loss;
 mod groups;
 mod handover;
 mod identity;
 mod inbound;
 pub(crate) mod join;
 mod load;
+mod log_retention;
 mod members;
 mod meta_calls;
 mod quiet;
+mod readiness;
 mod reconciler;
 mod start;
 mod status;
+#[cfg(test)]
+pub(crate) mod test_cluster;
 #[cfg(test)]
 pub(crate) mod test_node;
 pub(crate) mod versions;
@@ -33,7 +40,7 @@ use crate::atomic_file::FileError;
 use crate::config::{Compaction, RaftTimings};
 use crate::hooks::Hooks;
 use crate::meta::{MetaMachine, MetaState};
-use crate::raft::Group;
+use crate::raft::{Group, SnapshotLimits};
 use crate::router::Router;
 use crate::shard::Shard;
 use crate::tls::{Credentials, Identities};
@@ -52,6 +59,9 @@ use storage::{Engine, LogWriter, StorageError};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+
+/// Why a node ends after a panic in a task that its replicas need.
+pub const PANIC_TEXT: &str = "a replication task has panicked";
 
 /// A replica that runs on this node.
 #[derive(Clone)]
@@ -98,6 +108,12 @@ pub struct ClusterNode {
     pub(crate) founded: AtomicBool,
     /// Snapshots of rows that backups are reading.
     pub(crate) cuts: backup_reads::Cuts,
+    creating_meta: tokio::sync::Mutex<()>,
+    snapshot_limits: Arc<SnapshotLimits>,
+    holds: log_retention::Holds,
+    started_at: Instant,
+    /// See [`ClusterNode::has_caught_up`].
+    caught_up: AtomicBool,
     pub(crate) tasks: TaskTracker,
     /// The loops that write checkpoints and flush. [`ClusterNode::stop`] waits for them.
     maintenance: TaskTracker,
@@ -173,6 +189,13 @@ impl ClusterNode {
     pub fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         let stop = self.stop.clone();
         self.tasks.spawn(async move { stop.run_until_cancelled(work).await });
+    }
+
+    /// Runs `work`, and ends this node if it panics, or one of the Raft tasks that it starts.
+    fn vital<F: Future>(self: &Arc<Self>, work: F) -> impl Future<Output = F::Output> + use<F> {
+        let node = Arc::downgrade(self);
+        let on_panic = move || node.upgrade().map_or((), |node| node.end(PANIC_TEXT));
+        crate::vital::watched(Some(Arc::new(on_panic)), work)
     }
 
     /// Writes a changed identity to the disk.

@@ -10,7 +10,6 @@ use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver;
 use proto::ids::{Epoch, META_SHARD, NodeId, ReplicaId};
 use proto::log::command::{MetaCommand, NodeAddress, NodeState};
-use proto::peer::MetaReply;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -41,6 +40,7 @@ impl ClusterNode {
             self.with_meta(|state| self.tls.prefer(PeerCipher::from_setting(state.setting(PEER_CIPHER))));
             self.sync_peers().await;
             self.sync_replicas().await;
+            self.has_caught_up();
             self.report_log_loss().await;
             self.report_place(&address, &zone).await;
             let leads_meta = self.meta_group().is_some_and(|group| group.leadership().serving);
@@ -147,7 +147,7 @@ impl ClusterNode {
         let mut has_skipped = false;
         for (replica, shard, founder) in self.with_meta(|state| replicas_on(state, self.me)).unwrap_or_default() {
             let started = if shard == META_SHARD && !founder {
-                self.start_meta_replica(replica).await
+                self.start_meta_replica(replica, false).await
             } else if may_create || self.writer.watermarks().contains(replica) {
                 self.start_replica(replica, shard, founder).await
             } else {
@@ -172,13 +172,7 @@ impl ClusterNode {
                 continue;
             }
             tracing::warn!(%replica, %shard, "asking the meta group to replace a replica that lost its log");
-            let reply = self.submit_to_meta(MetaCommand::RetireReplica { replica }).await;
-            if shard == META_SHARD && reply == MetaReply::Done {
-                let mut identity = self.identity.lock();
-                if identity.meta_replica == Some(replica) {
-                    identity.meta_replica = None;
-                }
-            }
+            self.submit_to_meta(MetaCommand::RetireReplica { replica }).await;
         }
     }
 
@@ -199,7 +193,9 @@ impl ClusterNode {
     async fn allocate_replicas(&self) {
         let wanted = self.with_meta(|state| {
             let missing = missing_replicas(state);
-            if missing.is_empty() { next_move(state).into_iter().collect() } else { missing }
+            // A node reports its zone before its versions. A move before that could put two replicas into one zone.
+            let knows_zones = state.members().all(|(node, _)| state.versions.contains_key(&node));
+            if missing.is_empty() && knows_zones { next_move(state).into_iter().collect() } else { missing }
         });
         for command in wanted.unwrap_or_default() {
             self.submit_to_meta(command).await;
@@ -218,8 +214,9 @@ impl ClusterNode {
         let Some(planned) = &plan.voters else { return };
         // An interrupted change leaves two sets of voters, and then both need a majority.
         if group.voter_sets() != std::slice::from_ref(planned) {
-            let lags = lags(group);
-            let ready = planned.iter().all(|id| voters.contains(id) || lags.get(id).is_some_and(|lag| *lag <= LAG_MAX));
+            let (lags, in_sync) = (lags(group), group.in_sync());
+            let has_caught_up = |id: &u64| in_sync.contains(id) && lags.get(id).is_some_and(|lag| *lag <= LAG_MAX);
+            let ready = planned.iter().all(|id| voters.contains(id) || has_caught_up(id));
             if ready {
                 let change = group.raft.change_membership(planned.clone(), true);
                 let error = await_membership_change(change).await.err();
@@ -256,10 +253,18 @@ impl ClusterNode {
             return false;
         }
         let preferred = self.with_meta(|state| preferred_leaders(state).get(&group.shard).copied()).flatten();
+        let Some(preferred) = preferred else { return false };
+        // A new leader would start a snapshot over.
+        let is_copying = |id: &u64| group.snapshots.progress(*id).is_some_and(|copy| copy.blocked.is_none());
+        if plan.members.keys().any(is_copying) {
+            return false;
+        }
         let me = u64::from(group.replica.0);
-        let Some(preferred) = preferred.filter(|best| *best != me && self.can_lead(group, *best)) else { return false };
-        tracing::info!(shard = %group.shard, to = preferred, "transferring the shard to its preferred leader");
-        group.raft.trigger().transfer_leader(preferred).await.is_ok()
+        let candidates = [preferred, me].into_iter().chain(plan.leaders.iter().copied());
+        let candidates = candidates.filter(|id| *id == me || self.can_lead(group, *id)).collect();
+        let Some(best) = self.best_leader(group, candidates).await.filter(|best| *best != me) else { return false };
+        tracing::info!(shard = %group.shard, to = best, "transferring the shard to its preferred leader");
+        group.raft.trigger().transfer_leader(best).await.is_ok()
     }
 }
 

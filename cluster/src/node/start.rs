@@ -1,6 +1,7 @@
 //! Starts a node: from its data directory, by founding a cluster, or by joining one.
 //! Invariant: the identity is on the disk before the first message is sent.
 
+use super::data_loss::{check_unused, check_watermarks, finish_creating};
 use super::identity::{FOUNDING_REPLICA, REMOVED_TEXT, is_unfinished, was_removed};
 use super::inbound::NodeInbound;
 use super::join::{check_same_cluster, join_cluster};
@@ -21,7 +22,7 @@ use proto::version::{VERSION_FIRST, Versions};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use storage::{Engine, LogWriter, RocksEngine, RocksOptions, StorageError, Watermarks, WriterOptions};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -60,8 +61,6 @@ pub struct NodeConfig {
 pub struct Storage {
     pub engine: Arc<dyn Engine>,
     pub writer: Arc<LogWriter>,
-    /// Whether the storage holds replicas.
-    pub holds_replicas: bool,
 }
 
 /// Why a node does not start.
@@ -80,9 +79,13 @@ pub enum StartError {
     )]
     NoCredentials,
     #[error(
-        "the data directory contains replicas but no `identity` file: restore that file, or start with an empty directory"
+        "the data directory belonged to a node but has no `identity` file: restore that file, or start with an empty directory"
     )]
     NoIdentity,
+    #[error(
+        "the data directory once held replicas, but its `watermarks` file is missing or damaged, so this node cannot tell what it has lost: rejoin the cluster with an empty directory, or restore a backup if this is the only node"
+    )]
+    NoWatermarks,
     #[error("{REMOVED_TEXT}")]
     Removed,
     #[error(
@@ -121,15 +124,18 @@ impl ClusterNode {
             return Err(StartError::Unfinished);
         }
         let marked = check_mark(&config.data_dir)?;
-        let Storage { engine, writer, holds_replicas } = match storage {
-            Some(open) => open,
-            None => open_storage(&config).await?,
-        };
         if was_removed(&config.data_dir) {
             return Err(StartError::Removed);
         }
-        let (identity, credentials, version) = match Identity::load(&config.data_dir)? {
-            None if holds_replicas => return Err(StartError::NoIdentity),
+        let known = Identity::load(&config.data_dir)?;
+        let Storage { engine, writer } = match storage {
+            Some(open) => check_watermarks(known.as_ref(), open.writer.watermarks()).map(|()| open)?,
+            None => open_storage(&config, known.clone()).await?,
+        };
+        if known.is_none() {
+            check_unused(&config.data_dir, &*engine, writer.watermarks())?;
+        }
+        let (identity, credentials, version) = match known {
             Some(known) => {
                 let credentials = known_credentials(&config, &known)?;
                 if let Some(join) = &config.join {
@@ -150,6 +156,7 @@ impl ClusterNode {
         }
         credentials.save(&config.data_dir)?;
         identity.save(&config.data_dir)?;
+        finish_creating(&config.data_dir)?;
         FailPoint::AfterIdentitySaved.pass();
         let node = assemble(&config, (identity.clone(), credentials, version), engine, writer, make_hooks)?;
         for (peer, address) in &identity.peers {
@@ -159,6 +166,8 @@ impl ClusterNode {
         if let Some(replica) = identity.meta_replica {
             node.start_replica(replica, META_SHARD, identity.is_founding()).await?;
             node.check_single_node_log_loss()?;
+        } else if identity.is_founding() {
+            node.start_meta_replica(FOUNDING_REPLICA, true).await?;
         }
         if identity.is_founding() {
             node.bootstrap(&config, admin_password).await?;
@@ -213,10 +222,9 @@ impl ClusterNode {
     }
 
     fn spawn_tasks(self: Arc<Self>, address: NodeAddress, zone: String) {
+        self.tasks.spawn(self.vital(self.clone().supervise(address, zone)));
         let node = self.clone();
-        self.tasks.spawn(async move { node.supervise(address, zone).await });
-        let node = self.clone();
-        self.tasks.spawn(async move {
+        self.tasks.spawn(self.vital(async move {
             loop {
                 tokio::select! {
                     () = node.router.next_tick() => {
@@ -226,11 +234,13 @@ impl ClusterNode {
                     () = node.stop.cancelled() => return,
                 }
             }
-        });
-        self.maintenance.spawn(self.clone().checkpoint_loop());
+        }));
+        self.maintenance.spawn(self.vital(self.clone().checkpoint_loop()));
+        self.spawn(self.vital(self.clone().purge_loop()));
+        self.spawn(self.clone().reclaim_loop());
         self.maintenance.spawn(self.clone().release_memory_when_quiet());
         self.tasks.spawn(self.clone().ask_while_unlinked());
-        self.tasks.spawn(self.clone().wake_log_writer());
+        self.tasks.spawn(self.vital(self.clone().wake_log_writer()));
     }
 
     /// Wakes the log writer after the tasks that are ready have run, so that the appends of all groups share a sync. When the node stops,
@@ -250,19 +260,18 @@ impl ClusterNode {
     }
 }
 
-async fn open_storage(config: &NodeConfig) -> Result<Storage, StartError> {
+async fn open_storage(config: &NodeConfig, known: Option<Identity>) -> Result<Storage, StartError> {
     let dir = config.data_dir.clone();
-    let open = move || -> Result<_, StorageError> {
+    let open = move || {
         // The watermarks come first: they must tell a new directory from one whose database was deleted.
         let watermarks = Watermarks::open(&dir)?;
-        let holds_replicas = !watermarks.is_empty();
+        check_watermarks(known.as_ref(), &watermarks)?;
         let engine = RocksEngine::open(&dir.join("db"), RocksOptions::default())?;
         let fatal: Arc<dyn Fn(&StorageError) + Send + Sync> = Arc::new(|error| storage::exit_on_fatal(error));
         let writer = LogWriter::start(engine.clone(), watermarks, WriterOptions::default(), fatal);
-        Ok(Storage { engine, writer, holds_replicas })
+        Ok(Storage { engine, writer })
     };
-    let opened = crate::blocking(open).await.map_err(|error| StartError::Invalid(error.to_string()))?;
-    Ok(opened?)
+    crate::blocking(open).await.map_err(|error| StartError::Invalid(error.to_string()))?
 }
 
 pub(super) fn random_u128() -> Result<u128, StartError> {
@@ -277,7 +286,7 @@ fn found(config: &NodeConfig) -> Result<(Identity, Credentials, u16), StartError
         cluster: random_u128()?,
         node: NodeId(1),
         shards: config.shards,
-        meta_replica: Some(FOUNDING_REPLICA),
+        meta_replica: None,
         founder: true,
         incarnation: 1,
         peers: Vec::new(),
@@ -346,6 +355,11 @@ fn assemble(
             wanted: watch::channel(NodeState::Active).0,
             founded: AtomicBool::new(false),
             cuts: Default::default(),
+            creating_meta: Default::default(),
+            snapshot_limits: Arc::default(),
+            holds: Default::default(),
+            started_at: Instant::now(),
+            caught_up: AtomicBool::new(false),
             tasks: TaskTracker::new(),
             maintenance: TaskTracker::new(),
             stop,

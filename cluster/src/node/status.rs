@@ -2,12 +2,14 @@
 //! Invariant: a value that this node cannot know is left out, never guessed.
 
 use super::{ClusterNode, Running};
-use crate::meta::NodeRow;
+use crate::hooks::ReplicaReport;
+use crate::meta::{NodeRow, REPLICATION};
 use crate::node::reconciler::lags;
-use crate::raft::Group;
+use crate::raft::{CopyProgress, Group};
 use crate::transport::Peer;
-use proto::ids::{META_SHARD, NodeId, ReplicaId, ShardId};
+use proto::ids::{NodeId, ReplicaId, ShardId};
 use proto::log::command::{NodeAddress, NodeState};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -34,6 +36,10 @@ pub struct ReplicaStatus {
     pub voter: Option<bool>,
     /// Entries behind the leader. Only the leader knows this.
     pub lag: Option<u64>,
+    /// Whether it answers the leader and stores entries in time. False unless this node leads.
+    pub is_in_sync: bool,
+    /// The snapshot that this node is sending it.
+    pub copy: Option<CopyProgress>,
 }
 
 /// A group, as seen from this node.
@@ -50,6 +56,10 @@ pub struct ShardStatus {
     pub serving: bool,
     /// The leader is reachable: this node has a link to it, or leads itself and a majority answers it. A leader without a majority serves nobody.
     pub is_led: bool,
+    /// This node has a replica that applies entries in time.
+    pub is_current: bool,
+    /// The sets of voters that each need a majority. Empty without a replica.
+    pub voter_sets: Vec<BTreeSet<u64>>,
     pub replicas: Vec<ReplicaStatus>,
 }
 
@@ -66,6 +76,17 @@ impl ClusterNode {
         let bytes = |group: &Group| (group.core.table.bytes(), group.log.bytes());
         let held = self.running().into_iter();
         held.map(|running| (self.with_leader_check(replica_status(&running)), bytes(&running.group))).collect()
+    }
+
+    /// What other nodes need to know about this node's replica of a group. May wait for the disk.
+    pub fn replica_report(&self, shard: ShardId) -> Option<ReplicaReport> {
+        let state_bytes = self.running_of(shard)?.group.core.table.bytes();
+        let (log_needed_after, is_index_rebuilding) = (self.log_needed_after(shard), self.is_index_rebuilding(shard));
+        Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding })
+    }
+
+    pub(super) fn is_index_rebuilding(&self, shard: ShardId) -> bool {
+        self.router.local(shard).is_some_and(|shard| self.hooks.is_index_rebuilding(&shard))
     }
 
     /// Whether a node is this one, or has a link and was heard of lately. A node that hangs keeps its link for some seconds.
@@ -99,30 +120,23 @@ impl ClusterNode {
 
     /// The unreachable nodes because of which a shard has no majority. Empty while it has one, as far as this node knows.
     pub fn missing_for(&self, shard: ShardId) -> Vec<NodeId> {
-        let voters: Vec<NodeId> = match self.running_of(shard) {
-            Some(running) => {
-                let (voters, members) = running.group.members();
-                voters.iter().filter_map(|id| members.get(id).copied()).collect()
-            }
-            None => self.with_meta(|state| state.live(shard).map(|(_, row)| row.node).collect()).unwrap_or_default(),
+        let known = self.running_of(shard).map(|running| running.group.members());
+        let voters: Vec<NodeId> = match known.filter(|(voters, _)| !voters.is_empty()) {
+            Some((voters, members)) => voters.iter().filter_map(|id| members.get(id).copied()).collect(),
+            // Replicas beyond the oldest ones are learners, which may have been added after the quorum was lost.
+            None => self
+                .with_meta(|state| state.live(shard).take(REPLICATION).map(|(_, row)| row.node).collect())
+                .unwrap_or_default(),
         };
         let down: Vec<NodeId> = voters.iter().copied().filter(|node| !self.is_reachable(*node)).collect();
         // While there is a majority, a short interruption of one node is no problem.
         if 2 * (voters.len() - down.len()) > voters.len() { Vec::new() } else { down }
     }
 
-    /// Whether this node can reach the leaders of the meta group and of every data shard, and a majority answers those that lead here.
-    pub fn is_ready(&self) -> bool {
-        let meta = self.meta_group().is_some_and(|group| {
-            group.leadership().leader.is_some_and(|(_, leader)| self.is_served_by(META_SHARD, leader))
-        });
-        let served = |shard| self.router.leader(shard).is_some_and(|leader| self.is_served_by(shard, leader));
-        meta && (1..=self.shards).all(|shard| served(ShardId(shard)))
-    }
-
-    fn is_served_by(&self, shard: ShardId, leader: NodeId) -> bool {
+    pub(super) fn is_served_by(&self, shard: ShardId, leader: NodeId) -> bool {
         if leader != self.me {
-            return self.transport.peer(leader).is_some_and(|peer| peer.is_up());
+            // A leader that has lost its quorum does not announce that.
+            return self.transport.peer(leader).is_some_and(|peer| peer.is_up()) && self.missing_for(shard).is_empty();
         }
         self.running_of(shard).is_some_and(|running| running.group.has_recent_quorum(self.silence_max()))
     }
@@ -152,6 +166,8 @@ impl ClusterNode {
                     node: row.node,
                     voter: None,
                     lag: None,
+                    is_in_sync: false,
+                    copy: None,
                 };
                 state.live(shard).map(replica).collect()
             })
@@ -160,7 +176,18 @@ impl ClusterNode {
             Some((node, epoch)) => (Some(node), epoch.0),
             None => (self.router.leader(shard), 0),
         };
-        ShardStatus { shard, leader, epoch, applied: None, state_hash: None, serving: false, is_led: false, replicas }
+        ShardStatus {
+            shard,
+            leader,
+            epoch,
+            applied: None,
+            state_hash: None,
+            serving: false,
+            is_led: false,
+            is_current: false,
+            voter_sets: Vec::new(),
+            replicas,
+        }
     }
 }
 
@@ -169,7 +196,7 @@ fn replica_status(running: &Running) -> ShardStatus {
     let group = &running.group;
     let leadership = group.leadership();
     let (voters, members) = group.members();
-    let lags = lags(group);
+    let (lags, in_sync) = (lags(group), group.in_sync());
     let lag_of = |id: u64| match id == u64::from(group.replica.0) && leadership.serving {
         true => Some(0),
         false => lags.get(&id).copied(),
@@ -179,6 +206,8 @@ fn replica_status(running: &Running) -> ShardStatus {
         node,
         voter: Some(voters.contains(&id)),
         lag: lag_of(id),
+        is_in_sync: in_sync.contains(&id),
+        copy: group.snapshots.progress(id).filter(|_| leadership.serving),
     };
     let hash = || running.shard.as_ref().map(|shard| shard.peek(|state, _| state.state_hash()));
     let (applied, state_hash) = group.core.with_apply_paused(hash);
@@ -190,6 +219,8 @@ fn replica_status(running: &Running) -> ShardStatus {
         state_hash,
         serving: leadership.serving,
         is_led: false,
+        is_current: group.core.catch_up.is_current(),
+        voter_sets: group.voter_sets(),
         replicas: members.into_iter().map(replica).collect(),
     }
 }

@@ -1,24 +1,40 @@
-//! Starts a cluster of one node with one shard, for tests.
+//! Starts nodes with one shard in this process, for tests.
 
 use crate::config::{Compaction, RaftTimings};
-use crate::hooks::Hooks;
+use crate::hooks::{Hooks, ReplicaReport};
 use crate::node::{ClusterNode, NodeConfig};
 use crate::router::ReplyTo;
 use crate::shard::Shard;
 use bytes::Bytes;
 use chat::{Archived, Effect};
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use proto::ids::{Epoch, NodeId, ShardId};
 use proto::log::command::NodeAddress;
 use proto::model::archive::ArchivedObject;
 use proto::peer::{Pushes, ShardCall};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-struct NoHooks;
+/// Hooks that only pass reports between the nodes that share them.
+#[derive(Default)]
+pub(crate) struct TestHooks {
+    pub nodes: Mutex<BTreeMap<NodeId, Weak<ClusterNode>>>,
+    /// The nodes whose search index counts as rebuilding.
+    pub rebuilding: Mutex<BTreeSet<NodeId>>,
+}
 
-impl Hooks for NoHooks {
+impl Hooks for TestHooks {
+    fn replica_report(&self, node: NodeId, shard: ShardId) -> BoxFuture<'static, Option<ReplicaReport>> {
+        let node = self.nodes.lock().get(&node).and_then(Weak::upgrade);
+        Box::pin(async move { node?.replica_report(shard) })
+    }
+    fn is_index_rebuilding(&self, shard: &Shard) -> bool {
+        let node = shard.group.members().1.get(&u64::from(shard.group.replica.0)).copied();
+        node.is_some_and(|node| self.rebuilding.lock().contains(&node))
+    }
     fn call(&self, _: &Arc<Shard>, _: NodeId, _: Arc<ShardCall>, _: ReplyTo) {}
     fn effects(&self, _: &Arc<Shard>, _: Epoch, _: Option<u64>, _: Vec<(Option<NodeId>, Effect)>) {}
     fn serving(&self, _: &Arc<Shard>, _: Option<Epoch>) {}
@@ -46,10 +62,8 @@ pub(crate) async fn until<T>(what: &str, look: impl Fn() -> Option<T>) -> T {
     }
 }
 
-pub(crate) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<ClusterNode> {
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let peer = listener.local_addr().unwrap().to_string();
-    let config = NodeConfig {
+pub(crate) fn config(data_dir: &Path, peer: String, compaction: Compaction) -> NodeConfig {
+    NodeConfig {
         data_dir: data_dir.to_owned(),
         address: NodeAddress { peer, client: String::new(), admin: String::new() },
         join: None,
@@ -59,7 +73,13 @@ pub(crate) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<
         dead_after: Duration::from_secs(300),
         zone: String::new(),
         admin_token: [0; 32],
-    };
-    let hooks = |_| Arc::new(NoHooks) as Arc<dyn Hooks>;
+    }
+}
+
+/// Starts a cluster of one node on RocksDB.
+pub(crate) async fn start_alone(data_dir: &Path, compaction: Compaction) -> Arc<ClusterNode> {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let config = config(data_dir, listener.local_addr().unwrap().to_string(), compaction);
+    let hooks = |_| Arc::new(TestHooks::default()) as Arc<dyn Hooks>;
     ClusterNode::start(config, None, listener.into(), hooks, || Ok(String::new())).await.unwrap()
 }

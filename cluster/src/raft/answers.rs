@@ -5,6 +5,7 @@
 
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tokio::time::Instant;
 
 #[derive(Debug, Default)]
@@ -20,6 +21,11 @@ impl Answers {
         *newest = sent_at.max(*newest);
     }
 
+    /// Whether the replica has answered a call that was sent within this time.
+    pub fn has_answered(&self, replica: u64, within: Duration) -> bool {
+        self.sent_at.lock().get(&replica).is_some_and(|sent_at| sent_at.elapsed() <= within)
+    }
+
     /// Whether a majority of each set of voters accepted this leader in answers to calls that were sent at `since` or later. `me` always does.
     pub fn has_quorum_since(&self, since: Instant, me: u64, voter_sets: &[BTreeSet<u64>]) -> bool {
         let all = self.sent_at.lock();
@@ -31,7 +37,6 @@ impl Answers {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     #[test]
     fn only_answers_to_calls_since_then_make_a_quorum() {

@@ -4,6 +4,9 @@
 use super::answers::Answers;
 use super::log_store::LogStore;
 use super::network::Networks;
+use super::progress::LAG_MAX;
+use super::snapshot_limits::SnapshotLimits;
+use super::snapshot_sender::SnapshotSender;
 use super::spare::Followers;
 use super::types::{Applied, Callback, Data, LogId, TypeConfig, Vote};
 use crate::config::RaftTimings;
@@ -30,8 +33,7 @@ pub struct GroupConfig {
     pub shard: ShardId,
     pub replica: ReplicaId,
     pub timings: RaftTimings,
-    /// Log entries kept behind a snapshot.
-    pub logs_kept: u64,
+    pub limits: Arc<SnapshotLimits>,
 }
 
 /// How often a quorum is asked for one read, while only answers to earlier calls come in.
@@ -62,6 +64,8 @@ pub struct Group {
     pub raft: Raft<TypeConfig, StateMachine>,
     pub core: Arc<Core>,
     pub log: Arc<RaftLog>,
+    pub snapshots: Arc<SnapshotSender>,
+    pub(super) limits: Arc<SnapshotLimits>,
     answers: Arc<Answers>,
     leadership: watch::Receiver<Leadership>,
 }
@@ -81,16 +85,18 @@ impl Group {
         let answers = Arc::new(Answers::default());
         let applied = core.clone();
         let followers = Followers::new(move || applied.applied_index());
-        let networks = Networks { shard: config.shard, transport, answers: answers.clone(), followers };
+        let GroupConfig { shard, replica, limits, .. } = config;
+        let snapshots = Arc::new(SnapshotSender::new(shard, core.clone(), log.clone(), limits.clone()));
+        let networks = Networks { shard, transport, answers: answers.clone(), followers, snapshots: snapshots.clone() };
         let store = LogStore::new(log.clone());
         let machine = StateMachine::new(core.clone());
-        let raft = Raft::new(u64::from(config.replica.0), raft_config, networks, store, machine)
+        let raft = Raft::new(u64::from(replica.0), raft_config, networks, store, machine)
             .await
             .map_err(|error| error.to_string())?;
         let (tx, leadership) = watch::channel(Leadership::default());
-        let group =
-            Arc::new(Group { shard: config.shard, replica: config.replica, raft, core, log, answers, leadership });
-        tasks.spawn(follow_leadership(group.raft.clone(), group.core.clone(), u64::from(config.replica.0), tx));
+        let group = Arc::new(Group { shard, replica, raft, core, log, snapshots, limits, answers, leadership });
+        let follow = follow_leadership(group.raft.clone(), group.core.clone(), u64::from(replica.0), tx);
+        tasks.spawn(crate::vital::vital(follow));
         Ok(group)
     }
 
@@ -199,6 +205,29 @@ impl Group {
         is_alone || acked()
     }
 
+    /// For a leader: the index up to which each member's log is known to match. `None` before the member has confirmed an entry.
+    pub fn matched(&self) -> BTreeMap<u64, Option<u64>> {
+        let metrics = self.raft.metrics();
+        let metrics = metrics.borrow_watched();
+        metrics.replication.iter().flatten().map(|(id, matched)| (*id, matched.map(|log| log.index))).collect()
+    }
+
+    /// For a leader: the members that answer, and have stored what was committed [`LAG_MAX`] ago.
+    pub fn in_sync(&self) -> BTreeSet<u64> {
+        let (me, due) = (u64::from(self.replica.0), self.core.history.applied_before(LAG_MAX));
+        let keeps_up = |id: u64, matched: Option<u64>| matched >= Some(due) && self.answers.has_answered(id, LAG_MAX);
+        self.matched()
+            .into_iter()
+            .filter(|(id, matched)| *id == me || keeps_up(*id, *matched))
+            .map(|(id, _)| id)
+            .collect()
+    }
+
+    /// The last index of the flushed state. The log may be purged up to here.
+    pub fn flushed_index(&self) -> Option<u64> {
+        self.raft.metrics().borrow_watched().snapshot.map(|id| id.index)
+    }
+
     /// The vote of the leader that this replica follows, if it has one.
     pub fn leader_vote(&self) -> Option<Vote> {
         let metrics = self.raft.server_metrics();
@@ -228,8 +257,8 @@ fn raft_config(config: &GroupConfig) -> Config {
         max_payload_entries: 256,
         // Snapshots are triggered by the checkpointer, which knows what is flushed.
         snapshot_policy: SnapshotPolicy::Never,
-        max_in_snapshot_log_to_keep: config.logs_kept,
-        purge_batch_size: 512,
+        // Purges are triggered by `node::log_retention`, which knows what other members need.
+        max_in_snapshot_log_to_keep: u64::MAX,
         replication_lag_threshold: u64::MAX / 2,
         install_snapshot_timeout: 300_000,
         // A restarted leader becomes a candidate like every other replica, so serving always begins with a new term's blank entry.
@@ -260,6 +289,9 @@ async fn follow_leadership(
             let leads = metrics.state == openraft::ServerState::Leader && leader.is_some_and(|(id, _)| id == me);
             Leadership { leader, epoch: Epoch(term), serving: leads && *blank.borrow_and_update() == term }
         };
+        if next.serving {
+            core.catch_up.record(core.applied_index(), core.applied_index());
+        }
         leadership.send_if_modified(|current| {
             let changed = *current != next;
             *current = next;
@@ -290,7 +322,7 @@ mod tests {
                 election_min: election_min * factor,
                 election_max: election_max * factor,
             };
-            let group = GroupConfig { shard: ShardId(0), replica: ReplicaId(1), timings, logs_kept: 0 };
+            let group = GroupConfig { shard: ShardId(0), replica: ReplicaId(1), timings, limits: Arc::default() };
             let config = raft_config(&group).validate().expect("openraft takes them");
             let silence = config.quorum_loss_probe_interval.expect("a leader without a quorum falls silent");
             assert!(

@@ -2,38 +2,31 @@
 //! Invariant: the appends that one link brings for one group reach raft in the order in which they were sent.
 
 use super::group::Group;
-use super::types::{SnapshotMeta, applied_state, point, vote, vote_row};
+use super::types::point;
 use super::wire;
-use crate::raft::state_machine::SnapshotData;
 use crate::transport::{Caller, Lane, Message, MessageKind, Peer};
-use bytes::{Buf, Bytes};
+use bytes::Buf;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
-use openraft::storage::Snapshot;
 use proto::codec::{self, Frozen};
-use proto::peer::{
-    AppendReply, AppliedRow, LostCall, LostReply, SnapshotCall, SnapshotReply, TransferCall, VoteCall, VoteRow,
-};
+use proto::peer::{AppendReply, LostCall, LostReply, SnapshotReply, TransferCall, VoteCall};
 use proto::testing::failpoints::FailPoint;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::Installer;
 use tokio::sync::mpsc;
 
 /// Most appends of one group that may wait for raft. A leader never has more under way.
 const APPENDS_WAITING_MAX: usize = 256;
 /// How long a voter waits for its own link to the leader to break before it answers that the leader is alive.
 const LOST_WITHIN: Duration = Duration::from_millis(40);
-/// After this long without a part, the receiver of a snapshot checks whether its sender still leads.
-const SNAPSHOT_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Removes and returns the replica id at the start of every raft call.
 pub fn take_replica(message: &mut Message) -> Option<u32> {
     (message.body.len() >= 4).then(|| message.body.get_u32_le())
 }
 
-fn answer<T: Frozen>(caller: &Caller, message: &Message, value: &T) {
+pub(super) fn answer<T: Frozen>(caller: &Caller, message: &Message, value: &T) {
     caller.answer(Lane::Pulse, MessageKind::Answer, message.group, message.call, |out| codec::encode_into(value, out));
 }
 
@@ -85,9 +78,14 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
         }
         Ok(request) => {
             FailPoint::AppendCame.pass();
+            let committed = request.leader_commit;
             let appended = group.raft.append_entries(request).await;
             FailPoint::BeforeAppendAnswer.pass();
-            appended.map_or(AppendReply::Gone, |response| wire::append_reply(&response))
+            let reply = appended.map_or(AppendReply::Gone, |response| wire::append_reply(&response));
+            if let Some(committed) = committed.filter(|_| !matches!(reply, AppendReply::HigherVote(_))) {
+                group.core.catch_up.record(committed.index, group.core.applied_index());
+            }
+            reply
         }
     };
     answer(&caller, &message, &reply);
@@ -95,10 +93,14 @@ async fn append(group: Arc<Group>, caller: Caller, message: Message) {
 
 /// Answers a call for a replica that is not on this node.
 pub fn refuse(caller: &Caller, message: &Message) {
-    if message.kind == MessageKind::Append {
-        answer(caller, message, &AppendReply::Gone);
+    match message.kind {
+        MessageKind::Append => answer(caller, message, &AppendReply::Gone),
+        MessageKind::Snapshot => {
+            answer(caller, message, &SnapshotReply::Failed { reason: "the replica has not started".into() });
+        }
+        // Other calls get no answer and time out: a wrong answer to a vote would be worse than none.
+        _ => {}
     }
-    // Other calls get no answer and time out: a wrong answer to a vote would be worse than none.
 }
 
 /// Handles calls about votes and leadership.
@@ -149,150 +151,4 @@ pub async fn wait_link_down(leader: Option<Arc<Peer>>) -> bool {
     let Some(leader) = leader else { return false };
     let mut link = leader.watch_link();
     tokio::time::timeout(LOST_WITHIN, link.wait_for(Option::is_none)).await.is_ok_and(|found| found.is_ok())
-}
-
-/// Receives the snapshots that one link brings for one group.
-pub struct SnapshotFeed {
-    queue: mpsc::Sender<(Caller, Message)>,
-}
-
-impl SnapshotFeed {
-    pub fn start(group: Arc<Group>, tasks: &tokio_util::task::TaskTracker) -> Self {
-        // The sender waits for each answer, so only one part is under way.
-        let (queue, waiting) = mpsc::channel(4);
-        tasks.spawn(receive(group, waiting));
-        SnapshotFeed { queue }
-    }
-
-    pub fn push(&self, caller: &Caller, message: Message) {
-        if self.queue.try_send((caller.clone(), message)).is_err() {
-            tracing::warn!("snapshot queue is full, part dropped");
-        }
-    }
-}
-
-/// A snapshot of which some parts have arrived.
-struct PartialSnapshot {
-    from: VoteRow,
-    applied: AppliedRow,
-    installer: Installer,
-    chunks: u32,
-}
-
-async fn receive(group: Arc<Group>, mut waiting: mpsc::Receiver<(Caller, Message)>) {
-    let mut arriving: Option<PartialSnapshot> = None;
-    while let Some((caller, message)) = next_part(&group, &mut waiting, &mut arriving).await {
-        let (next, reply) = match take_part(&group, arriving.take(), message.body.clone()).await {
-            Ok((next, reply)) => (next, reply),
-            Err(reason) => {
-                tracing::warn!(shard = %group.shard, reason, "snapshot not installed");
-                (None, SnapshotReply::Failed { reason })
-            }
-        };
-        arriving = next;
-        answer(&caller, &message, &reply);
-    }
-}
-
-/// Waits for the next part of a snapshot, and drops the partial one if its sender is deposed meanwhile.
-/// A deposed leader stops sending but keeps its link, and a replica can install only one snapshot at a time.
-async fn next_part<T>(
-    group: &Group,
-    waiting: &mut mpsc::Receiver<T>,
-    arriving: &mut Option<PartialSnapshot>,
-) -> Option<T> {
-    while let Some(from) = arriving.as_ref().map(|partial| vote(&partial.from)) {
-        if let Ok(part) = tokio::time::timeout(SNAPSHOT_CHECK_INTERVAL, waiting.recv()).await {
-            return part;
-        }
-        if group.raft.with_raft_state(move |state| from < *state.vote_ref()).await.unwrap_or(true) {
-            *arriving = None;
-        }
-    }
-    waiting.recv().await
-}
-
-async fn take_part(
-    group: &Arc<Group>,
-    arriving: Option<PartialSnapshot>,
-    body: Bytes,
-) -> Result<(Option<PartialSnapshot>, SnapshotReply), String> {
-    let part: SnapshotCall = codec::decode(&body).map_err(|error| error.to_string())?;
-    match (part, arriving) {
-        (SnapshotCall::Begin { vote: from, applied }, earlier) => {
-            drop(earlier);
-            let current =
-                group.raft.with_raft_state(|state| *state.vote_ref()).await.map_err(|error| error.to_string())?;
-            if vote(&from) < current {
-                return Ok((None, SnapshotReply::HigherVote { vote: vote_row(&current) }));
-            }
-            let table = group.core.table.clone();
-            let installer = blocking(move || table.install()).await?;
-            FailPoint::SnapshotBegins.pass();
-            Ok((Some(PartialSnapshot { from, applied, installer, chunks: 0 }), SnapshotReply::Next))
-        }
-        (SnapshotCall::Chunk { number, rows }, Some(mut arriving)) if number == arriving.chunks => {
-            let arriving = blocking(move || {
-                arriving.installer.put_chunk(&rows)?;
-                arriving.chunks += 1;
-                Ok(arriving)
-            })
-            .await?;
-            Ok((Some(arriving), SnapshotReply::Next))
-        }
-        (SnapshotCall::End { vote: from, chunks }, Some(arriving)) if chunks == arriving.chunks => {
-            let (last_log_id, last_membership) = applied_state(&arriving.applied)?;
-            let meta = SnapshotMeta { last_log_id, last_membership };
-            let snapshot = Snapshot { meta, snapshot: SnapshotData::Received(arriving.installer) };
-            let response = group.raft.install_full_snapshot(vote(&from), snapshot).await;
-            let response = response.map_err(|error| error.to_string())?;
-            Ok((None, SnapshotReply::Installed { vote: vote_row(&response.vote) }))
-        }
-        _ => Err("snapshot parts are out of order".into()),
-    }
-}
-
-async fn blocking<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, storage::StorageError> + Send + 'static,
-) -> Result<T, String> {
-    crate::blocking(work).await.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::node::test_node::start_alone;
-    use proto::peer::LogPoint;
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn deposed_leaders_partial_snapshot_does_not_block_the_next() {
-        let data = tempfile::tempdir().unwrap();
-        let node = start_alone(data.path(), Default::default()).await;
-        let group = node.meta_group().unwrap();
-        let old = group.raft.with_raft_state(|state| vote_row(state.vote_ref())).await.unwrap();
-        let new = VoteRow { term: old.term + 1_000, replica: old.replica + 1, committed: true };
-        let begin = |vote| {
-            let body = codec::encode(&SnapshotCall::Begin { vote, applied: AppliedRow::default() });
-            take_part(&group, None, body.into())
-        };
-        let (mut arriving, _) = begin(old).await.unwrap();
-        assert!(begin(new).await.is_err(), "the partial snapshot holds the installer");
-
-        let (vote, last) = (
-            VoteRow { committed: false, term: old.term + 1, ..new },
-            Some(LogPoint { term: old.term, index: 1 << 40 }),
-        );
-        group.raft.vote(wire::vote_request(&VoteCall { vote, last, leadership_transfer: true })).await.unwrap();
-        let (_link, mut waiting) = mpsc::channel::<()>(1);
-        let accepted = async {
-            while begin(new).await.is_err() {
-                tokio::time::sleep(Duration::from_millis(50)).await;
-            }
-        };
-        tokio::select! {
-            _ = next_part(&group, &mut waiting, &mut arriving) => panic!("the link is still up"),
-            done = tokio::time::timeout(Duration::from_secs(20), accepted) => done.unwrap(),
-        }
-        node.stop().await;
-    }
 }

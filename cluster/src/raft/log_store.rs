@@ -16,6 +16,8 @@ use tokio::sync::oneshot;
 
 /// Most bytes of entries in one append call to a follower. It bounds the frame and the follower's batch.
 const READ_BYTES_MAX: usize = 1 << 20;
+/// The same for entries that are no longer in memory. Their follower is far behind, and live traffic waits behind each of its appends.
+const BACKLOG_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Clone)]
 pub struct LogStore {
@@ -89,7 +91,8 @@ impl RaftLogReader<TypeConfig> for LogStore {
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
-        self.read(start..end, READ_BYTES_MAX).await
+        let bytes_max = if self.log.is_in_tail(&(start..end)) { READ_BYTES_MAX } else { BACKLOG_BYTES_MAX };
+        self.read(start..end, bytes_max).await
     }
 }
 

@@ -6,13 +6,21 @@ pub mod group;
 pub mod inbound;
 pub mod log_store;
 pub mod network;
+mod progress;
+mod snapshot_limits;
+pub mod snapshot_receiver;
+mod snapshot_sender;
 mod spare;
 pub mod state_machine;
 pub(crate) mod timers;
 pub mod types;
+mod window;
 pub mod wire;
 
 pub use group::{Group, GroupConfig, Leadership};
+pub use progress::LAG_MAX;
+pub use snapshot_limits::{Disk, SnapshotLimits};
+pub use snapshot_sender::CopyProgress;
 pub use state_machine::{Core, Halt, Machine};
 
 #[cfg(test)]

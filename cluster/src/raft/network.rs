@@ -2,8 +2,10 @@
 //! Invariant: the append calls of one stream are sent in order and answered in order.
 
 use super::answers::Answers;
+use super::snapshot_sender::SnapshotSender;
 use super::spare::{Follower, Followers};
-use super::types::{TypeConfig, Vote, applied_row, point, vote, vote_row};
+use super::types::{TypeConfig, Vote};
+use super::window::{Window, is_backlog};
 use super::wire;
 use crate::raft::state_machine::SnapshotData;
 use crate::transport::{CallError, Lane, MessageKind, Transport};
@@ -32,14 +34,12 @@ use tokio::time::Instant;
 const APPENDS_IN_FLIGHT_MAX: usize = 64;
 /// An append that is unanswered after this time is sent again. Well above the time in which a slow disk flushes.
 const APPEND_WITHIN: Duration = Duration::from_secs(2);
+/// The same for the backlog of a follower, which may have a slow link.
+const BACKLOG_WITHIN: Duration = Duration::from_secs(10);
 /// The same for heartbeats. A leader sends the next heartbeat only after the last one was answered or timed out, so this must end before followers miss it.
 const PULSE_WITHIN: Duration = Duration::from_millis(500);
 /// An answer to a vote that takes longer is useless: by then the candidate has usually started a new election.
 const VOTE_WITHIN: Duration = Duration::from_millis(500);
-/// Bytes of rows in one snapshot chunk.
-const CHUNK_BYTES: usize = 256 << 10;
-/// Time limit for storing one chunk, and for the switch to the new rows at the end.
-const CHUNK_WITHIN: Duration = Duration::from_secs(30);
 /// Pause before a failed replica is tried again.
 const RETRY_EVERY: Duration = Duration::from_millis(50);
 
@@ -49,6 +49,7 @@ pub struct Networks {
     pub transport: Arc<Transport>,
     pub answers: Arc<Answers>,
     pub followers: Arc<Followers>,
+    pub snapshots: Arc<SnapshotSender>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Networks {
@@ -57,7 +58,8 @@ impl RaftNetworkFactory<TypeConfig> for Networks {
     async fn new_client(&mut self, replica: u64, node: &NodeId) -> Network {
         let (shard, transport, answers) = (self.shard, self.transport.clone(), self.answers.clone());
         let (node, append_within, taken) = (*node, APPEND_WITHIN, Arc::default());
-        Network { shard, replica, node, transport, answers, followers: self.followers.clone(), append_within, taken }
+        let (followers, snapshots) = (self.followers.clone(), self.snapshots.clone());
+        Network { shard, replica, node, transport, answers, followers, snapshots, append_within, taken }
     }
 
     async fn new_heartbeat_client(&mut self, replica: u64, node: &NodeId) -> Network {
@@ -69,11 +71,12 @@ impl RaftNetworkFactory<TypeConfig> for Networks {
 #[derive(Clone)]
 pub struct Network {
     shard: ShardId,
-    replica: u64,
+    pub(super) replica: u64,
     node: NodeId,
     transport: Arc<Transport>,
     answers: Arc<Answers>,
     followers: Arc<Followers>,
+    snapshots: Arc<SnapshotSender>,
     append_within: Duration,
     /// For a mutant in tests: the link over which the replica has accepted entries.
     taken: Arc<AtomicU64>,
@@ -127,7 +130,8 @@ impl Network {
             FailPoint::BeforeAppendSent.pass();
         }
         let sent_at = Instant::now();
-        let answer = self.start(lane, MessageKind::Append, self.append_within, |out| wire::put_append(request, out));
+        let within = if is_backlog(request) { BACKLOG_WITHIN } else { self.append_within };
+        let answer = self.start(lane, MessageKind::Append, within, |out| wire::put_append(request, out));
         let is_early = Mutant::AckBeforeCommit.is_on() && !request.entries.is_empty();
         let (taken, link) = (self.taken.clone(), if is_early { self.link() } else { 0 });
         if is_early && link != 0 && taken.load(Ordering::Relaxed) == link {
@@ -154,41 +158,8 @@ impl Network {
         Ok(wire::vote_response(&reply))
     }
 
-    async fn send_chunks(&self, from: Vote, snapshot: SnapshotOf<TypeConfig, SnapshotData>) -> Result<Vote, String> {
-        let SnapshotData::Local(mut rows) = snapshot.snapshot else {
-            return Err("only a local snapshot can be sent".into());
-        };
-        let applied = applied_row(snapshot.meta.last_log_id.as_ref(), &snapshot.meta.last_membership);
-        let mut reply = self.send_part(&SnapshotCall::Begin { vote: vote_row(&from), applied }).await?;
-        let mut chunks = 0;
-        while reply == SnapshotReply::Next {
-            let read = move || {
-                let chunk = rows.next_chunk(CHUNK_BYTES);
-                (rows, chunk)
-            };
-            let (back, chunk) = crate::blocking(read).await.map_err(|error| error.to_string())?;
-            rows = back;
-            match chunk.map_err(|error| error.to_string())? {
-                Some(chunk) => {
-                    reply = self.send_part(&SnapshotCall::Chunk { number: chunks, rows: chunk.to_vec() }).await?;
-                    chunks += 1;
-                }
-                None => {
-                    reply = self.send_part(&SnapshotCall::End { vote: vote_row(&from), chunks }).await?;
-                    break;
-                }
-            }
-        }
-        match reply {
-            SnapshotReply::Installed { vote: row } | SnapshotReply::HigherVote { vote: row } => Ok(vote(&row)),
-            SnapshotReply::Failed { reason } => Err(reason),
-            SnapshotReply::Next => Err("snapshot was not installed".into()),
-        }
-    }
-
-    async fn send_part(&self, part: &SnapshotCall) -> Result<SnapshotReply, String> {
-        let answer =
-            self.start(Lane::Snapshot, MessageKind::Snapshot, CHUNK_WITHIN, |out| codec::encode_into(part, out));
+    pub(super) async fn send_part(&self, part: &SnapshotCall, within: Duration) -> Result<SnapshotReply, String> {
+        let answer = self.start(Lane::Snapshot, MessageKind::Snapshot, within, |out| codec::encode_into(part, out));
         let answer = answer.await.map_err(|error| error.to_string())?;
         codec::decode(&answer).map_err(|error| error.to_string())
     }
@@ -236,7 +207,8 @@ impl RaftNetworkV2<TypeConfig> for Network {
         } else {
             follower.clone().pace(without_commit_notices(input)).right_stream()
         };
-        let answers = appends
+        let window = Window::default();
+        let answers = (window.clone().limit(appends))
             .map(move |request| {
                 let prev = request.prev_log_id;
                 let last = request.entries.last().map(|entry| entry.log_id).or(prev);
@@ -244,8 +216,12 @@ impl RaftNetworkV2<TypeConfig> for Network {
                 // the follower had lost these.
                 let answer = network.start_append(Lane::Append, &request);
                 let (follower, has_entries) = (follower.clone(), !request.entries.is_empty());
+                let backlog = is_backlog(&request).then(|| (window.clone(), Instant::now()));
                 async move {
                     let result = answer.await?.into_stream_result(prev, last);
+                    if let Some((window, sent_at)) = backlog {
+                        window.answered(sent_at.elapsed());
+                    }
                     if has_entries && let Ok(Some(stored)) = &result {
                         follower.answered(stored.index).await;
                     }
@@ -271,17 +247,15 @@ impl RaftNetworkV2<TypeConfig> for Network {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         _option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let at = snapshot.meta.last_log_id.as_ref().map(point);
-        tracing::info!(shard = %self.shard, replica = self.replica, ?at, "sending snapshot");
         tokio::select! {
-            sent = self.send_chunks(from, snapshot) => match sent {
+            sent = self.snapshots.send(self, from, snapshot) => match sent {
                 Ok(vote) => Ok(SnapshotResponse::new(vote)),
-                Err(reason) => {
-                    tracing::warn!(shard = %self.shard, replica = self.replica, reason, "snapshot was not sent");
-                    Err(StreamingError::Unreachable(Unreachable::new(&Text(reason))))
-                }
+                Err(reason) => Err(StreamingError::Unreachable(Unreachable::new(&Text(reason)))),
             },
-            closed = cancel => Err(StreamingError::Closed(closed)),
+            closed = cancel => {
+                self.snapshots.forget(self.replica);
+                Err(StreamingError::Closed(closed))
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! Connects openraft to the rules of a replica: apply, checkpoints and snapshots.
 //! Invariant: a checkpoint holds exactly the state at its applied index, and the log is purged only below a flushed checkpoint.
 
+use super::progress::{ApplyHistory, CatchUp};
 use super::types::{Applied, Entry, SnapshotMeta, StoredMembership, TypeConfig, applied_row, applied_state, point};
 use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt};
@@ -65,6 +66,8 @@ pub struct Core {
     reuses_checkpoint: AtomicBool,
     /// The term of the newest blank entry that was applied. A leader serves once its own blank entry is applied.
     pub blank_term: watch::Sender<u64>,
+    pub history: ApplyHistory,
+    pub catch_up: CatchUp,
 }
 
 impl Core {
@@ -90,6 +93,8 @@ impl Core {
             has_halted: AtomicBool::new(false),
             reuses_checkpoint: AtomicBool::new(false),
             blank_term: watch::channel(0).0,
+            history: ApplyHistory::new(index),
+            catch_up: CatchUp::default(),
         }))
     }
 
@@ -112,6 +117,11 @@ impl Core {
     /// True when the state holds every entry up to and including `purged`, which the log no longer has.
     pub fn reaches(&self, purged: Option<u64>) -> bool {
         next_index(self.applied.lock().0.as_ref()) >= purged.map_or(0, |index| index + 1)
+    }
+
+    /// How close the database is to stalling writes, from 0 to 1.
+    pub fn write_pressure(&self) -> f64 {
+        self.engine.write_pressure()
     }
 
     /// Runs `read` while no entry is applied. Also returns the index of the last applied entry.
@@ -225,6 +235,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             }
         }
         self.core.machine.round_done();
+        self.core.history.record(self.core.applied_index());
         Ok(())
     }
 

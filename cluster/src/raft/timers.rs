@@ -60,7 +60,7 @@ impl AsyncRuntime for GridRuntime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        TokioRuntime::spawn(future)
+        TokioRuntime::spawn(crate::vital::vital(future))
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {

@@ -84,8 +84,8 @@ impl Shard {
                 serving: AtomicU64::new(0),
             }
         });
-        tasks.spawn(follow(shard.clone()));
-        tasks.spawn(timers::run(Arc::downgrade(&shard)));
+        tasks.spawn(crate::vital::vital(follow(shard.clone())));
+        tasks.spawn(crate::vital::vital(timers::run(Arc::downgrade(&shard))));
         #[cfg(feature = "next")]
         tasks.spawn(next_version::run(Arc::downgrade(&shard), for_next));
         shard

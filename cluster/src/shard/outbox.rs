@@ -37,7 +37,7 @@ impl Drop for Outbox {
 impl Outbox {
     pub(super) fn start(shard: Weak<Shard>, router: Weak<Router>, tasks: &TaskTracker) -> Self {
         let wake = Arc::new(Notify::new());
-        tasks.spawn(run(wake.clone(), shard, router));
+        tasks.spawn(crate::vital::vital(run(wake.clone(), shard, router)));
         Outbox { wake }
     }
 

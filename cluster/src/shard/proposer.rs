@@ -42,7 +42,7 @@ pub struct Proposer {
 impl Proposer {
     pub(super) fn start(group: Arc<Group>, shard: Weak<Shard>, round: Arc<Round>, tasks: &TaskTracker) -> Arc<Self> {
         let proposer = Arc::new(Proposer { group, shard, queue: Mutex::default(), wake: Notify::new(), round });
-        tasks.spawn(run(proposer.clone()));
+        tasks.spawn(crate::vital::vital(run(proposer.clone())));
         proposer
     }
 

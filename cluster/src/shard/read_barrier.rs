@@ -15,7 +15,7 @@ pub struct Reads {
 impl Reads {
     pub(super) fn start(group: Arc<Group>, tasks: &TaskTracker) -> Arc<Self> {
         let reads = Arc::new(Reads { waiting: Mutex::default(), wake: Notify::new() });
-        tasks.spawn(run(reads.clone(), group));
+        tasks.spawn(crate::vital::vital(run(reads.clone(), group)));
         reads
     }
 

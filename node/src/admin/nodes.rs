@@ -1,10 +1,11 @@
 //! The routes for nodes and for the cluster as a whole. Invariant: what is not known is null, never guessed.
 
-use super::shards::{ShardView, gather};
+use super::replicas::gather;
+use super::shards::ShardView;
 use super::verdict::{Verdict, WarningView, assess};
 use crate::app::App;
 use crate::bots::encoder::EncoderStatus;
-use crate::calls::ask::{Ask, ask_responsive};
+use crate::calls::ask::{Ask, ask_reachable, ask_responsive};
 use crate::calls::meta::{propose, unexpected};
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
@@ -12,7 +13,7 @@ use crate::https::HttpsStatus;
 use crate::telemetry::warnings::Warning;
 use actix_web::HttpResponse;
 use actix_web::web::{Data, Json, Path};
-use cluster::node::NodeStatus;
+use cluster::node::{ClusterNode, NodeStatus};
 use proto::ids::{NodeId, ReplicaId};
 use proto::log::command::{MetaCommand, NodeState};
 use proto::peer::MetaReply;
@@ -121,30 +122,37 @@ async fn all(app: &Data<App>) -> Result<Vec<NodeView>, Problem> {
     Ok(status.nodes.into_iter().map(view).collect())
 }
 
+/// The nodes, the shards, and the warnings about broken links. Call it on the cluster's runtime.
+pub async fn survey(cluster: &ClusterNode) -> (Vec<NodeView>, Vec<ShardView>, Vec<WarningView>) {
+    let unreachable_nodes = ask_reachable::<Vec<NodeId>>(cluster, &Ask::Unheard, WARNINGS_TIMEOUT);
+    let ((nodes, shards), unreachable_nodes) = tokio::join!(gather(cluster), unreachable_nodes);
+    let links = broken_links(&unreachable_nodes)
+        .into_iter()
+        .map(|(node, to)| WarningView::new(Some(node), Warning::CutLink { to }));
+    (nodes.into_iter().map(view).collect(), shards, links.collect())
+}
+
 pub async fn cluster(app: Data<App>) -> Answer<ClusterView> {
     let warnings = ask_responsive::<Vec<Warning>>(&app, || Ask::WarningCauses, WARNINGS_TIMEOUT);
     let of_earlier = ask_responsive::<Vec<String>>(&app, || Ask::Warnings, WARNINGS_TIMEOUT);
-    let unreachable_nodes = ask_responsive::<Vec<NodeId>>(&app, || Ask::Unheard, WARNINGS_TIMEOUT);
+    let node = app.cluster.clone();
+    let surveyed = app.on_raft(Box::pin(async move { survey(&node).await }));
     let encoders = ask_responsive::<EncoderStatus>(&app, || Ask::Encoder, WARNINGS_TIMEOUT);
     let https = ask_responsive::<Option<HttpsStatus>>(&app, || Ask::Https, WARNINGS_TIMEOUT);
-    let (gathered, told, of_earlier, unreachable_nodes, encoders, https) =
-        tokio::join!(Box::pin(gather(&app)), warnings, of_earlier, unreachable_nodes, encoders, https);
+    let (surveyed, told, of_earlier, encoders, https) = tokio::join!(surveyed, warnings, of_earlier, encoders, https);
     let https = https.into_iter().filter_map(|(node, status)| Some(NodeHttps { node, status: status? })).collect();
     let encoders = encoders.into_iter().map(|(node, status)| NodeEncoder { node, status }).collect();
-    let (nodes, shards) = gathered?;
-    let nodes: Vec<NodeView> = nodes.into_iter().map(view).collect();
+    let (nodes, shards, of_links) =
+        surveyed.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
     let of_earlier = of_earlier.into_iter().filter(|(node, _)| told.iter().all(|(known, _)| known != node));
     let mut texts: Vec<String> =
         of_earlier.flat_map(|(node, told)| told.into_iter().map(move |text| format!("{node}: {text}"))).collect();
     let of_nodes = told.into_iter().flat_map(|(node, told)| told.into_iter().map(move |what| (Some(node), what)));
-    let of_links = broken_links(&unreachable_nodes).into_iter().map(|(node, to)| (Some(node), Warning::CutLink { to }));
     let alerts = app.cluster.with_meta(crate::alerts::missing_url_warning).flatten();
     let of_cluster = founder_token_warning(&app).into_iter().chain(alerts).map(|what| (None, what));
-    let causes: Vec<WarningView> =
-        of_nodes.chain(of_links).chain(of_cluster).map(|(node, what)| WarningView::new(node, what)).collect();
-    texts.extend(causes.iter().map(|cause| cause.text.clone()));
+    let causes = of_nodes.chain(of_cluster).map(|(node, what)| WarningView::new(node, what)).chain(of_links).collect();
     texts.extend(crate::site::storage_quota::warnings(&app));
-    let mut health = Verdict { causes, ..assess(&nodes, &shards, texts) };
+    let mut health = assess(&nodes, &shards, causes, texts);
     if let Some(advice) = crate::rate_limits::advice(&app.cluster) {
         health.summary = format!("{} {advice}", health.summary);
         health.advice.push(advice);

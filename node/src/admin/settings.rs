@@ -18,6 +18,7 @@ use utoipa::ToSchema;
 pub const DRAIN_OVER: &str = "drain_over_s";
 pub const DRAIN_RETRY: &str = "drain_retry_ms";
 pub const JOIN_TOKEN_LIFE: &str = "join_token_life_s";
+pub const COPY_RATE: &str = "copy_mib_per_s";
 const LOG_FILTER: &str = "log_filter";
 /// How often a stream without changes sends a sign of life, so that a dead reader is noticed.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
@@ -101,9 +102,17 @@ const SETTINGS: &[Setting] = &[
     },
 ];
 
+/// Clients may rely on the order of the list, so these follow all others.
+const LAST_SETTINGS: &[Setting] = &[Setting {
+    name: COPY_RATE,
+    kind: Kind::Number { least: 1, most: 10_000 },
+    default: Some("32"),
+    about: "MiB per second that a node may send when it copies shards to other nodes.",
+}];
+
 /// All settings, including those of the rate limits.
 pub(crate) fn known() -> impl Iterator<Item = &'static Setting> {
-    SETTINGS.iter().chain(crate::shedding::SETTINGS).chain(crate::rate_limits::SETTINGS)
+    SETTINGS.iter().chain(crate::shedding::SETTINGS).chain(crate::rate_limits::SETTINGS).chain(LAST_SETTINGS)
 }
 
 impl Setting {

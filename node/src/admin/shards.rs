@@ -1,19 +1,17 @@
 //! The routes for shards and their leaders. Invariant: a figure of one replica comes with the name of its node.
 
+use super::replicas::gather;
 use crate::app::App;
-use crate::calls::ask::{Ask, ask, ask_responsive, leader_of};
+use crate::calls::ask::{Ask, ask, leader_of};
 use crate::calls::meta::read_meta;
 use crate::http::extractors::Answer;
 use crate::http::problem::Problem;
 use actix_web::web::{Data, Json, Path};
-use cluster::node::{NodeStatus, ShardStatus};
 use proto::ids::{NodeId, ReplicaId, ShardId};
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::collections::BTreeSet;
+use std::fmt;
 use utoipa::ToSchema;
-
-/// Longest wait for the figures of another node. A node that hangs must not hold up those of the others.
-const REPLICA_STATUS_TIMEOUT: Duration = Duration::from_millis(600);
 
 /// One replica of a shard.
 #[derive(Debug, Serialize, ToSchema)]
@@ -34,6 +32,37 @@ pub struct ReplicaView {
     pub state_bytes: Option<u64>,
     /// Approximate size of the replica's log on disk, in bytes.
     pub log_bytes: Option<u64>,
+    /// True if the replica responds, and has the entries that were committed three seconds ago. False if that is not known.
+    pub caught_up: bool,
+    /// The copy of the shard that the leader is sending to the replica, if any.
+    pub copy: Option<CopyView>,
+}
+
+/// The progress of a copy of a shard.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CopyView {
+    pub sent_bytes: u64,
+    /// An estimate of the size before compression.
+    pub total_bytes: u64,
+    /// An estimate of the remaining time, in seconds. Null until the speed is known.
+    pub remaining_s: Option<u64>,
+    /// Why the copy cannot start or continue. The leader keeps retrying.
+    pub blocked: Option<String>,
+}
+
+impl fmt::Display for CopyView {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(why) = &self.blocked {
+            return write!(out, "waiting, because {why}");
+        }
+        let (unit, name) = if self.total_bytes >= 1_000_000_000 { (1e9, "GB") } else { (1e6, "MB") };
+        write!(out, "{:.1} of {:.1} {name}", self.sent_bytes as f64 / unit, self.total_bytes as f64 / unit)?;
+        match self.remaining_s {
+            Some(seconds @ ..120) => write!(out, ", about {seconds} s left"),
+            Some(seconds) => write!(out, ", about {} min left", seconds.div_ceil(60)),
+            None => Ok(()),
+        }
+    }
 }
 
 /// A shard and its replicas. `g0` is the meta group.
@@ -52,6 +81,9 @@ pub struct ShardView {
     /// True if the responding node leads the shard and can serve it.
     pub serving: bool,
     pub replicas: Vec<ReplicaView>,
+    /// The sets of voters that each need a majority: two while the voters change.
+    #[serde(skip)]
+    pub voter_sets: Vec<BTreeSet<u64>>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -59,100 +91,19 @@ pub struct Shards {
     pub shards: Vec<ShardView>,
 }
 
-/// What one node says about its replica.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Held {
-    shard: ShardId,
-    leader: Option<NodeId>,
-    epoch: u64,
-    applied: Option<u64>,
-    state_hash: Option<u64>,
-    serving: bool,
-    /// Nodes of older builds do not send this.
-    #[serde(default = "yes")]
-    is_led: bool,
-    bytes: (u64, u64),
-    lags: Vec<(ReplicaId, Option<u64>, Option<bool>)>,
-}
-
-fn yes() -> bool {
-    true
-}
-
-impl Held {
-    pub fn of((status, bytes): (ShardStatus, (u64, u64))) -> Held {
-        let ShardStatus { shard, leader, epoch, applied, state_hash, serving, is_led, replicas } = status;
-        let lags = replicas.into_iter().map(|replica| (replica.replica, replica.lag, replica.voter)).collect();
-        Held { shard, leader, epoch, applied, state_hash, serving, is_led, bytes, lags }
-    }
-}
-
-fn hash_text(hash: u64) -> String {
-    format!("{hash:016x}")
-}
-
-/// A shard as seen by this node alone.
-fn view_of(status: ShardStatus) -> ShardView {
-    let ShardStatus { shard, leader, epoch, applied, state_hash, serving, is_led, replicas } = status;
-    let (leader, serving) = (leader.filter(|_| is_led), serving && is_led);
-    let replicas = replicas.into_iter().map(|replica| ReplicaView {
-        replica: replica.replica,
-        node: replica.node,
-        voter: replica.voter,
-        lag: replica.lag,
-        applied: None,
-        state_hash: None,
-        state_bytes: None,
-        log_bytes: None,
-    });
-    let state_hash = state_hash.map(hash_text);
-    ShardView { shard, leader, epoch, applied, state_hash, serving, replicas: replicas.collect() }
-}
-
-/// Reads every node and shard, with what each node says about its own replicas.
-pub async fn gather(app: &Data<App>) -> Result<(Vec<NodeStatus>, Vec<ShardView>), Problem> {
+async fn all(app: &App) -> Result<Vec<ShardView>, Problem> {
     let node = app.cluster.clone();
-    let status = app.on_raft(async move { node.status() }).await;
-    let mut status = status.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))?;
-    let mut shards: Vec<ShardView> = status.shards.into_iter().map(view_of).collect();
-    for (node, held) in ask_responsive::<Vec<Held>>(app, || Ask::Held, REPLICA_STATUS_TIMEOUT).await {
-        for held in held {
-            let Some(shard) = shards.iter_mut().find(|shard| shard.shard == held.shard) else { continue };
-            if held.serving && held.is_led && held.epoch >= shard.epoch {
-                // This node may have been cut off. Then it learns here that another node leads the shard now.
-                shard.serving &= held.epoch == shard.epoch;
-                (shard.leader, shard.epoch) = (held.leader, held.epoch);
-                for (replica, lag, voter) in held.lags {
-                    if let Some(known) = shard.replicas.iter_mut().find(|known| known.replica == replica) {
-                        (known.lag, known.voter) = (lag, voter);
-                    }
-                }
-            }
-            if let Some(replica) = shard.replicas.iter_mut().find(|replica| replica.node == node) {
-                replica.applied = held.applied;
-                replica.state_hash = held.state_hash.map(hash_text);
-                (replica.state_bytes, replica.log_bytes) = (Some(held.bytes.0), Some(held.bytes.1));
-            }
-        }
-    }
-    // A node that hangs has held up the answers, and by now it is known to be silent.
-    status.nodes.iter_mut().for_each(|one| one.up = app.cluster.is_reachable(one.node));
-    // A leader still remembers the progress of nodes that have gone down since.
-    let is_down = |node: NodeId| status.nodes.iter().any(|one| one.node == node && !one.up);
-    for shard in &mut shards {
-        let is_led = shard.leader.is_some();
-        shard.replicas.iter_mut().filter(|one| !is_led || is_down(one.node)).for_each(|one| one.lag = None);
-    }
-    Ok((status.nodes, shards))
+    let shards = app.on_raft(async move { gather(&node).await.1 }).await;
+    shards.ok_or_else(|| Problem::unavailable("this node is shutting down: use another node"))
 }
 
 pub async fn list(app: Data<App>) -> Answer<Shards> {
-    Ok(Json(Shards { shards: gather(&app).await?.1 }))
+    Ok(Json(Shards { shards: all(&app).await? }))
 }
 
 pub async fn one(app: Data<App>, shard: Path<String>) -> Answer<ShardView> {
     let id = known(&app, &shard)?;
-    let found = gather(&app).await?.1.into_iter().find(|view| view.shard == id);
+    let found = all(&app).await?.into_iter().find(|view| view.shard == id);
     found.map(Json).ok_or_else(|| Problem::not_found("no such shard"))
 }
 

@@ -170,12 +170,12 @@ pub async fn check_visitor(
             found => break found?,
         }
     };
-    let (hub, router, site) = (app.hub.clone(), app.cluster.router.clone(), view.site);
+    let (hub, cluster, site) = (app.hub.clone(), app.cluster.clone(), view.site);
     if app.cluster.with_meta(|state| state.is_closed(site)) == Some(true) {
         return Err(Problem::new(StatusCode::FORBIDDEN, "this site is closed"));
     }
     // This node may not have the site's blocklist yet, if the visitor's socket is at another node.
-    app.on_raft(async move { drop(hub.blocklists.ensure(&router, site).await) }).await;
+    app.on_raft(async move { drop(hub.blocklists.ensure(&cluster, site).await) }).await;
     let is_blocked = view.blocked_until_ms.is_some_and(|until_ms| cluster::shard::now_ms() < until_ms);
     if is_blocked || !passes_moderation(&app.hub, site, view.identified || view.link.is_some(), address, name) {
         let why = "the visitor is blocked or not verified, or the text contains a blocked word";

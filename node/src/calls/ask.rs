@@ -22,6 +22,10 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub enum Ask {
     /// The state of the node's own replicas.
     Held,
+    /// The fields of a `ReplicaReport`, for the node's replica of a group.
+    Replica {
+        shard: ShardId,
+    },
     /// The warnings for the node's operator, as sentences. Nodes of earlier versions know only this.
     Warnings,
     /// The same with their causes.
@@ -212,8 +216,18 @@ fn decode_response<T: DeserializeOwned>(to: NodeId, bytes: &[u8]) -> Result<T, P
 
 /// Like `ask`, for callers on the cluster's own runtime. `None` when the node does not answer or does not know the question.
 pub async fn ask_node<T: DeserializeOwned>(cluster: &ClusterNode, to: NodeId, ask: &Ask) -> Option<T> {
+    ask_node_within(cluster, to, ask, RESPONSE_TIMEOUT).await
+}
+
+/// Like `ask_node`, with another time limit.
+pub async fn ask_node_within<T: DeserializeOwned>(
+    cluster: &ClusterNode,
+    to: NodeId,
+    ask: &Ask,
+    within: Duration,
+) -> Option<T> {
     let question = serde_json::to_vec(ask).ok()?;
-    let bytes = cluster.ask_node(to, question, RESPONSE_TIMEOUT).await.ok()?;
+    let bytes = cluster.ask_node(to, question, within).await.ok()?;
     let told: PeerResponse = serde_json::from_slice(&bytes).ok()?;
     serde_json::from_value(told.ok()?).ok()
 }
@@ -259,6 +273,17 @@ async fn ask_nodes<T: DeserializeOwned>(
 /// Like `ask_all`, for callers on the cluster's own runtime.
 pub async fn ask_every_node<T: DeserializeOwned>(cluster: &ClusterNode, ask: &Ask) -> Vec<T> {
     let asked = members(cluster).into_iter().map(|node| ask_node(cluster, node, ask));
+    futures_util::future::join_all(asked).await.into_iter().flatten().collect()
+}
+
+/// Like `ask_responsive`, for callers on the cluster's own runtime.
+pub async fn ask_reachable<T: DeserializeOwned>(
+    cluster: &ClusterNode,
+    ask: &Ask,
+    within: Duration,
+) -> Vec<(NodeId, T)> {
+    let reachable = members(cluster).into_iter().filter(|node| cluster.is_reachable(*node));
+    let asked = reachable.map(|node| async move { Some((node, ask_node_within(cluster, node, ask, within).await?)) });
     futures_util::future::join_all(asked).await.into_iter().flatten().collect()
 }
 

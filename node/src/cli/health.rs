@@ -16,6 +16,9 @@ pub struct HealthArgs {
     /// Check only that the process responds, not that it can serve clients.
     #[arg(long)]
     live: bool,
+    /// Require a leader for every shard, instead of for at least one.
+    #[arg(long, conflicts_with = "live")]
+    all: bool,
     /// Timeout, in milliseconds.
     #[arg(long, default_value_t = 2_000)]
     within_ms: u64,
@@ -28,7 +31,8 @@ pub fn check(args: &HealthArgs) -> anyhow::Result<()> {
     let word = if args.live { "live" } else { "ready" };
     let address = reachable(args.listen);
     let agent = super::call::http_agent(Some(Duration::from_millis(args.within_ms)));
-    let answer = agent.get(format!("http://{address}/health/{word}")).call();
+    let query = if args.all { "?all=1" } else { "" };
+    let answer = agent.get(format!("http://{address}/health/{word}{query}")).call();
     let mut response = answer.with_context(|| {
         format!("{address} is not responding; check that the node is running and that --listen is its client address")
     })?;
@@ -58,7 +62,7 @@ mod tests {
     use std::io::{Read, Write};
 
     fn args(listen: SocketAddr) -> HealthArgs {
-        HealthArgs { listen, live: false, within_ms: 5_000 }
+        HealthArgs { listen, live: false, all: false, within_ms: 5_000 }
     }
 
     /// Answers one request with these bytes.

@@ -354,7 +354,9 @@ fn status(target: &Target, json: bool) -> anyhow::Result<()> {
             .map(|replica| {
                 let lag = if replica["lag"].is_null() { "-".into() } else { replica["lag"].to_string() };
                 let role = if replica["voter"] == false { " learner" } else { "" };
-                format!("{}{role} ({lag})", text(&replica["node"]))
+                let copy = serde_json::from_value::<crate::admin::shards::CopyView>(replica["copy"].clone());
+                let progress = copy.map_or(lag, |copy| format!("copy: {copy}"));
+                format!("{}{role} ({progress})", text(&replica["node"]))
             })
             .collect();
         let (leader, applied) = (text(&shard["leader"]), text(&shard["applied"]));

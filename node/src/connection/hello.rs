@@ -101,8 +101,8 @@ async fn visitor(
     {
         return Err(ErrorInfo::new(ErrorCode::Forbidden, "the site does not allow this page's origin"));
     }
-    if let Some(router) = hub.router() {
-        let (list, hold) = hub.blocklists.hold(&router, found.site).await;
+    if let Some(node) = hub.node() {
+        let (list, hold) = hub.blocklists.hold(&node, found.site).await;
         socket.with(|state| state.site_list = hold);
         if socket.address.is_some_and(|address| list.has_address(address)) {
             return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
@@ -148,8 +148,10 @@ async fn agent(
     let ShardReply::AgentAttached(state) = reply else { return Err(refused(&reply)) };
     let site = state.site;
     socket.with(|state| state.who = Some(Who::Agent { agent, site }));
-    let (_, hold) = hub.labels.hold(&router, site).await;
-    socket.with(|state| state.site_list = hold);
+    if let Some(node) = hub.node() {
+        let (_, hold) = hub.labels.hold(&node, site).await;
+        socket.with(|state| state.site_list = hold);
+    }
     let mut sessions: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
     sessions.extend(ask.resume.keys());
     hub.agent_changed(agent, state);

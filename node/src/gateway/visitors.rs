@@ -17,7 +17,6 @@ use chat::limits::MERGED_MAX;
 use chat::session_of;
 use cluster::meta::MetaState;
 use cluster::node::ClusterNode;
-use cluster::router::Router;
 use cluster::shard::now_ms;
 use proto::client::http::SiteState;
 use proto::client::{ErrorCode, ErrorInfo};
@@ -26,12 +25,13 @@ use proto::log::command::{Command, IdentityMode, Party, Target};
 use proto::model::action::{Act, Whose};
 use proto::peer::{Refused, ShardCall, ShardReply};
 use serde::Deserialize;
-use std::sync::Arc;
 use std::time::Duration;
 use utoipa::ToSchema;
 
 /// Longest wait for the meta group when this node does not know the site.
 const META_WITHIN: Duration = Duration::from_secs(3);
+/// With this many random IDs per shard, the only available shard is missed about once in nine million times.
+const ID_TRIES_PER_SHARD: u32 = 16;
 
 /// Optional parameters for creating a visitor.
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -102,8 +102,8 @@ async fn admit(
 ) -> Result<(SiteId, Option<VerifiedIdentity>), ErrorInfo<'static>> {
     let address = client_address::of(request, &app.trusted_proxies);
     let (site, proven) = verify_identity(app, name, given).await?;
-    let (hub, router) = (app.hub.clone(), app.cluster.router.clone());
-    let list = app.on_raft(async move { hub.blocklists.ensure(&router, site).await }).await.unwrap_or_default();
+    let (hub, cluster) = (app.hub.clone(), app.cluster.clone());
+    let list = app.on_raft(async move { hub.blocklists.ensure(&cluster, site).await }).await.unwrap_or_default();
     if address.is_some_and(|address| list.has_address(address)) {
         return Err(ErrorInfo::new(ErrorCode::Forbidden, "this IP address is blocked"));
     }
@@ -229,7 +229,7 @@ pub async fn logout(app: Data<App>, request: HttpRequest) -> HttpResponse {
 /// # Errors
 /// There is no such site, or the cluster cannot answer now.
 pub async fn new_visitor(cluster: &ClusterNode, name: &str) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    open(&cluster.router, find_site(cluster, name).await?).await
+    open(cluster, find_site(cluster, name).await?).await
 }
 
 /// `GET /v1/sites/{site}`
@@ -278,10 +278,22 @@ pub(super) async fn find_site(cluster: &ClusterNode, name: &str) -> Result<SiteI
     }
 }
 
-async fn open(router: &Arc<Router>, site: SiteId) -> Result<serde_json::Value, ErrorInfo<'static>> {
-    let mut bytes = [0; 16];
-    getrandom::fill(&mut bytes).map_err(|_| internal_error())?;
-    let visitor = VisitorId(u128::from_be_bytes(bytes));
+/// Generates the ID of an anonymous visitor, in a shard that is available if there is one.
+fn new_visitor_id(cluster: &ClusterNode, site: SiteId) -> Result<VisitorId, ErrorInfo<'static>> {
+    let mut visitor = VisitorId(0);
+    for _ in 0..ID_TRIES_PER_SHARD * cluster.shards {
+        let mut bytes = [0; 16];
+        getrandom::fill(&mut bytes).map_err(|_| internal_error())?;
+        visitor = VisitorId(u128::from_be_bytes(bytes));
+        if cluster.is_available(cluster.router.shard_of(Target::Session(session_of(site, visitor)))) {
+            break;
+        }
+    }
+    Ok(visitor)
+}
+
+async fn open(cluster: &ClusterNode, site: SiteId) -> Result<serde_json::Value, ErrorInfo<'static>> {
+    let (router, visitor) = (&cluster.router, new_visitor_id(cluster, site)?);
     let session = session_of(site, visitor);
     let token = secrets::mint_token(Bearer::Visitor { session, proven_by: None }).map_err(|_| internal_error())?;
     let command = Command::OpenSession { session, site, visitor, token: token.hash() };

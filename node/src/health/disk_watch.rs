@@ -1,10 +1,14 @@
 //! Warns when the log waits long for this node's disk, and when the disk is almost full.
+//! It also passes the free space and the copy rate to the cluster, which limits held logs and snapshots by them.
 
 use super::recent_figures::{DiskSpace, disk_space};
+use crate::admin::settings;
 use crate::telemetry::warnings::{self, Debounce, Warning};
 use cluster::node::ClusterNode;
+use cluster::raft::Disk;
 use std::sync::Weak;
 use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
 
 /// Time between two looks.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -14,20 +18,28 @@ const SYNC_MAX: Duration = Duration::from_millis(150);
 pub const FREE_PERCENT_MIN: &str = "disk_free_percent_min";
 
 /// Watches the disk until the node is gone.
-pub async fn watch(node: Weak<ClusterNode>) {
+pub async fn watch(weak: Weak<ClusterNode>) {
     let mut syncs = Debounce::after_two();
+    // The first tick comes at once, so that the limits are set before a snapshot begins.
+    let mut ticks = tokio::time::interval(POLL_INTERVAL);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
-        tokio::time::sleep(POLL_INTERVAL).await;
-        let Some(node) = node.upgrade() else { return };
+        ticks.tick().await;
+        let Some(node) = weak.upgrade() else { return };
         let slowest = node.take_slowest_sync();
         let slow = (slowest > SYNC_MAX).then_some(Warning::SlowDisk { sync_ms: slowest.as_millis() as u64 });
         let slow = syncs.measured(slow, Instant::now());
         warnings::update(slow, |known| matches!(known, Warning::SlowDisk { .. }), "disk latency is back to normal");
         let dir = node.data_dir().to_owned();
-        let percent = crate::admin::settings::number(&node, FREE_PERCENT_MIN);
+        let percent = settings::number(&node, FREE_PERCENT_MIN);
+        node.set_copy_rate(settings::number(&node, settings::COPY_RATE) << 20);
         drop(node);
         // A broken disk may not answer. Then the next look waits, and the log's own error ends the node.
         let Ok(Some(space)) = tokio::task::spawn_blocking(move || disk_space(&dir)).await else { continue };
+        if let Some(node) = weak.upgrade() {
+            let DiskSpace { free_bytes, bytes } = space;
+            node.set_disk(Disk { bytes, free_bytes, reserved_bytes: bytes / 100 * percent });
+        }
         let full = is_below(space, percent).then_some(Warning::DiskSpace { free_bytes: space.free_bytes });
         warnings::update(
             full,

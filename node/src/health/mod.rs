@@ -1,5 +1,5 @@
 //! Answers health checks and serves the metrics.
-//! Invariant: live means that the process answers; ready means that clients can be served now.
+//! Invariant: live means that the process answers; ready means that it can serve clients now, on at least one shard.
 
 pub(crate) mod disk_watch;
 pub mod gauges;
@@ -28,20 +28,28 @@ pub async fn live() -> HttpResponse {
     HttpResponse::Ok().json(serde_json::json!({ "live": true }))
 }
 
-/// Why clients cannot be served now; empty when they can.
-fn not_ready_reasons(app: &App) -> Vec<&'static str> {
+/// Why clients cannot be served now; empty when they can. `all`: every group must be available.
+fn not_ready_reasons(app: &App, all: bool) -> Vec<&'static str> {
     let mut reasons = Vec::new();
     if app.draining.load(Ordering::Acquire) {
         reasons.push("this node is draining or shutting down");
     }
-    if !app.cluster.is_ready() {
-        reasons.push("at least one shard has no reachable leader with a quorum");
+    if !(if all { app.cluster.is_ready() } else { app.cluster.reaches_any_shard() }) {
+        reasons.push(match all {
+            true => "at least one shard has no reachable leader with a quorum",
+            false => "no shard has a reachable leader with a quorum",
+        });
+    }
+    if !app.cluster.has_caught_up() {
+        reasons.push("this node has just started, and its replicas are catching up");
     }
     reasons
 }
 
-pub async fn ready(app: Data<App>) -> HttpResponse {
-    let reasons = not_ready_reasons(&app);
+/// `GET /health/ready`, and with `?all=1` the check of every group.
+pub async fn ready(app: Data<App>, request: HttpRequest) -> HttpResponse {
+    let all = request.query_string().split('&').any(|pair| matches!(pair, "all" | "all=1" | "all=true"));
+    let reasons = not_ready_reasons(&app, all);
     if reasons.is_empty() {
         return HttpResponse::Ok().json(serde_json::json!({ "ready": true, "reasons": reasons }));
     }
@@ -73,7 +81,7 @@ fn may_read(allowed: &[IpNet], address: Option<IpAddr>) -> bool {
 pub async fn figures(app: Data<App>) -> HttpResponse {
     // Reads the gauges now, so that they are current.
     crate::health::gauges::refresh(&app).await;
-    metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app).is_empty())));
+    metrics::gauge!("chat_cluster_ready").set(f64::from(u8::from(not_ready_reasons(&app, true).is_empty())));
     let text =
         crate::telemetry::metric_aliases::with_aliases(app.metrics.render()) + &crate::telemetry::cpu_time::render();
     HttpResponse::Ok().content_type("text/plain; version=0.0.4; charset=utf-8").body(text)

@@ -143,6 +143,7 @@ impl Follower {
         self.open = None;
         *self.searchable.index.write() = None;
         self.searchable.known.store(0, Ordering::Release);
+        self.searchable.is_built.store(false, Ordering::Release);
     }
 
     fn try_turn(&mut self, now: Instant) -> Result<Turn, IndexError> {

@@ -63,6 +63,9 @@ const ORPHAN_GRACE: Duration = Duration::from_secs(600);
 /// How often such indexes are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(10);
 
+/// An index that lacks at most this many events is complete within seconds.
+const REBUILT_LAG_MAX: u64 = 1_000;
+
 static LAG: AtomicU64 = AtomicU64::new(0);
 
 /// The indexes of this node.
@@ -80,11 +83,23 @@ impl Indexes {
         Arc::new(Indexes { dir, open: RwLock::default(), permits: Semaphore::new(SEARCHES_MAX) })
     }
 
+    /// Whether the index of a replica is far behind, and has not caught up since the replica got its data or the index was opened.
+    /// An index that only falls behind under load does not count, because those of the other replicas do the same.
+    pub fn is_rebuilding(&self, shard: &Shard) -> bool {
+        let searchable = self.of(shard).unwrap_or_default();
+        let lag = || shard.feed_head().saturating_sub(searchable.known.load(Ordering::Acquire));
+        self.dir.is_some() && !searchable.is_built.load(Ordering::Acquire) && lag() > REBUILT_LAG_MAX
+    }
+
+    fn of(&self, shard: &Shard) -> Option<Arc<Searchable>> {
+        let open = self.open.read();
+        open.get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).map(|(_, index)| index.clone())
+    }
+
     /// Searches in a shard that this node leads.
     pub async fn search(&self, shard: &Arc<Shard>, ask: &SearchRequest) -> ShardReply {
         let started = Instant::now();
-        let known = self.open.read().get(&shard.id).filter(|(replica, _)| *replica == shard.group.replica).cloned();
-        let answer = answer::answer(shard, known.map(|(_, searchable)| searchable), &self.permits, ask).await;
+        let answer = answer::answer(shard, self.of(shard), &self.permits, ask).await;
         metrics::histogram!("chat_search_seconds").record(started.elapsed().as_secs_f64());
         answer
     }
@@ -188,7 +203,11 @@ pub fn lag() -> u64 {
 fn report_lag(indexes: &Indexes, shards: &[Arc<Shard>]) {
     let lag_of = |shard: &Arc<Shard>| {
         let (_, searchable) = indexes.open.read().get(&shard.id).cloned()?;
+        let has_data = shard.group.core.catch_up.was_current();
         searchable.head.store(shard.feed_head(), Ordering::Release);
+        if !has_data || searchable.behind() <= REBUILT_LAG_MAX {
+            searchable.is_built.store(has_data, Ordering::Release);
+        }
         Some(searchable.behind())
     };
     let lag = shards.iter().filter_map(lag_of).max().unwrap_or(0);

@@ -13,6 +13,8 @@ pub struct Searchable {
     pub(super) head: AtomicU64,
     /// The newest event that searches can find.
     pub(super) known: AtomicU64,
+    /// The index has caught up since it was opened and its replica got its data.
+    pub(super) is_built: AtomicBool,
     /// A search found the index damaged.
     pub(super) is_harmed: AtomicBool,
 }

@@ -11,13 +11,14 @@ pub(crate) mod reports;
 use crate::agent::Agents;
 use crate::archive::Archive;
 use crate::bots::Bots;
+use crate::calls::ask::{Ask, ask_node_within};
 use crate::push::{Hub, Missed, Subscribers};
 use crate::search::Indexes;
 use crate::session::Sessions;
 use crate::telemetry::message_trace::Step;
 use bytes::Bytes;
 use chat::{Archived, Effect};
-use cluster::hooks::Hooks;
+use cluster::hooks::{Hooks, ReplicaReport};
 use cluster::node::ClusterNode;
 use cluster::router::ReplyTo;
 use cluster::shard::{Shard, now_ms};
@@ -28,8 +29,11 @@ use proto::model::archive::ArchivedObject;
 use proto::peer::{Push, Pushes, ShardCall};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::runtime::Handle;
+
+/// Short, because a node that is stopping waits for reports before it transfers its shards.
+const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Implements the cluster's hooks with this node's actors and sockets.
 pub struct NodeHooks {
@@ -162,6 +166,19 @@ impl Hooks for NodeHooks {
     fn asked(&self, question: Bytes) -> BoxFuture<'static, Vec<u8>> {
         let local = self.local();
         Box::pin(async move { crate::shard_calls::questions::answer(&local, &question).await })
+    }
+
+    fn replica_report(&self, to: NodeId, shard: ShardId) -> BoxFuture<'static, Option<ReplicaReport>> {
+        let node = self.node.upgrade();
+        Box::pin(async move {
+            let report: Option<_> = ask_node_within(&*node?, to, &Ask::Replica { shard }, REPORT_TIMEOUT).await?;
+            let (log_needed_after, state_bytes, is_index_rebuilding) = report?;
+            Some(ReplicaReport { log_needed_after, state_bytes, is_index_rebuilding })
+        })
+    }
+
+    fn is_index_rebuilding(&self, shard: &Shard) -> bool {
+        self.indexes.is_rebuilding(shard)
     }
 
     fn archived(&self, object: ArchivedObject) -> BoxFuture<'static, Option<Archived>> {

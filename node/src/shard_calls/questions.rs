@@ -2,7 +2,7 @@
 //! Invariant: an answer has a limited size, and an unknown question gets an error.
 
 use crate::admin::move_session::Seat;
-use crate::admin::shards::Held;
+use crate::admin::replicas::Held;
 use crate::admin::sockets::Sockets;
 use crate::api::desk::DeskView;
 use crate::api::{Logins, OnlineResponse, SeatOfMine, local_dry_run};
@@ -17,6 +17,7 @@ use crate::shard_calls::inbox::{
     Changes, Counts, InboxPart, Lines, local_changes, local_counts, local_customers, local_lines, local_list,
 };
 use cluster::node::{ClusterNode, TransferError};
+use proto::ids::ShardId;
 use serde::Serialize;
 use std::sync::Arc;
 
@@ -37,6 +38,7 @@ pub async fn answer(local: &Local, question: &[u8]) -> Vec<u8> {
 async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse {
     match ask {
         Ask::Held => told(&node.own_shards().into_iter().map(Held::of).collect::<Vec<_>>()),
+        Ask::Replica { shard } => told(&read(node, move |node| Ok(replica_report(node, shard))).await?),
         Ask::Clock => told(&cluster::shard::now_ms()),
         Ask::Warnings => told(&crate::telemetry::warnings::all().iter().map(ToString::to_string).collect::<Vec<_>>()),
         Ask::WarningCauses => told(&crate::telemetry::warnings::all()),
@@ -105,6 +107,10 @@ async fn look(local: &Local, node: &Arc<ClusterNode>, ask: Ask) -> PeerResponse 
             told(&())
         }
     }
+}
+
+fn replica_report(node: &ClusterNode, shard: ShardId) -> Option<(Option<u64>, u64, bool)> {
+    node.replica_report(shard).map(|of| (of.log_needed_after, of.state_bytes, of.is_index_rebuilding))
 }
 
 /// Reads rows on a thread that may wait for the disk.

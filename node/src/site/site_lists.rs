@@ -2,7 +2,7 @@
 //! Invariant: a list stays cached while a socket holds it, and a change is known within seconds.
 
 use crate::push::Hub;
-use cluster::router::Router;
+use cluster::node::ClusterNode;
 use parking_lot::RwLock;
 use proto::ids::SiteId;
 use proto::log::command::Target;
@@ -66,16 +66,16 @@ impl<T: SiteList> SiteLists<T> {
 
     /// The list of a site, read from its desk if needed. Without a leader of the desk's shard the list is empty until the next reading, so that people can
     /// still come in.
-    pub async fn ensure(&self, router: &Arc<Router>, site: SiteId) -> Arc<T> {
+    pub async fn ensure(&self, node: &ClusterNode, site: SiteId) -> Arc<T> {
         match self.get(site) {
             Some(known) => known,
-            None => self.put(site, fetch(router, site).await.unwrap_or_default()),
+            None => self.put(site, fetch(node, site).await.unwrap_or_default()),
         }
     }
 
     /// As `ensure`, for a socket that will need the list again and again.
-    pub async fn hold(&self, router: &Arc<Router>, site: SiteId) -> (Arc<T>, Option<Hold>) {
-        let list = self.ensure(router, site).await;
+    pub async fn hold(&self, node: &ClusterNode, site: SiteId) -> (Arc<T>, Option<Hold>) {
+        let list = self.ensure(node, site).await;
         (list, self.sites.read().get(&site).map(|known| Hold(known.holds.clone())))
     }
 
@@ -95,23 +95,27 @@ impl<T: SiteList> SiteLists<T> {
     }
 
     /// Reads the lists again that were used lately. Drops the others.
-    async fn refresh(&self, router: &Arc<Router>) {
+    async fn refresh(&self, node: &ClusterNode) {
         let used: Vec<SiteId> = {
             let mut sites = self.sites.write();
             sites.retain(|_, known| known.is_needed());
             sites.keys().copied().collect()
         };
         for site in used {
-            if let Some(list) = fetch(router, site).await {
+            if let Some(list) = fetch(node, site).await {
                 self.put(site, list);
             }
         }
     }
 }
 
-async fn fetch<T: SiteList>(router: &Arc<Router>, site: SiteId) -> Option<T> {
-    let shard = router.shard_of(Target::Desk(site));
-    match router.call(shard, ShardCall::Resources { site, kind: T::KIND }).await {
+async fn fetch<T: SiteList>(node: &ClusterNode, site: SiteId) -> Option<T> {
+    let shard = node.router.shard_of(Target::Desk(site));
+    // A call to a shard without a quorum would only time out, and hold up visitors of shards that work.
+    if !node.missing_for(shard).is_empty() {
+        return None;
+    }
+    match node.router.call(shard, ShardCall::Resources { site, kind: T::KIND }).await {
         ShardReply::Resources(items) => Some(T::of(items)),
         _ => None,
     }
@@ -122,9 +126,9 @@ pub async fn watch(hub: Weak<Hub>) {
     loop {
         tokio::time::sleep(CHECK_INTERVAL).await;
         let Some(hub) = hub.upgrade() else { return };
-        let Some(router) = hub.router() else { continue };
-        hub.blocklists.refresh(&router).await;
-        hub.labels.refresh(&router).await;
+        let Some(node) = hub.node() else { continue };
+        hub.blocklists.refresh(&node).await;
+        hub.labels.refresh(&node).await;
     }
 }
 

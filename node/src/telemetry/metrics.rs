@@ -173,7 +173,15 @@ const METRICS: &[(Kind, &str, Unit, &str)] = &[
     (Gauge, "chat_cluster_nodes_up", Unit::Count, "Nodes that this node is connected to, including itself"),
     (Gauge, "chat_cluster_nodes_down", Unit::Count, "Nodes that this node is not connected to"),
     (Gauge, "chat_cluster_nodes_dead", Unit::Count, "Nodes considered dead, as last known to this node"),
-    (Gauge, "chat_cluster_ready", Unit::Count, "1 if this node is ready, otherwise 0"),
+    (Gauge, "chat_cluster_ready", Unit::Count, "1 if this node is ready and reaches every shard, otherwise 0"),
+    (Gauge, "chat_log_held_bytes", Unit::Bytes, "Size of the logs that this node keeps for replicas that are behind"),
+    (Counter, "chat_snapshots_started_total", Unit::Count, "Copies of a shard that this node has begun to receive"),
+    (
+        Counter,
+        "chat_snapshots_installed_total",
+        Unit::Count,
+        "Copies of a shard that this node has received completely",
+    ),
 ];
 
 /// Counters with a label. Each value of the label exists from the start. Otherwise a rate misses the first fault, and an alert that compares two

@@ -1,9 +1,10 @@
 //! Keeps the warnings for this node's operator until their cause is gone. `everdesk status` and the cluster page show those of all nodes.
 //! Invariant: there is one warning per subject, so there are never more warnings than subjects.
 
+use crate::admin::shards::CopyView;
 use crate::https::format_time;
 use parking_lot::Mutex;
-use proto::ids::NodeId;
+use proto::ids::{NodeId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::time::{Duration, Instant};
@@ -99,6 +100,29 @@ pub enum Warning {
     EncryptionStalled { why: String },
     /// These alert targets receive nothing, because a restore does not bring back their URLs.
     AlertTargets { names: Vec<String> },
+    /// The node is receiving a copy of a shard, or waits for one.
+    ReplicaCopy {
+        #[schema(value_type = String, example = "g1")]
+        shard: ShardId,
+        copy: CopyView,
+    },
+    /// The node's replicas of these shards have not caught up with their leaders.
+    ReplicasBehind {
+        #[schema(value_type = Vec<String>, example = json!(["g1"]))]
+        shards: Vec<ShardId>,
+    },
+    /// Stopping any of these nodes would interrupt the service.
+    NodesRequired {
+        #[schema(value_type = Vec<String>, example = json!(["n1", "n2"]))]
+        nodes: Vec<NodeId>,
+    },
+    /// These shards lose their quorum if this zone fails.
+    ZoneMajority {
+        /// Empty for the nodes without a zone.
+        zone: String,
+        #[schema(value_type = Vec<String>, example = json!(["g0"]))]
+        shards: Vec<ShardId>,
+    },
 }
 
 impl fmt::Display for Warning {
@@ -151,15 +175,9 @@ impl fmt::Display for Warning {
                 out,
                 "there is no HTTPS certificate yet: check that every node has --domain and can reach the certificate authority"
             ),
-            Warning::HttpsExpiry { expires_ms, expired } => {
-                let expires = if *expired { "expired" } else { "expires" };
-                write!(out, "the HTTPS certificate {expires} on {} and has not been renewed", format_time(*expires_ms))
-            }
+            Warning::HttpsExpiry { expires_ms, expired } => write_expiry(out, "HTTPS", *expires_ms, *expired),
             Warning::HttpsFiles { why } => write!(out, "the previous HTTPS certificate stays in use, because {why}"),
-            Warning::SmExpiry { expires_ms, expired } => {
-                let expires = if *expired { "expired" } else { "expires" };
-                write!(out, "the SM2 certificate {expires} on {} and has not been renewed", format_time(*expires_ms))
-            }
+            Warning::SmExpiry { expires_ms, expired } => write_expiry(out, "SM2", *expires_ms, *expired),
             Warning::SmFiles { why } => write!(out, "the previous SM2 certificate stays in use, because {why}"),
             Warning::HttpsOrder { why, retry_ms } => {
                 let retry = format_time(*retry_ms);
@@ -173,12 +191,23 @@ impl fmt::Display for Warning {
                 "no alerts are sent to {}, because backups contain no URLs: run `everdesk admin alerts set` for each, or remove them",
                 names.join(", ")
             ),
+            Warning::ReplicaCopy { shard, copy } => write!(out, "copying {shard}: {copy}"),
+            Warning::ReplicasBehind { shards } => write!(out, "catching up on {}", names(shards)),
+            Warning::NodesRequired { nodes } => write!(out, "Do not stop {}", names(nodes).replace(", ", " or ")),
+            Warning::ZoneMajority { zone, shards } => {
+                write!(out, "Zone {zone:?} holds most of the voters of {} and must not fail", names(shards))
+            }
         }
     }
 }
 
-fn names(nodes: &[NodeId]) -> String {
-    nodes.iter().map(ToString::to_string).collect::<Vec<String>>().join(", ")
+fn write_expiry(out: &mut fmt::Formatter<'_>, kind: &str, expires_ms: u64, expired: bool) -> fmt::Result {
+    let expires = if expired { "expired" } else { "expires" };
+    write!(out, "the {kind} certificate {expires} on {} and has not been renewed", format_time(expires_ms))
+}
+
+fn names<T: ToString>(items: &[T]) -> String {
+    items.iter().map(ToString::to_string).collect::<Vec<String>>().join(", ")
 }
 
 static CURRENT: Mutex<Vec<Warning>> = Mutex::new(Vec::new());

@@ -1,6 +1,7 @@
 //! Runs a node on a simulated machine: everything except HTTP. Compiled with the feature `sim` only.
 //! Invariant: sockets and calls use the code of a real node.
 
+use crate::admin::verdict::{Health, assess};
 use crate::connection::{Socket, take};
 use crate::gateway::{NewLogin, new_token, new_visitor};
 use crate::push::Hub;
@@ -82,6 +83,12 @@ pub enum Call {
         node: u32,
     },
     Status,
+}
+
+/// Whether `everdesk status` at this node would say `HEALTHY`.
+pub async fn is_healthy(cluster: &ClusterNode) -> bool {
+    let (nodes, shards, links) = crate::admin::nodes::survey(cluster).await;
+    assess(&nodes, &shards, links, Vec::new()).state == Health::Healthy
 }
 
 /// A running node.

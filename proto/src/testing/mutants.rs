@@ -43,10 +43,16 @@ pub enum Mutant {
     AnswerToNewLink,
     /// Late pushes of a deposed leader are delivered like new ones.
     StaleLeaderPushes,
+    /// The log is purged although a member still needs it.
+    PurgeIgnoresMembers,
+    /// The health check counts every replica on a reachable node as caught up.
+    HealthIgnoresLag,
+    /// A node starts although its watermarks are gone.
+    StartsWithoutWatermarks,
 }
 
 impl Mutant {
-    pub const ALL: [(&'static str, Mutant); 19] = [
+    pub const ALL: [(&'static str, Mutant); 22] = [
         ("ack-before-commit", Mutant::AckBeforeCommit),
         ("no-fsync", Mutant::NoFsync),
         ("vote-not-synced", Mutant::VoteNotSynced),
@@ -66,6 +72,9 @@ impl Mutant {
         ("dedupe-skipped", Mutant::DedupeSkipped),
         ("answer-to-new-link", Mutant::AnswerToNewLink),
         ("stale-leader-pushes", Mutant::StaleLeaderPushes),
+        ("purge-ignores-members", Mutant::PurgeIgnoresMembers),
+        ("health-ignores-lag", Mutant::HealthIgnoresLag),
+        ("starts-without-watermarks", Mutant::StartsWithoutWatermarks),
     ];
 
     /// Whether this bug is switched on.

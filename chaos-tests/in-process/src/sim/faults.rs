@@ -13,7 +13,8 @@ use super::crash_at::Armed;
 use super::kinds::Kind;
 use super::machine::{self, set_skew};
 use super::members::WantedNodes;
-use super::node::host;
+use super::node::{PARTS, host};
+use super::repairs::Repair;
 use super::run::{Settings, World};
 use chaos_tests::history::{Body, FaultId, NodeId};
 use chaos_tests::talk::Dice;
@@ -53,6 +54,10 @@ impl Plan {
         Plan { faults, ends, dice }
     }
 
+    pub fn zone_lost(settings: &Settings, at: Duration, lasts: Duration) -> Plan {
+        Plan { faults: vec![Planned { at, lasts, kind: Kind::ZoneLost }], ends: at, dice: Dice::new(settings.seed, 9) }
+    }
+
     /// In one of three runs, a machine crashes while the cluster is founded.
     pub fn founding(settings: &Settings) -> Plan {
         let mut dice = Dice::new(settings.seed, 8);
@@ -85,6 +90,7 @@ pub(super) struct Faults {
     /// Machines whose node is draining.
     drained: Vec<(u64, proto::ids::NodeId)>,
     wishes: WantedNodes,
+    repair: Option<Repair>,
 }
 
 impl Faults {
@@ -92,7 +98,7 @@ impl Faults {
     pub fn new(mut plan: Plan, last: u64) -> Faults {
         plan.faults.reverse();
         let (lasting, down, drained) = (Vec::new(), Vec::new(), Vec::new());
-        Faults { plan, lasting, last, down, drained, wishes: WantedNodes::default() }
+        Faults { plan, lasting, last, down, drained, wishes: WantedNodes::default(), repair: None }
     }
 
     pub fn last(&self) -> u64 {
@@ -102,7 +108,7 @@ impl Faults {
     /// Whether all faults are over and healed.
     pub fn are_over(&self, now: Duration) -> bool {
         let is_all_done = self.plan.faults.is_empty() && self.lasting.is_empty() && self.plan.ends.is_zero();
-        is_all_done && self.wishes.are_true(now)
+        is_all_done && self.repair.is_none() && self.wishes.are_true(now)
     }
 
     /// Carries out everything that is due.
@@ -112,6 +118,7 @@ impl Faults {
         self.raise_the_failed(world);
         self.wishes.say(world);
         self.flap(world, now);
+        self.follow_repair(world);
         for number in (0..self.lasting.len()).rev() {
             if self.lasting[number].until <= now {
                 let over = self.lasting.remove(number);
@@ -199,15 +206,20 @@ impl Faults {
             Kind::KillMajority | Kind::PowerMajority => mixed.into_iter().take(majority).collect(),
             Kind::KillAll | Kind::PowerAll | Kind::Ring => up,
             // Only a minority may lack confirmed data, so the machine that lost data last must have been replaced everywhere.
-            Kind::WalLost | Kind::Wipe
+            Kind::WalLost | Kind::Wipe | Kind::SlowCopy | Kind::PartsLost
                 if self.down.is_empty()
+                    && self.repair.is_none()
                     && self.lasting.is_empty()
                     && self.wishes.are_true(world.sim.elapsed())
                     && world.is_settled(all.len() as u64) =>
             {
                 vec![one]
             }
-            Kind::WalLost | Kind::Wipe | Kind::CrashAt => return None,
+            Kind::WalLost | Kind::Wipe | Kind::SlowCopy | Kind::PartsLost | Kind::CrashAt => return None,
+            Kind::ZoneLost => {
+                let zone_of = |node: u64| world.machines[node as usize - 1].zone();
+                all.into_iter().filter(|node| zone_of(*node) == zone_of(one)).collect()
+            }
             Kind::Halves => mixed.into_iter().take(all.len() / 2).collect(),
             Kind::Isolate
             | Kind::OneWay
@@ -225,18 +237,11 @@ impl Faults {
     fn strike(&mut self, world: &mut World, kind: Kind, node: u64, nodes: &[u64]) {
         let machine = world.machines[node as usize - 1].clone();
         match kind {
-            Kind::KillOne | Kind::KillLeader | Kind::KillMajority | Kind::KillAll => {
+            Kind::KillOne | Kind::KillLeader | Kind::KillMajority | Kind::KillAll | Kind::ZoneLost => {
                 self.crash(world, node, Crash::Kill)
             }
             Kind::PowerOne | Kind::PowerMajority | Kind::PowerAll => self.crash(world, node, Crash::Power),
-            Kind::WalLost => self.crash(world, node, Crash::Log),
-            Kind::Wipe => {
-                let gone = machine.node().map(|node| node.me);
-                self.crash(world, node, Crash::All);
-                if let Some(gone) = gone {
-                    self.wishes.want(gone, NodeState::Leaving);
-                }
-            }
+            Kind::WalLost | Kind::Wipe | Kind::SlowCopy | Kind::PartsLost => self.lose_data(world, kind, node),
             Kind::Drain => {
                 if let Some(cluster) = machine.node() {
                     self.drained.push((node, cluster.me));
@@ -284,6 +289,42 @@ impl Faults {
             Kind::Isolate | Kind::IsolateLeader | Kind::Halves | Kind::Flapping => cut(world, node, nodes, Cut::Both),
             Kind::OneWay => cut(world, node, nodes, Cut::From),
             Kind::Stall => cut(world, node, nodes, Cut::Hold),
+        }
+    }
+
+    fn lose_data(&mut self, world: &mut World, kind: Kind, node: u64) {
+        let machine = world.machines[node as usize - 1].clone();
+        let Some(id) = machine.node().map(|node| node.me) else { return };
+        match kind {
+            Kind::Wipe => self.replace(world, node, id),
+            Kind::PartsLost => {
+                self.crash(world, node, Crash::Kill);
+                // Every subset except none and all, which is a wipe.
+                machine.lose_parts(1 + self.plan.dice.below((1 << PARTS.len()) - 2));
+                self.repair = Some(Repair::Start { machine: node, id });
+            }
+            _ => {
+                self.repair = (kind == Kind::SlowCopy).then(|| Repair::slow_copy(world));
+                self.crash(world, node, Crash::Log);
+            }
+        }
+    }
+
+    /// Empties a machine, and removes its node from the cluster.
+    fn replace(&mut self, world: &mut World, machine: u64, id: proto::ids::NodeId) {
+        self.crash(world, machine, Crash::All);
+        self.wishes.want(id, NodeState::Leaving);
+    }
+
+    fn follow_repair(&mut self, world: &mut World) {
+        match self.repair.take() {
+            Some(Repair::Start { machine, id })
+                if !self.down.contains(&machine) && Repair::is_refused(world, machine) =>
+            {
+                self.replace(world, machine, id);
+                self.raise(world, machine);
+            }
+            repair => self.repair = repair.filter(|repair| !repair.advance(world)),
         }
     }
 

@@ -29,10 +29,14 @@ pub(super) enum Kind {
     Drain,
     Wipe,
     CrashAt,
+    SlowCopy,
+    PartsLost,
+    ZoneLost,
 }
 
 impl Kind {
-    pub const ALL: [Kind; 26] = [
+    /// The kinds that a plan chooses from. A zone is lost before these, while the cluster is healthy.
+    pub const ALL: [Kind; 28] = [
         Kind::KillOne,
         Kind::KillLeader,
         Kind::KillMajority,
@@ -59,6 +63,8 @@ impl Kind {
         Kind::Drain,
         Kind::Wipe,
         Kind::CrashAt,
+        Kind::SlowCopy,
+        Kind::PartsLost,
     ];
 
     pub fn name(self) -> &'static str {
@@ -89,6 +95,9 @@ impl Kind {
             Kind::Drain => "drain",
             Kind::Wipe => "wipe",
             Kind::CrashAt => "crash-at",
+            Kind::SlowCopy => "slow-copy",
+            Kind::PartsLost => "parts-lost",
+            Kind::ZoneLost => "zone-lost",
         }
     }
 }

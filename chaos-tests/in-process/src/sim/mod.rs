@@ -7,9 +7,11 @@ mod books;
 mod bot;
 mod crash_at;
 mod faults;
+mod health;
 mod kinds;
 mod members;
 mod node;
+mod repairs;
 mod run;
 mod ways;
 

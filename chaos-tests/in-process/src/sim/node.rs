@@ -28,6 +28,11 @@ const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
 const START_AGAIN_AFTER: Duration = Duration::from_secs(1);
 
+/// The zones of a cluster of seven nodes, in the order of joining. Other clusters have none.
+pub const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
+/// The parts of a data directory.
+pub const PARTS: [&str; 5] = ["db", "watermarks", "identity", "tls", "version"];
+
 /// The machine's name in the simulated network.
 pub fn host(number: u64) -> String {
     format!("n{number}")
@@ -92,6 +97,22 @@ impl Machine {
         let _ = std::fs::remove_dir_all(&self.dir);
         *self.join.lock() = None;
         self.is_wiped.store(true, Ordering::Relaxed);
+    }
+
+    /// Deletes the parts of a stopped node's data directory whose bits are set.
+    pub fn lose_parts(&self, bits: usize) {
+        self.has_lost_rows.store(true, Ordering::Relaxed);
+        for (_, part) in PARTS.iter().enumerate().filter(|(bit, _)| bits >> bit & 1 == 1) {
+            match *part {
+                "db" => self.engine().wipe_rows(),
+                "watermarks" => self.engine().wipe_watermarks(),
+                file => std::fs::remove_file(self.dir.join(file)).expect("a node has all its files"),
+            }
+        }
+    }
+
+    pub fn zone(&self) -> &'static str {
+        if self.of == ZONES.len() as u64 { ZONES[self.number as usize - 1] } else { "" }
     }
 
     /// The node, if it runs.
@@ -161,7 +182,7 @@ impl Machine {
                 logs_kept: 40,
             },
             dead_after: Duration::from_secs(600),
-            zone: String::new(),
+            zone: self.zone().to_owned(),
             admin_token: [0; 32],
         };
         let node = SimNode::start(config, storage, peers).await?;

@@ -14,8 +14,9 @@ use storage::RETIRED_TEXT;
 use turmoil::{Builder, Sim};
 
 use super::faults::{Faults, Plan};
+use super::health::HealthChecker;
 use super::machine;
-use super::node::{Machine, host};
+use super::node::{Machine, ZONES, host};
 use super::ways::SimWays;
 use chaos_tests::history::{Applied, Body, Epoch, NodeId, Record, Recorder, RunKind, ShardId};
 use chaos_tests::talk::{Shape, Talk};
@@ -30,6 +31,8 @@ const HEALED_WITHIN: Duration = Duration::from_secs(60);
 const SERVES_WITHIN: Duration = Duration::from_secs(30);
 /// Stopping the clients and reading all sessions must each end within this time.
 const ENDS_WITHIN: Duration = Duration::from_secs(150);
+/// Every group must have a leader again this soon after a zone is lost.
+const ZONE_FAILOVER_WITHIN: Duration = Duration::from_secs(4);
 /// How often leaders are recorded.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
@@ -98,6 +101,7 @@ pub(super) struct World {
     /// Node, shard and epoch of every leadership so far.
     served: BTreeSet<(u64, usize, u64)>,
     looked_at: Duration,
+    health: HealthChecker,
 }
 
 impl World {
@@ -129,7 +133,16 @@ impl World {
             talk(settings.clone(), SimWays { machines: machines.clone() }, book.clone(), stage.clone()),
         );
         let leaders = vec![(None, 0); settings.shards as usize + 1];
-        World { sim, machines, book, stage, leaders, served: BTreeSet::new(), looked_at: Duration::ZERO }
+        World {
+            sim,
+            machines,
+            book,
+            stage,
+            leaders,
+            served: BTreeSet::new(),
+            looked_at: Duration::ZERO,
+            health: HealthChecker::default(),
+        }
     }
 
     fn play(&mut self, settings: &Settings) -> anyhow::Result<()> {
@@ -139,7 +152,11 @@ impl World {
             founding.are_over(world.sim.elapsed()) && world.is_settled(settings.nodes)
         })?;
         self.stage.phase.store(TALK, Ordering::Relaxed);
-        let mut faults = Faults::new(Plan::draw(settings, self.sim.elapsed()), founding.last());
+        let mut last_fault = founding.last();
+        if self.machines.len() == ZONES.len() {
+            last_fault = self.lose_zone(settings, last_fault)?;
+        }
+        let mut faults = Faults::new(Plan::draw(settings, self.sim.elapsed()), last_fault);
         let deadline = self.sim.elapsed() + settings.faults_for + HEALED_WITHIN;
         while !faults.are_over(self.sim.elapsed()) {
             faults.act(self);
@@ -154,6 +171,7 @@ impl World {
         let healed = self.sim.elapsed();
         self.until("all serve again", SERVES_WITHIN, |world| world.is_settled(settings.nodes))?;
         self.book.record(Body::Ready { since: (self.sim.elapsed() - healed).as_micros() as u64 });
+        self.wait_healthy(settings)?;
         self.end(STOP, "every operation is answered")?;
         // The last difference is the current one. How long it lasted tells more than what was in progress at the deadline.
         let mut differs = Vec::<(String, usize)>::new();
@@ -171,6 +189,28 @@ impl World {
         })?;
         self.end(READ, "every session is read")?;
         self.until("replicas are at one index", SERVES_WITHIN, World::note_hashes)
+    }
+
+    fn wait_healthy(&mut self, settings: &Settings) -> anyhow::Result<()> {
+        let since = self.sim.elapsed();
+        let is_healthy = |world: &mut World| world.is_settled(settings.nodes) && world.health.healthy_at > since;
+        self.until("the cluster reports HEALTHY", SERVES_WITHIN, is_healthy)
+    }
+
+    /// Kills every node of one zone, and checks that all groups continue. Returns the number of that fault.
+    fn lose_zone(&mut self, settings: &Settings, last_fault: u64) -> anyhow::Result<u64> {
+        self.wait_healthy(settings)?;
+        let mut faults =
+            Faults::new(Plan::zone_lost(settings, self.sim.elapsed(), 2 * ZONE_FAILOVER_WITHIN), last_fault);
+        faults.act(self);
+        self.until("the other zones serve every group", ZONE_FAILOVER_WITHIN, |world| {
+            world.machines.iter().filter_map(|machine| machine.node()).all(|node| node.is_ready())
+        })?;
+        self.until("the zone is back", HEALED_WITHIN, |world| {
+            faults.act(world);
+            faults.are_over(world.sim.elapsed())
+        })?;
+        Ok(faults.last())
     }
 
     /// Lets the clients carry out their next phase and waits for its end.
@@ -204,6 +244,7 @@ impl World {
             self.looked_at = self.sim.elapsed();
             self.note_leaders();
             self.check_rows()?;
+            self.health.check(&self.machines, self.sim.elapsed())?;
         }
         Ok(())
     }

@@ -66,7 +66,7 @@ fn differences(before: &Value, now: &Value, path: &str) -> String {
     out.join("\n")
 }
 
-fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {
+pub fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {
     let archive = released(version).join("data.tar.gz");
     let unpacked = Command::new("tar").arg("-xzf").arg(&archive).arg("-C").arg(into).status()?;
     ensure!(unpacked.success(), "{}", archive.display());

@@ -24,7 +24,7 @@ pub struct Args {
     /// Simulated seconds with faults for each seed; founding and healing take extra time.
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// Nodes of the cluster. 0: 3 nodes, or 5 for every fourth seed.
+    /// Nodes of the cluster. 0: 3 nodes, 5 for every fourth seed, or 7 in three zones for every tenth.
     #[arg(long, default_value_t = 0)]
     nodes: u64,
     /// Seeds to simulate at the same time. 0: one for each core.

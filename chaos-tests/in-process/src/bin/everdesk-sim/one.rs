@@ -51,7 +51,12 @@ pub fn run(args: &Args, seed: u64) -> anyhow::Result<()> {
     let settings = Settings {
         seed,
         faults_for: Duration::from_secs(args.seconds),
-        nodes: if args.nodes > 0 { args.nodes } else { 3 + 2 * u64::from(seed.is_multiple_of(4)) },
+        nodes: match args.nodes {
+            0 if seed.is_multiple_of(10) => 7,
+            0 if seed.is_multiple_of(4) => 5,
+            0 => 3,
+            nodes => nodes,
+        },
         shards: 2,
         visitors: 8,
         agents: 3,

@@ -1,0 +1,43 @@
+//! Follows a machine that has lost data until the cluster is whole again. Clients keep writing meanwhile, so a replica that never catches up fails the run.
+
+use proto::ids::NodeId;
+
+use super::run::World;
+
+/// A slow copy of a shard takes about this many seconds. The logs are flushed every two.
+const SLOW_COPY_S: u64 = 7;
+
+pub(super) enum Repair {
+    /// Snapshots are sent at this rate until the lost replicas are replaced.
+    SlowCopy { bytes_per_s: u64 },
+    /// Parts of a data directory are missing. Its node either starts, or refuses and is replaced.
+    Start { machine: u64, id: NodeId },
+}
+
+impl Repair {
+    pub fn slow_copy(world: &World) -> Repair {
+        let replicas = world.machines.iter().filter_map(|machine| machine.node()).flat_map(|node| node.running());
+        let bytes = replicas.map(|running| running.group.core.table.bytes()).max().unwrap_or(0);
+        Repair::SlowCopy { bytes_per_s: bytes / SLOW_COPY_S }
+    }
+
+    /// Whether a machine's node has asked for an empty data directory.
+    pub fn is_refused(world: &World, machine: u64) -> bool {
+        world.machines[machine as usize - 1].ended.lock().as_ref().is_some_and(|why| why.contains("empty directory"))
+    }
+
+    /// Returns true when the repair is over.
+    pub fn advance(&self, world: &World) -> bool {
+        match self {
+            Repair::Start { machine, .. } => world.machines[*machine as usize - 1].node().is_some(),
+            Repair::SlowCopy { bytes_per_s } => {
+                let is_over = world.is_settled(world.machines.len() as u64);
+                // A node that has restarted needs the rate again.
+                for node in world.machines.iter().filter_map(|machine| machine.node()) {
+                    node.set_copy_rate(if is_over { u64::from(u32::MAX) } else { *bytes_per_s });
+                }
+                is_over
+            }
+        }
+    }
+}

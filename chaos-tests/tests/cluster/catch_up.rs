@@ -1,0 +1,108 @@
+//! Tests of nodes that return or are copied while visitors write, in a cluster whose upgrade is not finalized.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, ensure};
+use chaos_tests::cluster::Cluster;
+use chaos_tests::http::{self, Connection};
+use chaos_tests::person::Person;
+use chaos_tests::wait;
+use serde_json::{Value, json};
+
+use crate::released;
+use crate::rest_api::operate;
+
+const WITHIN: Duration = Duration::from_secs(60);
+/// Longer than the time between two flushes, after each of which the log is purged.
+const DOWNTIME: Duration = Duration::from_secs(35);
+/// More entries than a log keeps when no member needs them.
+const ENTRIES_MISSED: u64 = 3_000;
+
+async fn health(cluster: &Cluster) -> Option<Value> {
+    Some(cluster.status(1).await.ok()?.raw["health"].clone())
+}
+
+async fn wait_healthy(cluster: &Cluster) -> anyhow::Result<()> {
+    let mut last = Value::Null;
+    let healthy = wait::until("the cluster is healthy", WITHIN, async || {
+        last = health(cluster).await?;
+        (last["state"] == "healthy").then_some(())
+    });
+    healthy.await.with_context(|| last.to_string())
+}
+
+/// Stores 5 MiB in the visitor's shard.
+async fn upload(cluster: &Cluster, token: &str) -> anyhow::Result<()> {
+    let mut random = fastrand::Rng::with_seed(1);
+    let text: String = std::iter::repeat_with(|| random.alphanumeric()).take(5 << 20).collect();
+    let bearer = format!("Bearer {token}");
+    let headers = [("Authorization", bearer.as_str()), ("Content-Type", "text/plain")];
+    let mut connection = Connection::open(&cluster.node(1).client).await?;
+    let answer = connection.request("POST", "/v1/attachments?name=a.txt", &headers, text.as_bytes()).await?;
+    ensure!(answer.status == 200, "{}", answer.text());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restart_needs_no_copy_and_a_copy_is_never_reported_healthy() -> anyhow::Result<()> {
+    let mut cluster = released::start(3).await?;
+    operate(&cluster, "PUT", "/admin/v1/settings/rate_limits", &json!({ "value": "off" })).await?;
+    for _ in 0..2 {
+        cluster.run_in("").await?;
+    }
+    cluster.wait_settled().await?;
+    let (new, visitor) = Person::visitor(&cluster, 0).await?;
+    upload(&cluster, &new.token).await?;
+    let snapshots = |cluster: &Cluster| [1, 2].map(|node| cluster.log_lines_with(node, "sending snapshot"));
+    let before = snapshots(&cluster);
+
+    cluster.kill(3);
+    for number in 0..ENTRIES_MISSED {
+        visitor.client.send(new.session, format!("message {number}")).await?;
+    }
+    let since = Instant::now();
+    while since.elapsed() < DOWNTIME {
+        visitor.client.send(new.session, "still here").await?;
+        wait::pause(Duration::from_millis(200)).await;
+    }
+    cluster.restart(&[3]).await?;
+    wait_healthy(&cluster).await?;
+    ensure!(snapshots(&cluster) == before, "node 3 got a snapshot:\n{}", cluster.log_tail(3));
+
+    // Once the others have purged their logs, a node that loses its database needs a copy.
+    operate(&cluster, "PUT", "/admin/v1/settings/copy_mib_per_s", &json!({ "value": "1" })).await?;
+    for node in [1, 2] {
+        let is_purged = async || (cluster.figure(node, "chat_log_held_bytes").await.ok()? == 0.0).then_some(());
+        wait::until("no log is held", WITHIN, is_purged).await?;
+    }
+    cluster.kill(3);
+    std::fs::remove_dir_all(cluster.node(3).data_dir.join("db"))?;
+    cluster.spawn(3).await?;
+    let copying = wait::until("the status shows the copy", WITHIN, async || {
+        let ready = http::get(&cluster.node(3).client, "/health/ready", &[]).await.ok()?.status;
+        let printed = cluster.command(&["status"], "").await.ok()?;
+        printed.contains(" s left").then_some((ready, printed))
+    });
+    let (ready, printed) = copying.await?;
+    ensure!(ready == 503, "node 3 was ready during its copy");
+    ensure!(printed.starts_with("DEGRADED") && printed.contains("Do not stop n1 or n2"), "{printed}");
+    cluster.wait_ready(3).await?;
+    wait_healthy(&cluster).await?;
+    visitor.client.send(new.session, "after the copy").await?;
+    visitor.check()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_released_directory_without_database_and_watermarks_is_refused() -> anyhow::Result<()> {
+    let mut cluster = Cluster::empty(&[])?;
+    released::unpack(3, cluster.dir())?;
+    let data_dir = cluster.dir().join("data");
+    std::fs::remove_dir_all(data_dir.join("db"))?;
+    std::fs::remove_file(data_dir.join("watermarks"))?;
+    let number = cluster.add_node(Some(data_dir))?;
+    cluster.spawn(number).await?;
+    let status = cluster.process(number).context("it was started")?.wait(WITHIN).await?;
+    let log = cluster.log_tail(number);
+    ensure!(!status.success() && log.contains("`watermarks` file is missing"), "{status}: {log}");
+    Ok(())
+}

@@ -1,0 +1,125 @@
+//! Tests of replicas that catch up while the shard is written to and its log is purged.
+
+use super::test_cluster::{SHARD, TestCluster};
+use super::test_node::until;
+use crate::raft::{CopyProgress, Disk, Group};
+use crate::transport::{Lane, MessageKind};
+use proto::codec;
+use proto::ids::NodeId;
+use proto::log::command::MetaCommand;
+use proto::peer::SnapshotReply;
+use std::time::Duration;
+
+fn purged(group: &Group) -> u64 {
+    group.log.state().purged.map_or(0, |(index, _)| index)
+}
+
+fn is_current(cluster: &TestCluster, number: usize) -> bool {
+    cluster.group(number).is_some_and(|group| group.core.catch_up.is_current())
+}
+
+fn copy_to(cluster: &TestCluster, number: usize) -> Option<CopyProgress> {
+    cluster.leader(SHARD)?.1.snapshots.progress(u64::from(cluster.group(number)?.replica.0))
+}
+
+/// Starts a fourth node that has this much free disk space, and moves the replica of node 3 there.
+async fn move_to_new_node(cluster: &mut TestCluster, free_bytes: u64) {
+    cluster.add().await;
+    cluster.node(4).set_disk(Disk { bytes: 1 << 40, free_bytes, reserved_bytes: 0 });
+    let command = MetaCommand::MoveReplica { replica: cluster.group(3).unwrap().replica, to: NodeId(4) };
+    cluster.node(1).meta_propose(command, Duration::from_secs(30)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restarted_node_needs_no_snapshot_even_from_a_new_leader() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(50).await;
+    let snapshots = cluster.group(3).unwrap().core.table.generation();
+    cluster.stop(3).await;
+    cluster.write(400).await;
+    // Node 3 can only catch up from the log of the node that followed meanwhile.
+    let (leader, _) = until("the shard has a leader", || cluster.leader(SHARD)).await;
+    cluster.stop(leader).await;
+    cluster.run(3).await.unwrap();
+    until("node 3 has caught up", || is_current(&cluster, 3).then_some(())).await;
+    assert_eq!(cluster.group(3).unwrap().core.table.generation(), snapshots);
+
+    cluster.run(leader).await.unwrap();
+    let is_purged =
+        |cluster: &TestCluster| (1..=3).all(|number| cluster.group(number).is_some_and(|of| purged(&of) > 400));
+    cluster.write_until("the logs are purged again", is_purged).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_slow_copy_to_a_busy_shard_happens_once_and_shows_its_progress() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(300).await;
+    // The copy takes about three seconds, in which the log is flushed many times.
+    let bytes = cluster.group(1).unwrap().core.table.bytes();
+    cluster.nodes().for_each(|node| node.set_copy_rate(bytes / 3));
+    move_to_new_node(&mut cluster, 1 << 40).await;
+    cluster.write_until("the copy runs", |cluster| copy_to(cluster, 4).is_some_and(|copy| copy.total_bytes > 0)).await;
+    let (_, leader) = cluster.leader(SHARD).unwrap();
+    assert!(!leader.in_sync().contains(&u64::from(cluster.group(4).unwrap().replica.0)));
+    cluster.write_until("node 4 catches up", |cluster| is_current(cluster, 4)).await;
+    assert_eq!(cluster.group(4).unwrap().core.table.generation(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_waits_until_the_disk_has_room() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(100).await;
+    move_to_new_node(&mut cluster, 1_000).await;
+    let has_no_room = |why: String| why.contains("no room");
+    until("the leader knows why", || copy_to(&cluster, 4)?.blocked.is_some_and(has_no_room).then_some(())).await;
+    assert_eq!(cluster.group(4).unwrap().core.table.bytes(), 0);
+    cluster.node(4).set_disk(Disk { bytes: 1 << 40, free_bytes: 1 << 30, reserved_bytes: 0 });
+    until("node 4 catches up", || is_current(&cluster, 4).then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stalled_receiver_cannot_fill_the_disks_of_the_others() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(100).await;
+    cluster.nodes().for_each(|node| node.set_disk(Disk { bytes: 100_000, free_bytes: 100_000, reserved_bytes: 0 }));
+    move_to_new_node(&mut cluster, 0).await;
+    until("the copy is refused", || copy_to(&cluster, 4)).await;
+    let goal = cluster.group(1).unwrap().core.applied_index() + 300;
+    let is_purged = |cluster: &TestCluster| (1..=3).all(|number| purged(&cluster.group(number).unwrap()) > goal);
+    cluster.write_until("the logs are purged", is_purged).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_lost_its_database_is_not_ready_during_the_copy() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(100).await;
+    cluster.stop(3).await;
+    cluster.machines[2].engine.wipe_rows();
+    cluster.nodes().for_each(|node| node.set_copy_rate(1));
+    cluster.run(3).await.unwrap();
+    let is_copying = |cluster: &TestCluster| copy_to(cluster, 3).is_some_and(|copy| copy.blocked.is_none());
+    cluster.write_until("the copy runs", is_copying).await;
+    assert!(!cluster.node(3).has_caught_up());
+    cluster.nodes().for_each(|node| node.set_copy_rate(1 << 30));
+    until("node 3 is ready", || cluster.node(3).has_caught_up().then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_snapshot_for_a_replica_that_has_not_started_is_refused_at_once() {
+    let cluster = TestCluster::start(3).await;
+    let peer = cluster.node(1).transport.peer(NodeId(2)).unwrap();
+    let call = peer.start_call(Lane::Snapshot, MessageKind::Snapshot, SHARD.0, |out| out.extend(999_u32.to_le_bytes()));
+    let answer = call.wait(Duration::from_secs(20)).await.unwrap();
+    assert!(matches!(codec::decode(&answer), Ok(SnapshotReply::Failed { .. })));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_replica_leads_only_after_its_search_index_is_rebuilt() {
+    let cluster = TestCluster::start(3).await;
+    let led_by = |number| cluster.leader(SHARD).filter(|(leader, _)| *leader == number);
+    until("the preferred node leads", || led_by(1)).await;
+    cluster.hooks.rebuilding.lock().extend([NodeId(1), NodeId(2)]);
+    until("the only node with an index leads", || led_by(3)).await;
+    cluster.hooks.rebuilding.lock().clear();
+    until("the preferred node leads again", || led_by(1)).await;
+}

@@ -1,0 +1,95 @@
+//! Refuses a data directory that has lost the parts by which a node knows what it once stored.
+//! Invariant: `identity` names a meta replica only after that replica has a watermark, and it is written before any replica exists.
+//! So each of the two reveals the loss of the other, in directories of every release.
+
+use super::{Identity, StartError};
+use crate::atomic_file::{self, FileError};
+use crate::tls::Credentials;
+use proto::testing::mutants::Mutant;
+use std::ops::ControlFlow;
+use std::path::Path;
+use storage::{Engine, Family, Watermarks};
+
+/// This file exists while a first start writes the files that come before `identity`.
+const CREATING: &str = "creating";
+
+/// Without its marks, a node cannot tell a lost replica from a new one, and would vote with an empty log.
+pub(super) fn check_watermarks(identity: Option<&Identity>, watermarks: &Watermarks) -> Result<(), StartError> {
+    match identity.and_then(|identity| identity.meta_replica) {
+        Some(replica) if !watermarks.contains(replica) && !Mutant::StartsWithoutWatermarks.is_on() => {
+            Err(StartError::NoWatermarks)
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Checks that a directory without an identity was never a node's. Otherwise this start would create a second cluster, or join under the old ID.
+pub(super) fn check_unused(dir: &Path, engine: &dyn Engine, watermarks: &Watermarks) -> Result<(), StartError> {
+    let mut has_rows = false;
+    engine.scan(Family::Meta, &[], &[u8::MAX], &mut |_, _| {
+        has_rows = true;
+        ControlFlow::Break(())
+    })?;
+    let has_certificate = Credentials::load(dir)?.is_some_and(|known| !known.certificate.is_empty());
+    let has_files = has_certificate || dir.join("version").exists() || dir.join("search").exists();
+    if has_rows || !watermarks.is_empty() || has_files && !dir.join(CREATING).exists() {
+        return Err(StartError::NoIdentity);
+    }
+    atomic_file::replace(dir, CREATING, &[]).map_err(Into::into)
+}
+
+/// Call this once the identity is on the disk.
+pub(super) fn finish_creating(dir: &Path) -> Result<(), FileError> {
+    match std::fs::remove_file(dir.join(CREATING)) {
+        Err(cause) if cause.kind() == std::io::ErrorKind::NotFound => Ok(()),
+        removed => removed.and_then(|()| std::fs::File::open(dir)?.sync_all()).map_err(|cause| FileError::Io {
+            what: "cannot remove",
+            file: CREATING,
+            cause,
+        }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::node::test_cluster::TestCluster;
+
+    const PARTS: [&str; 5] = ["db", "watermarks", "identity", "tls", "version"];
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_single_node_never_starts_without_its_data_whichever_parts_are_missing() {
+        // Without any of its parts, a directory is a new one.
+        for subset in 1..(1 << PARTS.len()) - 1 {
+            let missing: Vec<&str> =
+                (0..PARTS.len()).filter(|bit| subset >> bit & 1 == 1).map(|bit| PARTS[bit]).collect();
+            let mut cluster = TestCluster::start(1).await;
+            cluster.stop(1).await;
+            let machine = &cluster.machines[0];
+            for part in &missing {
+                match *part {
+                    "db" => machine.engine.wipe_rows(),
+                    "watermarks" => machine.engine.wipe_watermarks(),
+                    file => std::fs::remove_file(machine.dir.path().join(file)).unwrap(),
+                }
+            }
+            let can_start = missing.iter().all(|part| ["tls", "version"].contains(part));
+            // A refused start must not make the next one succeed.
+            for _ in 0..if can_start { 1 } else { 2 } {
+                let started = cluster.run(1).await;
+                assert_eq!(started.is_ok(), can_start, "without {missing:?}: {started:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_interrupted_first_start_can_be_repeated() {
+        let (dir, engine) = (tempfile::tempdir().unwrap(), storage::MemEngine::new());
+        let check = || check_unused(dir.path(), &*engine, &Watermarks::in_memory(&engine));
+        check().unwrap();
+        crate::node::put_mark(dir.path(), 1).unwrap();
+        check().unwrap();
+        finish_creating(dir.path()).unwrap();
+        assert!(matches!(check(), Err(StartError::NoIdentity)));
+    }
+}

@@ -1,0 +1,179 @@
+//! Sends snapshots to the followers of one group, slowly enough for live traffic, and keeps their progress for operators.
+//! Invariant: a snapshot is abandoned once the log after it is purged, because its receiver would need another one.
+
+use super::network::Network;
+use super::snapshot_limits::SnapshotLimits;
+use super::state_machine::{Core, SnapshotData};
+use super::types::{TypeConfig, Vote, applied_row, vote, vote_row};
+use openraft::type_config::alias::SnapshotOf;
+use parking_lot::Mutex;
+use proto::ids::{META_SHARD, ShardId};
+use proto::peer::{SnapshotCall, SnapshotReply};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use storage::RaftLog;
+use tokio::time::Instant;
+
+/// Bytes of rows in one chunk.
+const CHUNK_BYTES: usize = 256 << 10;
+/// Time limit for the first answer. Older builds do not answer while their replica has not started.
+const BEGIN_WITHIN: Duration = Duration::from_secs(3);
+/// Time limit for storing one chunk.
+pub(super) const CHUNK_WITHIN: Duration = Duration::from_secs(30);
+/// Time limit for the switch to the new rows. It is long, because a timeout repeats the whole snapshot.
+const END_WITHIN: Duration = Duration::from_secs(300);
+/// Pause after a failure, and the longest pause before the rate is read again.
+const PAUSE: Duration = Duration::from_millis(250);
+/// A group that has applied none of its waiting entries for this long probably needs the receiver for its quorum.
+const STALLED_AFTER: Duration = Duration::from_secs(1);
+/// A failure that was not repeated within this time is no longer reported.
+const FAILURE_SHOWN_FOR: Duration = Duration::from_secs(5);
+
+/// The progress of a snapshot.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CopyProgress {
+    pub sent_bytes: u64,
+    /// An estimate, which is never below `sent_bytes`.
+    pub total_bytes: u64,
+    /// `None` while the speed is not known.
+    pub remaining: Option<Duration>,
+    /// Why the last attempt failed, until the next one has begun.
+    pub blocked: Option<String>,
+}
+
+enum Attempt {
+    Running { began: Instant, sent_bytes: u64, total_bytes: u64 },
+    Failed { at: Instant, reason: String },
+}
+
+pub struct SnapshotSender {
+    shard: ShardId,
+    core: Arc<Core>,
+    log: Arc<RaftLog>,
+    limits: Arc<SnapshotLimits>,
+    /// The last attempt for each replica that needs a snapshot.
+    attempts: Mutex<BTreeMap<u64, Attempt>>,
+}
+
+impl SnapshotSender {
+    pub fn new(shard: ShardId, core: Arc<Core>, log: Arc<RaftLog>, limits: Arc<SnapshotLimits>) -> SnapshotSender {
+        SnapshotSender { shard, core, log, limits, attempts: Mutex::default() }
+    }
+
+    /// The snapshot that a replica is getting or waiting for.
+    pub fn progress(&self, replica: u64) -> Option<CopyProgress> {
+        match self.attempts.lock().get(&replica)? {
+            &Attempt::Running { began, sent_bytes, total_bytes } => {
+                let total_bytes = total_bytes.max(sent_bytes);
+                let left = (sent_bytes > 0).then(|| (total_bytes - sent_bytes) as f64 / sent_bytes as f64);
+                let remaining =
+                    left.and_then(|left| Duration::try_from_secs_f64(began.elapsed().as_secs_f64() * left).ok());
+                Some(CopyProgress { sent_bytes, total_bytes, remaining, blocked: None })
+            }
+            Attempt::Failed { at, reason } => (at.elapsed() < FAILURE_SHOWN_FOR).then(|| CopyProgress {
+                sent_bytes: 0,
+                total_bytes: 0,
+                remaining: None,
+                blocked: Some(reason.clone()),
+            }),
+        }
+    }
+
+    /// Forgets the attempt for a replica, because it is over.
+    pub(super) fn forget(&self, replica: u64) {
+        self.attempts.lock().remove(&replica);
+    }
+
+    /// Sends a snapshot, and returns the receiver's vote. Raft repeats a failed attempt, so each reason is logged once.
+    pub(super) async fn send(
+        &self,
+        to: &Network,
+        from: Vote,
+        snapshot: SnapshotOf<TypeConfig, SnapshotData>,
+    ) -> Result<Vote, String> {
+        let replica = to.replica;
+        let reason = match self.send_parts(to, from, snapshot).await {
+            Ok(SnapshotReply::Installed { vote: row } | SnapshotReply::HigherVote { vote: row }) => {
+                self.forget(replica);
+                return Ok(vote(&row));
+            }
+            Ok(SnapshotReply::Failed { reason }) | Err(reason) => reason,
+            Ok(SnapshotReply::Next) => "the snapshot was not installed".into(),
+        };
+        let failed = Attempt::Failed { at: Instant::now(), reason: reason.clone() };
+        let before = self.attempts.lock().insert(replica, failed);
+        if !matches!(before, Some(Attempt::Failed { reason: known, .. }) if known == reason) {
+            tracing::warn!(shard = %self.shard, replica, reason, "snapshot was not sent");
+        }
+        tokio::time::sleep(PAUSE).await;
+        Err(reason)
+    }
+
+    async fn send_parts(
+        &self,
+        to: &Network,
+        from: Vote,
+        snapshot: SnapshotOf<TypeConfig, SnapshotData>,
+    ) -> Result<SnapshotReply, String> {
+        let SnapshotData::Local(mut rows) = snapshot.snapshot else {
+            return Err("only a local snapshot can be sent".into());
+        };
+        let (replica, index) = (to.replica, snapshot.meta.last_log_id.map_or(0, |id| id.index));
+        let applied = applied_row(snapshot.meta.last_log_id.as_ref(), &snapshot.meta.last_membership);
+        let mut reply = to.send_part(&SnapshotCall::Begin { vote: vote_row(&from), applied }, BEGIN_WITHIN).await?;
+        if reply != SnapshotReply::Next {
+            return Ok(reply);
+        }
+        let table = self.core.table.clone();
+        let total_bytes = crate::blocking(move || table.snapshot_bytes()).await.map_err(|error| error.to_string())?;
+        tracing::info!(shard = %self.shard, replica, index, total_bytes, "sending snapshot");
+        let (began, mut sent_bytes, mut chunks) = (Instant::now(), 0, 0);
+        while reply == SnapshotReply::Next {
+            self.attempts.lock().insert(replica, Attempt::Running { began, sent_bytes, total_bytes });
+            if self.log.state().purged.is_some_and(|(purged, _)| purged > index) {
+                return Err("the leader could not keep its log until the end of the copy".into());
+            }
+            let chunk_began = Instant::now();
+            let read = move || {
+                let chunk = rows.next_chunk(CHUNK_BYTES);
+                (rows, chunk)
+            };
+            let (back, chunk) = crate::blocking(read).await.map_err(|error| error.to_string())?;
+            rows = back;
+            let Some(chunk) = chunk.map_err(|error| error.to_string())? else {
+                return to.send_part(&SnapshotCall::End { vote: vote_row(&from), chunks }, END_WITHIN).await;
+            };
+            let is_paced = !self.is_urgent();
+            if is_paced {
+                self.limits.charge(chunk.len());
+            }
+            sent_bytes += chunk.len() as u64;
+            reply = to.send_part(&SnapshotCall::Chunk { number: chunks, rows: chunk.into() }, CHUNK_WITHIN).await?;
+            chunks += 1;
+            if is_paced {
+                self.pause(chunk_began.elapsed()).await;
+            }
+        }
+        Ok(reply)
+    }
+
+    /// Waits for the rate limit, and at least as long as the last chunk took. A link or disk that is slower than the limit thus stays half free.
+    async fn pause(&self, took: Duration) {
+        let earliest = Instant::now() + took;
+        while !self.is_urgent() {
+            let left = self.limits.charge(0).max(earliest - Instant::now());
+            if left.is_zero() {
+                return;
+            }
+            tokio::time::sleep(left.min(PAUSE)).await;
+        }
+    }
+
+    /// The meta group is small, and a node can do nothing without it. A stalled group has no live traffic to protect.
+    fn is_urgent(&self) -> bool {
+        let applied = self.core.applied_index();
+        let has_waiting = self.log.state().last.is_some_and(|(last, _)| last > applied);
+        self.shard == META_SHARD || has_waiting && self.core.history.applied_before(STALLED_AFTER) == applied
+    }
+}

@@ -1,0 +1,36 @@
+//! Reports the panic of a task without which a replica cannot work. Tokio would end only that task, and the process would look alive.
+//! Invariant: a task that is spawned through [`vital`] reports to the same handler as the task that spawned it.
+
+use std::sync::Arc;
+
+/// Called while a vital task unwinds.
+pub(crate) type OnPanic = Arc<dyn Fn() + Send + Sync>;
+
+tokio::task_local! {
+    static ON_PANIC: Option<OnPanic>;
+}
+
+/// Runs `work`, and calls `on_panic` if it panics or one of the vital tasks that it starts does.
+pub(crate) fn watched<F: Future>(on_panic: Option<OnPanic>, work: F) -> impl Future<Output = F::Output> + use<F> {
+    // Boxed, because the async block would hold a large future twice.
+    let work = Box::pin(work);
+    ON_PANIC.scope(on_panic.clone(), async move {
+        let _guard = Guard(on_panic);
+        work.await
+    })
+}
+
+/// Gives a future that is about to be spawned the handler of the current task.
+pub(crate) fn vital<F: Future>(work: F) -> impl Future<Output = F::Output> + use<F> {
+    watched(ON_PANIC.try_with(Clone::clone).ok().flatten(), work)
+}
+
+struct Guard(Option<OnPanic>);
+
+impl Drop for Guard {
+    fn drop(&mut self) {
+        if let Some(on_panic) = self.0.as_ref().filter(|_| std::thread::panicking()) {
+            on_panic();
+        }
+    }
+}
