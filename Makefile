@@ -178,8 +178,8 @@ wasm: setup ## rebuild the committed WebAssembly modules: the example plug-ins a
 	@scripts/matcher-wasm.sh
 
 .PHONY: api-types
-api-types: build setup ## regenerate the web pages' API types from the OpenAPI documents that the binary serves
-	@cd web && npm run --silent api-types
+api-types: build-tests ## regenerate the web pages' API types from the OpenAPI documents that the binary serves
+	@cd web && EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' npm run --silent api-types
 
 .PHONY: screenshots
 screenshots: build setup ## regenerate the screenshots in docs/images, in English and Chinese

@@ -4,7 +4,9 @@ import type { AdminResponse, AdminSchema, Override } from '../../api/schemas.ts'
 export type Role = AdminSchema<'RoleName'>
 export type NodeView = AdminResponse<'NodeView'>
 export type ReplicaView = AdminResponse<'ReplicaView', 'replica' | 'node' | 'voter' | 'lag'> &
-  Pick<AdminSchema<'ReplicaView'>, 'applied' | 'state_bytes' | 'log_bytes'>
+  Pick<AdminSchema<'ReplicaView'>, 'applied' | 'state_bytes' | 'log_bytes' | 'copy'> &
+  // Older nodes do not send this.
+  Partial<Pick<AdminSchema<'ReplicaView'>, 'caught_up'>>
 export type ShardView = Override<
   AdminResponse<'ShardView', 'shard' | 'leader' | 'epoch' | 'replicas'>,
   { replicas: ReplicaView[] }

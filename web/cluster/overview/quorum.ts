@@ -1,10 +1,12 @@
 // Whether shards keep a majority of their voters. A shard without one serves nobody until it has one again.
-import type { NodeView, ShardView } from '../api/types.ts'
+import type { NodeView, ReplicaView, ShardView } from '../api/types.ts'
 
 function upVoters(shard: ShardView, nodes: readonly NodeView[], without?: string): { up: number; all: number } {
   const up = new Set(nodes.filter(node => node.up && node.node !== without).map(node => node.node))
   const voters = shard.replicas.filter(replica => replica.voter !== false)
-  return { up: voters.filter(replica => up.has(replica.node)).length, all: voters.length }
+  // A replica that is behind cannot take over from a node that stops now.
+  const counts = (replica: ReplicaView) => up.has(replica.node) && !(without && replica.caught_up === false)
+  return { up: voters.filter(counts).length, all: voters.length }
 }
 
 export function hasQuorum(shard: ShardView, nodes: readonly NodeView[], without?: string): boolean {

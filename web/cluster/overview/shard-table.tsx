@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks'
 import { findLast } from '../../ui/list.ts'
 import { ShardMenu } from '../actions/shard-menu.tsx'
-import type { ClusterView, NodeView, ShardView } from '../api/types.ts'
+import type { ClusterView, NodeView, ReplicaView, ShardView } from '../api/types.ts'
 import { formatNumber, formatShortTime, formatSpan } from '../format.ts'
 import { useCluster, useClusterSession } from '../use-cluster.ts'
-import { useWords } from '../words.ts'
+import { type ClusterTranslator, useWords } from '../words.ts'
 import { laneSegments } from './lanes.ts'
 import { colorOf } from './node-card.tsx'
 import { hasQuorum } from './quorum.ts'
@@ -38,7 +38,7 @@ export function ShardTable({ view }: { view: ClusterView }) {
     changes.some(
       change => change.shard === shard.shard && change.gap_ms !== null && change.from_ms > now - WINDOW_MS,
     ) ||
-    shard.replicas.some(replica => (replica.lag ?? 0) >= LAG_MIN)
+    shard.replicas.some(replica => replica.copy || (replica.lag ?? 0) >= LAG_MIN)
   // What stands still comes first. An election is over before anybody could look for it.
   const isStuck = (shard: ShardView) => !shard.leader && !hasQuorum(shard, view.nodes)
   const sorted = [...view.shards].sort((a, b) => Number(isStuck(b)) - Number(isStuck(a)))
@@ -139,10 +139,17 @@ function Replica({ shard, node, at, now }: ReplicaProps) {
   }
   if (!replica) return <EmptyCell told={say('shard.none')} />
   if (!node.up) return <EmptyCell told={say('shard.down')} />
+  if (replica.copy) return <span class="behind num">{copyText(replica.copy, say)}</span>
   if (replica.voter === false) return <span class="follows">{say('shard.joins')}</span>
   if ((replica.lag ?? 0) >= LAG_MIN)
     return <span class="behind num">{say('shard.behind', { n: replica.lag ?? 0 })}</span>
+  if (shard.leader && replica.caught_up === false) return <span class="behind">{say('shard.joins')}</span>
   return <span class="follows">{say('shard.follows')}</span>
+}
+
+function copyText(copy: NonNullable<ReplicaView['copy']>, say: ClusterTranslator): string {
+  if (copy.blocked) return say('shard.waiting')
+  return say('shard.copying', { percent: Math.floor((100 * copy.sent_bytes) / Math.max(copy.total_bytes, 1)) })
 }
 
 const EmptyCell = ({ told }: { told: string }) => (
@@ -156,7 +163,7 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
   const say = useWords()
   const at = nodes.findIndex(node => node.node === shard.leader)
   const node = nodes[at]
-  const behind = shard.replicas.filter(replica => (replica.lag ?? 0) >= LAG_MIN)
+  const behind = shard.replicas.filter(replica => replica.copy || (replica.lag ?? 0) >= LAG_MIN)
   return (
     <>
       <td>
@@ -167,7 +174,7 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
         )}
       </td>
       <td class="behind num">
-        {behind.map(replica => `${replica.node}: ${formatNumber(say, replica.lag ?? 0)}`).join(', ')}
+        {behind.map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, say) : formatNumber(say, lag ?? 0)}`).join(', ')}
       </td>
     </>
   )

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest'
 import type { WarningCause } from '../api/types.ts'
+import { FakeCluster } from '../testing/fake-cluster.ts'
 import { loadClusterTranslator } from '../words.ts'
+import { shardsLosingQuorum } from './quorum.ts'
 import { warningsOf } from './warnings.ts'
 
 const clock = 'n2: the clock is 1m 28s behind those of the other nodes'
@@ -68,4 +70,15 @@ it('stalled encryption and lost alert targets name the cause or the targets', as
     expect.stringMatching(/^n1 can't finish.*the archive is unavailable/),
     expect.stringMatching(/^No alerts are sent to ops and on-call,/),
   ])
+})
+
+it('a copy shows its progress, and its replica does not count toward a quorum', async () => {
+  const cluster = new FakeCluster()
+  cluster.startCopy()
+  expect(warningsOf(cluster.health, await loadClusterTranslator('en')).map(warning => warning.text)).toEqual([
+    'n3 is copying g1: 12 GB of 58 GB, about 23 min 10 s left.',
+    "Don't stop n1 or n2 now. That would interrupt the service.",
+  ])
+  const { shards, nodes } = cluster.view
+  expect(['n2', 'n3'].map(node => shardsLosingQuorum(node, shards, nodes))).toEqual([['g1'], []])
 })

@@ -1,6 +1,6 @@
 // What nodes warn of, in the reader's language.
 import type { ClusterView, WarningCause } from '../api/types.ts'
-import { formatBytes, formatDate, formatShortTime, formatSpan, joinWithAnd } from '../format.ts'
+import { formatBytes, formatDate, formatShortTime, formatSpan, joinWithAnd, joinWithOr } from '../format.ts'
 import type { ClusterTranslator } from '../words.ts'
 
 export interface Warning {
@@ -65,5 +65,21 @@ function describeCause(cause: WarningCause, say: ClusterTranslator): string | un
       return say('warn.encryption_stalled', { node, why: cause.why })
     case 'alert_targets':
       return say('warn.alert_targets', { names: joinWithAnd(say, cause.names) })
+    case 'replica_copy':
+      return describeCopy(cause, say)
+    case 'replicas_behind':
+      return say('warn.behind', { node, shards: joinWithAnd(say, cause.shards) })
+    case 'nodes_required':
+      return say('warn.required', { nodes: joinWithOr(say, cause.nodes) })
+    case 'zone_majority':
+      return say('warn.zone', { zone: cause.zone, shards: joinWithAnd(say, cause.shards) })
   }
+}
+
+function describeCopy({ node, shard, copy }: WarningCause & { about: 'replica_copy' }, say: ClusterTranslator): string {
+  const names = { node: node ?? '', shard }
+  if (copy.blocked) return say('warn.copy_blocked', { ...names, why: copy.blocked })
+  const sizes = { ...names, sent: formatBytes(say, copy.sent_bytes), total: formatBytes(say, copy.total_bytes) }
+  if (typeof copy.remaining_s !== 'number') return say('warn.copy', sizes)
+  return say('warn.copy_timed', { ...sizes, time: formatSpan(say, copy.remaining_s * 1000) })
 }

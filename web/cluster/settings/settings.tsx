@@ -11,6 +11,7 @@ type SettingView = AdminResponse<'SettingView'>
 
 /** Settings of the cluster that this page can explain in the reader's language. */
 const ABOUT: Record<string, ClusterKey> = {
+  copy_mib_per_s: 'set.copy_mib_per_s',
   dead_after_s: 'set.dead_after_s',
   drain_over_s: 'set.drain_over_s',
   drain_retry_ms: 'set.drain_retry_ms',

@@ -37,6 +37,7 @@ export const states: Readonly<Record<string, State>> = {
       cluster.warn({ node: 'n2', text: 'n2: the clock is 4s ahead', about: 'clock', ahead_ms: 4200, of_two: false })
     },
   },
+  copying: { before: cluster => cluster.startCopy() },
   'older-node': {
     before: cluster => {
       cluster.unknown = new Set(['history/leaders', 'nodes/N/figures', 'me'])

@@ -67,6 +67,16 @@ export class FakeCluster {
     this.health.causes.push(cause)
   }
 
+  /** Makes the voter on n3 receive a copy of g1. */
+  startCopy(): void {
+    const copy = { sent_bytes: 12e9, total_bytes: 58e9, remaining_s: 1390, blocked: null }
+    const shard = this.view.shards[1]
+    if (shard) shard.leader = 'n1'
+    Object.assign(shard?.replicas[2] ?? {}, { lag: null, caught_up: false, copy })
+    this.warn({ node: 'n3', text: 'n3: copying g1', about: 'replica_copy', shard: 'g1', copy })
+    this.warn({ node: null, text: 'Do not stop n1 or n2', about: 'nodes_required', nodes: ['n1', 'n2'] })
+  }
+
   /** Ends a node, `ago_ms` before now. Its shards get new leaders if they still have a majority. */
   kill(name: string, ago_ms = 0, gap_ms = 47): void {
     for (const node of this.view.nodes) if (node.node === name) node.up = false
