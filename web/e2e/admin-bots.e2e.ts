@@ -108,7 +108,7 @@ test('two steps lead from an empty page to a bot that answers', async () => {
   )
   await chooseFile('faq.csv', ['Title;Question;Answer', ...rows, 'Stores;Where are your stores?;'].join('\r\n'))
   await dialog().getByText('Found 3 entries: 3 new, 0 changed').waitFor()
-  expect(await dialog().locator('.notice').innerText()).toContain('no answer')
+  await expect.poll(() => dialog().locator('.notice').innerText()).toContain('no answer')
   expect(await node.api('GET', 'knowledge')).toMatchObject({ total: 0 })
   await click('Import 3 entries')
   await dialog().getByText('Imported 3 entries').waitFor()
@@ -122,7 +122,7 @@ test('two steps lead from an empty page to a bot that answers', async () => {
   await expectTestResult(QUESTION, ANSWER)
   await visit('/', QUESTION, async widget => {
     await getsAnswer(ANSWER)(widget)
-    expect(await widget.getByRole('log').locator('strong').innerText()).toBe('30 days')
+    await expect.poll(() => widget.getByRole('log').locator('strong').innerText()).toBe('30 days')
     await widget.getByText('Shop assistant').first().waitFor()
   })
 })
@@ -246,7 +246,7 @@ test('the reports and the entries count what the bot did', async () => {
   await admin.getByRole('link', { name: 'Reports' }).click()
   await row.waitFor()
   // Six conversations, five answers, none resolved, and all handed off when the bot was switched off.
-  expect(await row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '6'])
+  await expect.poll(() => row.getByRole('cell').allInnerTexts()).toEqual(['Shop assistant', '6', '5', '0', '6'])
   await admin.goto(`${node.base}admin/#bots/knowledge`)
   await admin.getByRole('listitem').filter({ hasText: 'Returns' }).getByText('4 answered').waitFor()
 })
@@ -267,7 +267,7 @@ test('a large knowledge base is paged and searched', async () => {
   }
   await admin.getByRole('searchbox').fill('credit cards')
   await admin.getByText('1 entry', { exact: true }).waitFor()
-  expect(await admin.locator('.rows b').allInnerTexts()).toEqual(['Payment'])
+  await expect.poll(() => admin.locator('.rows b').allInnerTexts()).toEqual(['Payment'])
 })
 
 test("an LLM's key is kept until it is removed, and a bot can select the LLM", async () => {
@@ -283,11 +283,11 @@ test("an LLM's key is kept until it is removed, and a bot can select the LLM", a
   await dialog().getByLabel('Daily token budget').fill('5000')
   await submit()
   await admin.getByText('0 of 5,000 tokens used today').waitFor()
-  expect(await saved()).toMatchObject([{ has_key: true }])
+  await expect.poll(() => saved()).toMatchObject([{ has_key: true }])
   await click('Edit main')
   await click('Remove saved key')
   await submit()
-  expect(await saved()).toMatchObject([{ has_key: false }])
+  await expect.poll(() => saved()).toMatchObject([{ has_key: false }])
 
   await openTab('Bots')
   await click('Edit Shop assistant')

@@ -7,8 +7,6 @@ import { PASSWORD, until } from './cluster.ts'
 import { openWidget, SingleNode, WITHIN_MS } from './single-node.ts'
 import { SmtpServer, textOf } from './smtp.ts'
 
-const POLL = { timeout: WITHIN_MS }
-
 const node = new SingleNode()
 const smtp = new SmtpServer()
 let admin: Page
@@ -49,16 +47,16 @@ test('logo, bubble, branding and a German greeting reach the preview and the wid
   await click('Publish')
   await admin.getByText('Saved').waitFor()
 
-  await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject({ appearance: { corner: 'left' } })
+  await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { corner: 'left' } })
   const shop = await node.open('/')
   const bubble = shop.getByRole('button').filter({ hasText: 'Ask us' })
   await expect
-    .poll(() => bubble.evaluate(button => [getComputedStyle(button).left, getComputedStyle(button).bottom]), POLL)
+    .poll(() => bubble.evaluate(button => [getComputedStyle(button).left, getComputedStyle(button).bottom]))
     .toEqual(['20px', '90px'])
   await bubble.click()
   const chat = shop.frameLocator('iframe')
   await expect
-    .poll(() => chat.locator('img[src*="/logo/"]').evaluate((image: HTMLImageElement) => image.naturalWidth), POLL)
+    .poll(() => chat.locator('img[src*="/logo/"]').evaluate((image: HTMLImageElement) => image.naturalWidth))
     .toBe(120)
   expect(await chat.getByText('Everdesk', { exact: true }).count()).toBe(0)
 })
@@ -113,7 +111,7 @@ test("exports contain the page's figures and the conversations", async () => {
   await follow('Reports')
   await field('Date range').selectOption('Today')
   await admin.getByText('Conversations per hour').first().waitFor()
-  expect(await admin.locator('.kpi dd').first().innerText()).toBe('2')
+  await expect.poll(() => admin.locator('.kpi dd').first().innerText()).toBe('2')
   const exported = async (name: string) => {
     await click('Export CSV')
     return (await download(() => admin.getByRole('menuitem', { name }).click())).toString()
@@ -136,7 +134,7 @@ test("exports contain the page's figures and the conversations", async () => {
 test("a switch hides the team's pictures in the widget", async () => {
   await node.api('PUT', 'me/profile', { name: 'Olga' })
   const faces = async (settings: object) => {
-    await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject(settings)
+    await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
     const panel = await openWidget(await node.open('/'))
     await panel.locator('.start').waitFor()
     return panel.locator('.faces').count()

@@ -49,14 +49,14 @@ test('visitors see the appearance once it is published', async () => {
   await page.getByLabel('Privacy policy URL').fill('https://shop.example/privacy')
   await button('Publish').click()
   await page.getByText('Saved').waitFor()
-  expect(await ask('appearance')).toMatchObject({ name: 'Pinemoss', color: '#a8431f' })
+  await expect.poll(() => ask('appearance')).toMatchObject({ name: 'Pinemoss', color: '#a8431f' })
 })
 
 test('leaving with unsaved changes asks first', async () => {
   await page.getByLabel('Greeting').fill('Not published')
   await open('Teams and teammates')
   await button('Keep editing').click()
-  expect(await page.getByLabel('Greeting').inputValue()).toBe('Not published')
+  await expect.poll(() => page.getByLabel('Greeting').inputValue()).toBe('Not published')
   await open('Teams and teammates')
   await button('Discard changes').click()
   await page.getByRole('heading', { name: 'Teammates' }).waitFor()
@@ -85,9 +85,10 @@ test('a colleague chooses a password by a link, and is in the console', async ()
   await theirs.goto(`${base}admin/`)
   await theirs.getByRole('heading', { name: "You don't have access to admin settings" }).waitFor()
   await theirs.context().close()
-  expect(await ask('agents/a2/profile')).toMatchObject({ name: 'Clover Reed' })
-  const { seats } = await ask('desk')
-  expect(seats).toContainEqual(expect.objectContaining({ agent: 'a2', teams: ['t1'], capacity: 6 }))
+  await expect.poll(() => ask('agents/a2/profile')).toMatchObject({ name: 'Clover Reed' })
+  await expect
+    .poll(async () => (await ask('desk')).seats)
+    .toContainEqual(expect.objectContaining({ agent: 'a2', teams: ['t1'], capacity: 6 }))
 })
 
 test('rules keep their order, and a newer change of a colleague is not lost', async () => {
@@ -139,7 +140,7 @@ test('opening hours are set, and can be taken away', async () => {
   await button('Save').click()
   await page.getByText('Mon to Fri').waitFor()
   await page.getByText('Email replies are off').waitFor()
-  expect((await ask('rules')).hours).toMatchObject({ zone: 'Asia/Shanghai' })
+  await expect.poll(async () => (await ask('rules')).hours).toMatchObject({ zone: 'Asia/Shanghai' })
 })
 
 test('canned replies come from a spreadsheet', async () => {
@@ -153,7 +154,9 @@ test('canned replies come from a spreadsheet', async () => {
   await button('Import 1').click()
   await dialog().getByText('1 imported').waitFor()
   await button('Done').click()
-  expect((await ask('canned')).canned).toMatchObject([{ shortcut: 'hi', text: 'Schöne Grüße; bis bald', team: null }])
+  await expect
+    .poll(async () => (await ask('canned')).canned)
+    .toMatchObject([{ shortcut: 'hi', text: 'Schöne Grüße; bis bald', team: null }])
 })
 
 test('triggers, macros, labels and attributes are made', async () => {
@@ -180,10 +183,16 @@ test('triggers, macros, labels and attributes are made', async () => {
   await dialog().getByLabel('Name', { exact: true }).fill('plan')
   await button('Save').click()
   await saved()
-  expect((await ask('triggers')).triggers).toMatchObject([{ name: 'Shoes', when: { page: ['*/shoes'] } }])
-  expect((await ask('macros')).macros).toEqual([{ name: 'solved', actions: [{ say: 'Goodbye!' }] }])
-  expect((await ask('labels')).labels).toMatchObject([{ label: 'refund' }])
-  expect((await ask('attributes')).attributes).toMatchObject([{ name: 'plan', whose: 'visitor' }])
+  await expect
+    .poll(async () => (await ask('triggers')).triggers)
+    .toMatchObject([{ name: 'Shoes', when: { page: ['*/shoes'] } }])
+  await expect
+    .poll(async () => (await ask('macros')).macros)
+    .toEqual([{ name: 'solved', actions: [{ say: 'Goodbye!' }] }])
+  await expect.poll(async () => (await ask('labels')).labels).toMatchObject([{ label: 'refund' }])
+  await expect
+    .poll(async () => (await ask('attributes')).attributes)
+    .toMatchObject([{ name: 'plan', whose: 'visitor' }])
 })
 
 test('editing a macro keeps its transfer to an agent', async () => {
@@ -200,7 +209,7 @@ test('editing a macro keeps its transfer to an agent', async () => {
   await button('Save').click()
   await saved()
   const actions = [{ say: 'One moment, please' }, transfer]
-  expect((await ask('macros')).macros).toContainEqual({ name: 'escalate', actions })
+  await expect.poll(async () => (await ask('macros')).macros).toContainEqual({ name: 'escalate', actions })
 })
 
 test('keys are shown once, and can be revoked', async () => {

@@ -99,9 +99,9 @@ async function resolve() {
 test('a visitor gets an answer, and no agent is involved', async () => {
   first = await visitorAsks('How do I return an item?')
   await answers(first).locator('strong', { hasText: '30 days' }).waitFor()
-  expect(await first.getByRole('link', { name: 'Start a return' }).getAttribute('href')).toBe(
-    'https://shop.example/returns',
-  )
+  await expect
+    .poll(() => first.getByRole('link', { name: 'Start a return' }).getAttribute('href'))
+    .toBe('https://shop.example/returns')
   await first.getByRole('heading', { name: 'Tent helper' }).waitFor()
   expect(await first.locator('.queue').count()).toBe(0)
 
@@ -109,10 +109,10 @@ test('a visitor gets an answer, and no agent is involved', async () => {
   await firstRow().click()
   await agent.getByText('The bot Tent helper is answering.').waitFor()
   expect(await agent.locator('.note').count()).toBe(0)
-  expect(await site.api('GET', 'inbox/counts')).toMatchObject({ bot: 1, waiting: 0, open: 0 })
+  await expect.poll(() => site.api('GET', 'inbox/counts')).toMatchObject({ bot: 1, waiting: 0, open: 0 })
   const link = agent.getByRole('link', { name: 'Returns', exact: true })
   const [admin] = await Promise.all([agent.context().waitForEvent('page'), link.click()])
-  expect(await admin.getByRole('dialog').getByLabel('Title').inputValue()).toBe('Returns')
+  await expect.poll(() => admin.getByRole('dialog').getByLabel('Title').inputValue()).toBe('Returns')
   await admin.close()
 })
 
@@ -131,7 +131,7 @@ test('an unknown question is handed off, and an agent answers it', async () => {
   await expect.poll(() => answers(first).count(), { timeout: SLOW_MS }).toBe(2)
   await writeInWidget(first, UNKNOWN)
   await first.getByText('joined the conversation').waitFor()
-  expect(await first.locator('.handoff').count()).toBe(0)
+  await expect.poll(() => first.locator('.handoff').count()).toBe(0)
 
   const card = agent.locator('.handoff-card')
   await card.getByText("The bot couldn't find an answer").waitFor()
@@ -165,7 +165,7 @@ test("an admin approves the agent's reply, and the next visitor gets it from the
 test('"Talk to a person" leads to the queue, and a suggested reply answers the visitor', async () => {
   await site.api('PUT', 'me/seat', { state: 'busy' })
   // The node caches the site's status for a few seconds.
-  await expect.poll(() => site.api('GET', 'sites/demo/widget'), { timeout: 10_000 }).toMatchObject({ available: false })
+  await expect.poll(() => site.api('GET', 'sites/demo/widget')).toMatchObject({ available: false })
   const widget = await visitorAsks('When will my parcel arrive?')
   await answers(widget).waitFor()
   await widget.getByRole('button', { name: 'Talk to a person' }).click()
@@ -180,7 +180,7 @@ test('"Talk to a person" leads to the queue, and a suggested reply answers the v
   await replyField(agent).press('Tab')
   await replyField(agent).press('Enter')
   await widget.locator('.markdown.text').getByRole('link', { name: 'Start a return' }).waitFor()
-  expect(await answers(widget).count()).toBe(1)
+  await expect.poll(() => answers(widget).count()).toBe(1)
   await resolve()
 })
 
@@ -201,7 +201,7 @@ test('an agent takes over during a streamed answer, and the bot stays silent', a
   call.end('heavy rain."}')
   await reply('Fern here.')
   await widget.getByText('Fern here.').waitFor()
-  expect(await widget.locator('.markdown:not(.text)').count()).toBe(0)
+  await expect.poll(() => widget.locator('.markdown:not(.text)').count()).toBe(0)
   expect(await botMessages(session)).toEqual([])
 })
 
@@ -253,9 +253,8 @@ test('a streamed answer arrives exactly once when its leader is killed', async (
   await answers(widget).waitFor({ timeout: SLOW_MS })
   await writeInWidget(widget, 'When will my parcel arrive?')
   await answers(widget).getByText('3 days').waitFor({ timeout: SLOW_MS })
-  expect(await widget.locator('.markdown').allTextContents()).toEqual([
-    'Reseal them once a year.',
-    'Parcels arrive in 3 days.',
-  ])
-  expect(await botMessages(session)).toEqual(['Reseal them **once a year**.', ENTRIES.Shipping.answer])
+  await expect
+    .poll(() => widget.locator('.markdown').allTextContents())
+    .toEqual(['Reseal them once a year.', 'Parcels arrive in 3 days.'])
+  await expect.poll(() => botMessages(session)).toEqual(['Reseal them **once a year**.', ENTRIES.Shipping.answer])
 })

@@ -68,7 +68,7 @@ test.runIf(process.env.MEASURE)(
       await followProgress(page)
       await see('1,000 resolved')
     })
-    expect((await node.api<InboxPage>('GET', 'inbox?state=waiting')).total).toBe(0)
+    await expect.poll(async () => (await node.api<InboxPage>('GET', 'inbox?state=waiting')).total).toBe(0)
   },
   600_000,
 )

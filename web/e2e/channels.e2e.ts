@@ -37,7 +37,7 @@ test('a WeChat visitor gets replies until the quota is used, and a failed one is
   await sheet.getByRole('button', { name: 'Save' }).click()
   await sheet.getByRole('button', { name: 'Test connection' }).click()
   await sheet.getByText('The connection works').waitFor()
-  expect(await tokenField.inputValue()).toBe('')
+  await expect.poll(() => tokenField.inputValue()).toBe('')
   const callback = { token, url: await sheet.getByRole('figure', { name: 'Callback URL' }).locator('pre').innerText() }
 
   const agent = await node.logIn()
@@ -66,7 +66,9 @@ test('a WeChat visitor gets replies until the quota is used, and a failed one is
   await agent.getByText('No messages left').waitFor()
   await wechat.write(callback, 'Thank you')
   await agent.getByText('5 messages left').waitFor()
-  expect(wechat.received).toEqual(['It left today', 'It arrives on Friday', 'Third', 'Fourth', 'Fifth'])
+  await expect
+    .poll(() => wechat.received)
+    .toEqual(['It left today', 'It arrives on Friday', 'Third', 'Fourth', 'Fifth'])
 })
 
 test('an agent writes an email to a new customer', async () => {

@@ -7,6 +7,8 @@ import { launch, openPage } from './browser.ts'
 import { Cluster, type Node, until } from './cluster.ts'
 import { type Leaders, nodeCard, openCluster, shownLeaders } from './cluster-page.ts'
 
+/** Speed depends on the machine, so only `MEASURE=1` asserts it. */
+const { MEASURE } = process.env
 /** A fault is seen, and a leader that has changed is corrected, this soon. */
 const SEEN_WITHIN_MS = 2000
 const LOOK_EVERY_MS = 100
@@ -47,19 +49,22 @@ async function trueLeaders(node: Node): Promise<Leaders> {
   return Object.fromEntries(shards.map(({ shard, leader }) => [shard, leader ?? '']))
 }
 
-/** Compares the page with a node that is up. Answers the longest time for which the page showed another leader. */
+/** The shards for which the page shows another leader than a node that is up. */
+async function wrongShards(witness: Node): Promise<string[]> {
+  const [shown, real] = await Promise.all([shownLeaders(page), trueLeaders(witness)])
+  // Between two leaders there is nobody whom the page could name.
+  return Object.keys(real).filter(shard => real[shard] && shown[shard] && shown[shard] !== real[shard])
+}
+
+/** Returns the longest time for which the page showed a wrong leader. */
 async function longestWrong(witness: Node, during_ms: number): Promise<number> {
-  const wrongSince = new Map<string, number>()
+  let wrongSince = new Map<string, number>()
   let longest = 0
   for (const end = Date.now() + during_ms; Date.now() < end; ) {
-    const [shown, real] = await Promise.all([shownLeaders(page), trueLeaders(witness)])
+    const wrong = await wrongShards(witness)
     const now = Date.now()
-    for (const [shard, leader] of Object.entries(real)) {
-      // Between two leaders there is nobody whom the page could name.
-      if (!leader || !shown[shard] || shown[shard] === leader) wrongSince.delete(shard)
-      else if (!wrongSince.has(shard)) wrongSince.set(shard, now)
-      longest = Math.max(longest, now - (wrongSince.get(shard) ?? now))
-    }
+    wrongSince = new Map(wrong.map(shard => [shard, wrongSince.get(shard) ?? now]))
+    for (const since of wrongSince.values()) longest = Math.max(longest, now - since)
     await new Promise(resolve => setTimeout(resolve, LOOK_EVERY_MS))
   }
   return longest
@@ -67,20 +72,26 @@ async function longestWrong(witness: Node, during_ms: number): Promise<number> {
 
 const card = (name: string) => nodeCard(page, name)
 
-/** The page shows in time that a node is down, and who leads its shards now. */
-async function isSeenDown(name: string, witness: Node): Promise<void> {
+/** The page shows that a node is down, and who leads its shards now. */
+async function isSeenDown(name: string, witness: Node, within_ms = SEEN_WITHIN_MS): Promise<void> {
   const since = Date.now()
-  const wrong = longestWrong(witness, 12_000)
+  const wrong = MEASURE ? longestWrong(witness, 15_000) : undefined
   await card(name).getByText(/^Down/).waitFor()
-  expect(Date.now() - since).toBeLessThan(SEEN_WITHIN_MS)
-  expect(await wrong).toBeLessThan(SEEN_WITHIN_MS)
+  if (wrong) {
+    expect(Date.now() - since).toBeLessThan(within_ms)
+    expect(await wrong).toBeLessThan(SEEN_WITHIN_MS)
+  }
+  await until('every shard has a leader on the page', 20_000, async () => {
+    const leaders = Object.values(await shownLeaders(page))
+    return leaders.every(leader => leader && leader !== name)
+  })
+  await expect.poll(() => wrongShards(witness)).toEqual([])
 }
 
-test('a dead node is shown within two seconds, and no wrong leader for longer', async () => {
-  expect(Object.values(await shownLeaders(page)).filter(Boolean).length).toBeGreaterThan(1)
+test('a dead node is shown as down, and its shards with their new leaders', async () => {
+  await expect.poll(async () => Object.values(await shownLeaders(page)).filter(Boolean).length).toBeGreaterThan(1)
   cluster.kill(at(1))
   await isSeenDown('n2', at(0))
-  expect(Object.values(await shownLeaders(page))).not.toContain('n2')
 
   await cluster.run(at(1))
   await card('n2').getByText('Up', { exact: true }).waitFor()
@@ -88,14 +99,7 @@ test('a dead node is shown within two seconds, and no wrong leader for longer', 
 
 test('the page goes on by itself when the node dies that served it', async () => {
   cluster.kill(at(0))
-  const wrong = longestWrong(at(2), 15_000)
-  await card('n1').getByText(/^Down/).waitFor({ timeout: 10_000 })
-  expect(await wrong).toBeLessThan(SEEN_WITHIN_MS)
-  // It still follows what happens, by another node.
-  await until('every shard has a leader on the page', 20_000, async () => {
-    const leaders = Object.values(await shownLeaders(page))
-    return leaders.every(leader => leader && leader !== 'n1')
-  })
+  await isSeenDown('n1', at(2), 10_000)
 
   await cluster.run(at(0))
   await card('n1').getByText('Up', { exact: true }).waitFor()

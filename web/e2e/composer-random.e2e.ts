@@ -185,7 +185,7 @@ class Shift {
 test.each(seeds)('everything sent has the intended recipient and kind (seed %i)', async seed => {
   const shift = new Shift(seed)
   const failure = await shift.run().catch((error: Error) => error)
-  await expect.poll(() => page.getByText('Sending').count(), { timeout: WITHIN_MS }).toBe(0)
+  await expect.poll(() => page.getByText('Sending').count()).toBe(0)
   const wrong: string[] = []
   const seen = new Set<string>()
   const kinds = new Set<string>()

@@ -24,8 +24,7 @@ afterAll(() => node.stop())
 const field = () => page.locator('.compose textarea')
 const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
 const press = (key: string) => page.keyboard.press(key)
-const expectSent = ({ session }: Customer, sent: string[]) =>
-  expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(sent)
+const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => node.sentTo(session)).toEqual(sent)
 
 async function open(name: string): Promise<Customer> {
   const customer = await node.customer(name)
@@ -44,7 +43,7 @@ test('text copied with a picture of it is pasted as text', async () => {
     return navigator.clipboard.write([new ClipboardItem({ 'text/plain': text, 'image/png': canvas.convertToBlob() })])
   })
   await press('Control+v')
-  await expect.poll(() => field().inputValue(), { timeout: WITHIN_MS }).toBe('Order 17')
+  await expect.poll(() => field().inputValue()).toBe('Order 17')
   expect(await page.locator('.uploads').count()).toBe(0)
 })
 
@@ -53,7 +52,7 @@ test("an agent's formatting is previewed and rendered, and a visitor's is not", 
   await page.keyboard.type('2*3*4 is big')
   await press('Control+b')
   await press('Control+z')
-  expect(await field().inputValue()).toBe('2*3*4 is big')
+  await expect.poll(() => field().inputValue()).toBe('2*3*4 is big')
   await press('Control+b')
   await press('End')
   await press('Shift+Enter')
@@ -69,12 +68,9 @@ test("an agent's formatting is previewed and rendered, and a visitor's is not", 
   await press('Enter')
   await expectSent(ann, ['message: 2*3*4 is **big**\n- snake_case_name\n- [returns](https://shop.example/r)'])
   const sent = page.locator('.said.me .markdown')
-  expect(await sent.locator('p, strong, li').allTextContents()).toEqual([
-    '2*3*4 is big',
-    'big',
-    'snake_case_name',
-    'returns',
-  ])
+  await expect
+    .poll(() => sent.locator('p, strong, li').allTextContents())
+    .toEqual(['2*3*4 is big', 'big', 'snake_case_name', 'returns'])
   ann.chat.send('**plain**')
   await page.getByRole('log').getByText('**plain**').waitFor()
 })
@@ -96,7 +92,7 @@ test('canned replies open after Chinese text and are found by pinyin', async () 
   await page.keyboard.insertText('您好，、tuihuo')
   await page.getByRole('option', { name: '退货' }).waitFor()
   await press('Enter')
-  expect(await field().inputValue()).toBe('您好，七天内可退')
+  await expect.poll(() => field().inputValue()).toBe('您好，七天内可退')
 })
 
 test('a variable without a value is marked, and holds the reply back', async () => {
@@ -120,7 +116,7 @@ test('the list of canned replies fits a window at 200% zoom', async () => {
   await chosen.waitFor()
   for (const key of ['ArrowUp', 'ArrowDown']) {
     await press(key)
-    expect((await chosen.boundingBox())?.y).toBeGreaterThanOrEqual(0)
+    await expect.poll(async () => (await chosen.boundingBox())?.y).toBeGreaterThanOrEqual(0)
     await chosen.click({ trial: true })
   }
   await page.setViewportSize({ width: 1366, height: 768 })
@@ -136,7 +132,7 @@ test('a note shows whom it notifies', async () => {
   await expectSent(fay, ['note: 请＠ALDER看看, @Samuel too'])
   const { events } = await node.api<{ events: SessionEvent[] }>('GET', `conversations/${fay.session}/events`)
   expect(events.find(({ kind }) => kind === 'note')?.mentions).toEqual(['a2'])
-  expect(await page.locator('.at-name').allTextContents()).toEqual(['＠ALDER'])
+  await expect.poll(() => page.locator('.at-name').allTextContents()).toEqual(['＠ALDER'])
 })
 
 test('a personal canned reply is saved from the composer, used, renamed and deleted', async () => {
@@ -190,5 +186,5 @@ test('the emoji picker opens after the node is gone', async () => {
   for (const each of node.cluster.nodes) node.cluster.kill(each)
   await button.click()
   await other.getByRole('button', { name: '🎉' }).click()
-  expect(await other.locator('.compose textarea').inputValue()).toBe('🎉')
+  await expect.poll(() => other.locator('.compose textarea').inputValue()).toBe('🎉')
 })

@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { AgentAtWork } from './agent.ts'
 import { PASSWORD } from './cluster.ts'
-import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+import { bringFile, type Customer, SingleNode } from './single-node.ts'
 
 const node = new SingleNode()
 let page: Page
@@ -21,10 +21,8 @@ afterAll(() => node.stop())
 
 const field = (where = page) => where.locator('.compose textarea')
 const click = (name: string) => page.getByRole('button', { name, exact: true }).click()
-const expectSent = ({ session }: Customer, sent: string[]) =>
-  expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(sent)
-const expectDraft = (text: string, where = page) =>
-  expect.poll(() => field(where).inputValue(), { timeout: WITHIN_MS }).toBe(text)
+const expectSent = ({ session }: Customer, sent: string[]) => expect.poll(() => node.sentTo(session)).toEqual(sent)
+const expectDraft = (text: string, where = page) => expect.poll(() => field(where).inputValue()).toBe(text)
 const stateOf = ({ session }: Customer) => node.api('GET', `conversations/${session}`)
 
 const storedRows = () =>
@@ -67,7 +65,7 @@ test('a sentence typed outside the composer runs no shortcut', async () => {
   await field().click()
   await send('Still here')
   await expectSent(bob, ['message: Still here'])
-  expect(await stateOf(bob)).toMatchObject({ state: 'open' })
+  await expect.poll(() => stateOf(bob)).toMatchObject({ state: 'open' })
 })
 
 test('the composer stays on Note after a note is sent', async () => {
@@ -92,7 +90,7 @@ test("a note's files stay with the note, and never join a reply", async () => {
   await page.locator('.note').getByRole('link', { name: 'pasted.txt' }).waitFor()
   await click('Reply')
   await send('Bye')
-  await expect.poll(() => JSON.stringify(dan.chat.state.items), { timeout: WITHIN_MS }).toContain('Bye')
+  await expect.poll(() => JSON.stringify(dan.chat.state.items)).toContain('Bye')
   expect(JSON.stringify(dan.chat.state.items)).not.toContain('.txt')
   const transcript = await (await dan.chat.transcript('html')).text()
   expect(transcript).toContain('Bye')
@@ -133,15 +131,15 @@ test('macros run only from a reply, and list every step', async () => {
   await click('Reply')
   await page.keyboard.type('\\ref')
   await page.getByText('Resolve conversation').waitFor()
-  expect(await page.locator('.suggestions .keys-line').textContent()).toContain('↵run')
+  await expect.poll(() => page.locator('.suggestions .keys-line').textContent()).toContain('↵run')
   await page.keyboard.press('Enter')
-  await expect.poll(() => stateOf(eve), { timeout: WITHIN_MS }).toMatchObject({ state: 'closed' })
+  await expect.poll(() => stateOf(eve)).toMatchObject({ state: 'closed' })
 })
 
 test('a draft is shown after every reload', async () => {
   await open('Fay')
   await field().fill('Half a thought')
-  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('Half a thought')
+  await expect.poll(storedRows).toContain('Half a thought')
   for (let reloads = 0; reloads < 6; reloads++) {
     await page.reload()
     await expectDraft('Half a thought')
@@ -156,16 +154,16 @@ test('a reload names the file that must be attached again', async () => {
     await page.getByRole('button', { name: 'Remove label.txt' }).waitFor()
   }
   await attach()
-  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('label.txt')
+  await expect.poll(storedRows).toContain('label.txt')
   expect(await notice.count()).toBe(0)
   await page.reload()
   await notice.waitFor()
   await attach()
-  expect(await notice.count()).toBe(0)
+  await expect.poll(() => notice.count()).toBe(0)
   await field().click()
   await send('Your label')
   await expectSent(flo, ['message: Your label [label.txt]'])
-  await expect.poll(storedRows, { timeout: WITHIN_MS }).not.toContain('label.txt')
+  await expect.poll(storedRows).not.toContain('label.txt')
   expect(await notice.count()).toBe(0)
 })
 
@@ -208,9 +206,9 @@ test('the palette transfers only after the verb', async () => {
     }
     await search('Sam', /Sam Hill/)
     await page.getByRole('main', { name: 'Conversation with Sam Hill' }).waitFor()
-    expect(await stateOf(ida)).toMatchObject({ agent: 'a1' })
+    await expect.poll(() => stateOf(ida)).toMatchObject({ agent: 'a1' })
     await search('transfer sam', /Transfer to Sam/)
-    await expect.poll(() => stateOf(customer), { timeout: WITHIN_MS }).toMatchObject({ agent: 'a2' })
+    await expect.poll(() => stateOf(customer)).toMatchObject({ agent: 'a2' })
   } finally {
     colleague.stop()
   }
@@ -239,7 +237,7 @@ test('a reply is kept when a supervisor takes over, and does not become a note',
 test('a draft is shown after a forced sign-in, and typing continues it', async () => {
   const kim = await open('Kim')
   await field().fill('Before the break')
-  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('Before the break')
+  await expect.poll(storedRows).toContain('Before the break')
   await node.api('DELETE', 'agents/a1/logins')
   await page.getByLabel('Username').fill('fern')
   await page.getByLabel('Password').fill(PASSWORD)
@@ -248,5 +246,5 @@ test('a draft is shown after a forced sign-in, and typing continues it', async (
   await expectDraft('Before the break')
   await field().press('End')
   await page.keyboard.type('!')
-  await expect.poll(storedRows, { timeout: WITHIN_MS }).toContain('Before the break!')
+  await expect.poll(storedRows).toContain('Before the break!')
 })

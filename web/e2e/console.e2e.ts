@@ -220,7 +220,7 @@ test('what the visitor thought of it stands in the list of ratings and in the re
   await shop.getByRole('button', { name: 'Send' }).first().click()
   await page.getByRole('button', { name: 'Ratings' }).click()
   const row = page.getByRole('listbox', { name: 'Ratings' }).getByRole('option')
-  await expect.poll(() => row.textContent(), { timeout: 15_000 }).toContain('“Quick”4 of 5')
+  await expect.poll(() => row.textContent()).toContain('“Quick”4 of 5')
   const found = await until('the report counts it', 15_000, async () => {
     const report = await desks.ask<{ rows: { csat: { ratings: number; mean: number } }[] }>('GET', 'reports/summary')
     return report.rows.find(({ csat }) => csat.ratings)

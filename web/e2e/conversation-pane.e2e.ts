@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { ConversationView } from '../api/types.ts'
 import { PASSWORD } from './cluster.ts'
-import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+import { type Customer, SingleNode } from './single-node.ts'
 
 const node = new SingleNode()
 let page: Page
@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => node.stop())
 
 const header = () => page.getByRole('main').locator('header')
-const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: WITHIN_MS })
+const eventually = <T>(read: () => Promise<T>) => expect.poll(read)
 const viewOf = ({ session }: Customer) => node.api<ConversationView>('GET', `conversations/${session}`)
 
 async function open({ name, session }: Customer) {
@@ -39,9 +39,7 @@ test('a search result early in a long conversation is scrolled to and marked', a
   await page.getByRole('option', { name: 'The zipper' }).click()
   const found = page.getByRole('log').locator('[aria-current=true]', { hasText: 'The zipper' })
   await found.waitFor()
-  const top = (await found.boundingBox())?.y
-  expect(top).toBeGreaterThan(100)
-  expect(top).toBeLessThan(600)
+  await expect.poll(async () => (await found.boundingBox())?.y).toSatisfy((top: number) => top > 100 && top < 600)
 })
 
 test('the header shows the SLA deadline until the agent replies', async () => {

@@ -37,7 +37,7 @@ test('a request uses the token in the field, which is not stored', async () => {
   const { page, errors } = await openDocs()
   await page.getByLabel('API token').fill(/admin\.\S+/.exec(output)?.[0] ?? '')
   expect(await sendRequest(page)).toBe('200')
-  expect(await page.locator('output pre').textContent()).toContain('"viewer"')
+  await expect.poll(() => page.locator('output pre').textContent()).toContain('"viewer"')
   expect(await page.evaluate(() => localStorage.length + sessionStorage.length)).toBe(0)
   expect(errors).toEqual([])
 })

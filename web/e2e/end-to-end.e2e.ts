@@ -9,9 +9,8 @@ import { createSiteKey, generateOwnerKey } from '../protocol/end-to-end/owner.ts
 import type { SessionEvent } from '../protocol/frames.ts'
 import { replyField } from './desk.ts'
 import { axe, barriers } from './screens.ts'
-import { openWidget, SingleNode, startConversation, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { openWidget, SingleNode, startConversation, writeInWidget } from './single-node.ts'
 
-const POLL = { timeout: WITHIN_MS }
 /** Every text, file name and file in these tests contains it. */
 const SECRET = 'zebrafinch'
 const QUESTION = `My ${SECRET} card <b>被锁了</b>`
@@ -202,7 +201,7 @@ test("an agent must accept the key of a visitor's second device", async () => {
   await button(alder, 'Accept new key').waitFor()
   await reply(alder, `Which ${SECRET}?`)
   await expectAccessible(alder)
-  expect(await replyField(alder).inputValue()).toBe(`Which ${SECRET}?`)
+  await expect.poll(() => replyField(alder).inputValue()).toBe(`Which ${SECRET}?`)
   await button(alder, 'Accept new key').click()
   await replyField(alder).press('Enter')
   await shown(other, 'Which')
@@ -222,7 +221,7 @@ test('a removed device gets no new site key, and the recovery code opens everyth
   expect(devices.map(({ approval }) => approval?.number)).toEqual([2])
   await button(panel, 'New conversation').click()
   await writeInWidget(panel, `A second ${SECRET} question`)
-  await expect.poll(async () => (await encryptedIn(session)).at(-1)?.encrypted?.key, POLL).toBe(2)
+  await expect.poll(async () => (await encryptedIn(session)).at(-1)?.encrypted?.key).toBe(2)
   await alder.goto(`${node.base}console/#all/${session}`)
   await shown(alder, "can't be read on this device")
   expect(await alder.content()).not.toContain(SECRET)
@@ -308,7 +307,7 @@ test('turning encryption off stops pages with a fingerprint, and open conversati
   // Routing disables the browser's cache, which has the site's earlier settings.
   await shop.route('**/widget', route => route.continue())
   await shop.goto(`${node.front.origin}/sends`)
-  await expect.poll(() => encryptedIn(session), POLL).toHaveLength(length + 1)
+  await expect.poll(() => encryptedIn(session)).toHaveLength(length + 1)
 })
 
 test('no text, file or recovery code reaches a node', () => {

@@ -1,9 +1,8 @@
 // An experiment from the admin page changes the widget's greeting, bot and team, and its report counts conversions.
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { openWidget, SingleNode, saveDialog, startConversation, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { openWidget, SingleNode, saveDialog, startConversation, writeInWidget } from './single-node.ts'
 
-const POLL = { timeout: WITHIN_MS }
 const USUAL = 'Welcome to the shop'
 const VARIANT = 'Need help choosing?'
 
@@ -44,7 +43,7 @@ test('a visitor gets the variant, and converts on a later page with the chat clo
   const panel = await startConversation(page)
   await writeInWidget(panel, 'Which tent is lightest?')
   await expect
-    .poll(() => node.api('GET', 'inbox?state=waiting'), POLL)
+    .poll(() => node.api('GET', 'inbox?state=waiting'))
     .toMatchObject({ lines: [{ labels: ['advice:new'], team: 't2' }] })
   await page.getByRole('button', { name: 'Close chat' }).click()
   await Promise.all([page.waitForResponse(/conversions$/), page.goto(`${node.front.origin}/checkout`)])
@@ -52,7 +51,7 @@ test('a visitor gets the variant, and converts on a later page with the chat clo
   await admin.reload()
   await admin.getByRole('heading', { name: 'No clear difference yet' }).waitFor()
   const row = admin.getByRole('region', { name: 'Converted' }).getByRole('listitem').last()
-  expect(await row.textContent()).toMatch(/^new100% .* to 100% · 1 visitor$/)
+  await expect.poll(() => row.textContent()).toMatch(/^new100% .* to 100% · 1 visitor$/)
 })
 
 test('opening the chat stores nothing on the device', async () => {

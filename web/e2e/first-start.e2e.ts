@@ -44,7 +44,7 @@ test('a new user answers a visitor within two minutes', async () => {
   await page.getByLabel('Password').fill(PASSWORD)
   await page.getByRole('button', { name: 'Create site' }).click()
   await page.getByText('Use up to 64 letters').waitFor()
-  expect(await page.getByLabel('Username').getAttribute('aria-invalid')).toBe('true')
+  await expect.poll(() => page.getByLabel('Username').getAttribute('aria-invalid')).toBe('true')
   await page.getByLabel('Username').fill('fern')
   await page.getByRole('button', { name: 'Create site' }).click()
   await page.getByLabel('Name', { exact: true }).fill('Tents and more')

@@ -46,7 +46,7 @@ test('the talk goes on under the name, on every device', async () => {
   await phone.identify(identity)
   phone.send('It is me, by the way')
   await until('the agent has that, too', 10_000, () => agent.texts.includes('It is me, by the way'))
-  expect(texts(phone)).toEqual(['Where is my order?', 'It is me, by the way'])
+  await expect.poll(() => texts(phone)).toEqual(['Where is my order?', 'It is me, by the way'])
   const laptop = await open()
   await laptop.identify(identity)
   await until('the laptop has the talk', 10_000, () => texts(laptop).includes('It is me, by the way'))

@@ -13,7 +13,7 @@ let alder: AgentAtWork
 let ids: Record<string, string>
 let wren: Customer
 
-const eventually = <T>(read: () => T) => expect.poll(read, { timeout: WITHIN_MS })
+const eventually = <T>(read: () => T) => expect.poll(read)
 const row = ({ session }: Customer) => page.locator(`#row-${session}`)
 const hash = () => new URL(page.url()).hash
 const chimes = () => page.evaluate(() => Number(document.body.dataset.tones ?? 0) / 2)
@@ -65,7 +65,7 @@ test('Back and Forward step through views and conversations', async () => {
   await openView('Snoozed')
   for (const expected of [`#all/${wren.session}`, `#mine/${wren.session}`, '']) {
     await page.goBack()
-    expect(hash()).toBe(expected)
+    await expect.poll(hash).toBe(expected)
   }
   await page.getByText('Select a conversation').waitFor()
   await row(wren).getByText('Draft').waitFor()
@@ -115,8 +115,8 @@ test('a supervisor labels and resolves queued conversations in bulk', async () =
   await page.getByRole('region', { name: 'Bulk actions' }).getByRole('button', { name: 'Resolve' }).click()
   await page.getByRole('dialog', { name: 'Resolve 3 conversations?' }).getByRole('button', { name: 'Resolve' }).click()
   await page.getByText('3 resolved').waitFor()
-  expect(await listed('state=closed')).toHaveLength(3)
-  expect(await listed('label=spam')).toHaveLength(2)
+  await expect.poll(() => listed('state=closed')).toHaveLength(3)
+  await expect.poll(() => listed('label=spam')).toHaveLength(2)
 })
 
 test('undo returns a resolved conversation to an agent who is at capacity again', async () => {
@@ -128,7 +128,7 @@ test('undo returns a resolved conversation to an agent who is at capacity again'
   await page.getByRole('button', { name: 'Undo' }).click()
   await page.getByRole('textbox', { name: 'Reply to Wren' }).waitFor()
   await row(next).waitFor()
-  expect(await listed(`state=open&agent=${ids.fern}`)).toHaveLength(2)
+  await expect.poll(() => listed(`state=open&agent=${ids.fern}`)).toHaveLength(2)
 })
 
 test('Alt+Arrow and the palette switch conversations without leaving the composer', async () => {

@@ -60,7 +60,7 @@ test("a visitor's limited messages arrive once and in order", async () => {
     const { events } = await node.api<{ events: { text?: string }[] }>('GET', `conversations/${session}/events`)
     return events.flatMap(({ text }) => text ?? [])
   }
-  await expect.poll(texts, { timeout: WITHIN_MS }).toEqual(['Hello', ...TEXTS])
+  await expect.poll(texts).toEqual(['Hello', ...TEXTS])
   expect(frames.join()).toContain('rate_limited')
   await page.context().close()
 })
@@ -79,7 +79,7 @@ test("an agent's limited replies arrive once and in order", async () => {
     await field.fill(text)
     await field.press('Enter')
   }
-  await expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(TEXTS.map(text => `message: ${text}`))
+  await expect.poll(() => node.sentTo(session)).toEqual(TEXTS.map(text => `message: ${text}`))
   expect(refusals).toBeGreaterThan(0)
   expect(refusals).toBeLessThanOrEqual(2 * TEXTS.length)
   await page.context().close()
@@ -132,5 +132,5 @@ test('a full quota shows a new visitor that chat is unavailable, and keeps their
   await page.reload()
   await (await openWidget(page)).getByText('Delivered').waitFor()
   expect(await panel.getByRole('log').getByText('Is anyone there?').count()).toBe(1)
-  expect(await panel.getByText('Chat is unavailable').count()).toBe(0)
+  await expect.poll(() => panel.getByText('Chat is unavailable').count()).toBe(0)
 })

@@ -46,7 +46,7 @@ test('the console warns of a password link, and revokes it', async () => {
   const { link } = await node.api<{ link: string }>('POST', `agents/${agent}/link`)
   // An open console checks once a minute.
   await page.clock.setSystemTime(Date.now() + 61_000)
-  expect(await notice.innerText()).toMatch(/until \w+day \d+:\d\d/)
+  await expect.poll(() => notice.innerText()).toMatch(/until \w+day \d+:\d\d/)
   const revoke = notice.getByRole('button', { name: 'Revoke link and sign out' })
   await page.route('**/v1/me/logins', route => route.fulfill({ status: 503, json: {} }))
   await revoke.click()

@@ -6,9 +6,8 @@ import type { FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
 import { replyField } from './desk.ts'
-import { SingleNode, saveDialog, startConversation, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { SingleNode, saveDialog, startConversation, writeInWidget } from './single-node.ts'
 
-const POLL = { timeout: WITHIN_MS }
 /** A module with the required exports, whose functions contain only `unreachable`. */
 const CRASHING = Buffer.from(
   '0061736d01000000010c0260017f017f60027f7f017e03030200010503010001' +
@@ -112,14 +111,14 @@ test('an event that failed can be resent after the module is fixed', async () =>
   await admin.getByLabel('Retry period').fill('0.0003')
   await saveDialog(admin)
   await writeInWidget(widget, 'An event')
-  await expect.poll(() => node.api('GET', 'plugins/other'), POLL).toMatchObject({ dead: 1 })
+  await expect.poll(() => node.api('GET', 'plugins/other')).toMatchObject({ dead: 1 })
 
   await click('Edit other')
   await chooseSample('card-filter')
   await saveDialog(admin)
   await click('1 undelivered')
   await click('Resend')
-  await expect.poll(() => node.api('GET', 'plugins/other'), POLL).toMatchObject({ dead: 0 })
+  await expect.poll(() => node.api('GET', 'plugins/other')).toMatchObject({ dead: 0 })
   await click('Done')
 })
 
@@ -157,5 +156,5 @@ test('a bot answers with a plug-in that uses its host, setting and secret', asyn
   await admin.getByPlaceholder('Enter it again').waitFor()
   await click('Remove api_key')
   await saveDialog(admin)
-  expect(await node.api('GET', 'plugins/order-lookup')).toMatchObject({ secrets: [] })
+  await expect.poll(() => node.api('GET', 'plugins/order-lookup')).toMatchObject({ secrets: [] })
 })

@@ -3,7 +3,7 @@ import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { bringFile, openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { bringFile, openWidget, SingleNode, writeInWidget } from './single-node.ts'
 
 const RETRY_AFTER_MS = 800
 const node = new SingleNode()
@@ -33,7 +33,7 @@ test('limited replies wait for retry_after_ms, and keep their order', async () =
     await page.keyboard.type(text)
     await page.keyboard.press('Enter')
   }
-  await expect.poll(() => node.sentTo(session), { timeout: WITHIN_MS }).toEqual(['message: one', 'message: two'])
+  await expect.poll(() => node.sentTo(session)).toEqual(['message: one', 'message: two'])
   expect((times[1] ?? 0) - (times[0] ?? 0)).toBeGreaterThanOrEqual(RETRY_AFTER_MS)
 })
 

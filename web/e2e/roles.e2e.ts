@@ -22,7 +22,7 @@ test('a lower role is not offered for a colleague with the same role', async () 
   ] as const) {
     await page.getByRole('button', { name: `Edit ${name}` }).click()
     await dialog.getByText(hint).waitFor()
-    expect(await dialog.getByLabel('Role').locator('option').count(), name).toBe(roles)
+    await expect.poll(() => dialog.getByLabel('Role').locator('option').count(), { message: name }).toBe(roles)
     await page.keyboard.press('Escape')
   }
 })
@@ -36,7 +36,9 @@ test('a password link is offered only for an active teammate with a lower role',
   for (const [name, links] of Object.entries({ alice: 1, oscar: 0, sue: 0, fern: 0 })) {
     await page.getByRole('button', { name: `More actions for ${name}` }).click()
     await page.getByRole('menuitem', { name: 'Sign out on all devices' }).waitFor()
-    expect(await page.getByRole('menuitem', { name: 'Create password reset link' }).count(), name).toBe(links)
+    await expect
+      .poll(() => page.getByRole('menuitem', { name: 'Create password reset link' }).count(), { message: name })
+      .toBe(links)
     await page.keyboard.press('Escape')
   }
 })
@@ -49,7 +51,7 @@ test.each([
   const page = await node.logIn('/desk/admin/#people', role)
   await page.getByRole('heading', { name: 'Reports' }).waitFor()
   const links = page.getByRole('navigation', { name: 'Admin settings' }).getByRole('link')
-  expect(await links.allInnerTexts()).toEqual([...pages, 'Open console'])
+  await expect.poll(() => links.allInnerTexts()).toEqual([...pages, 'Open console'])
   const refused: string[] = []
   page.on('response', response => response.status() === 403 && refused.push(response.url()))
   await page.reload()

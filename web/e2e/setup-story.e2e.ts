@@ -150,7 +150,7 @@ test('a rule routes visitors by their page', async () => {
   await console_.getByRole('navigation').first().getByText('Checkout').click()
   await row('Do you repair zippers?').waitFor({ state: 'detached' })
   await row('My card is declined').waitFor()
-  expect(await console_.getByRole('option').count()).toBe(1)
+  await expect.poll(() => console_.getByRole('option').count()).toBe(1)
 })
 
 test('an SLA flags the waiting visitors, and the report counts the breaches', async () => {

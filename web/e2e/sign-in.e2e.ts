@@ -230,7 +230,9 @@ describe('single sign-on', () => {
 
   test('an unknown person is rejected until their domain is allowed', async () => {
     await toggleSetting(/^Single sign-on/)
-    expect(await owner.getByRole('figure', { name: 'Redirect URI' }).locator('pre').innerText()).toBe(redirectUri())
+    await expect
+      .poll(() => owner.getByRole('figure', { name: 'Redirect URI' }).locator('pre').innerText())
+      .toBe(redirectUri())
     await owner.getByLabel('Provider name').fill('Acme')
     await owner.getByLabel('Client ID').fill(CLIENT.client_id)
     await owner.getByLabel('Client secret').fill(CLIENT.client_secret)
@@ -244,7 +246,7 @@ describe('single sign-on', () => {
     await startSso(page)
     await enter(page, 'Provider account', 'dana')
     await see(page, "You don't have an active account")
-    expect(page.url()).toBe(`${base}console/`)
+    await expect.poll(() => page.url()).toBe(`${base}console/`)
     await expectAccessible(page)
     await owner.getByLabel('Create agents for this email domain').fill('example.com')
     await saveSettings()
@@ -272,7 +274,7 @@ describe('single sign-on', () => {
     site.front.nodes.reverse()
     await enter(page, 'Provider account', 'elm')
     await expectConsole(page, 'elm@example.com')
-    expect(page.url()).toBe(`${base}console/#customers`)
+    await expect.poll(() => page.url()).toBe(`${base}console/#customers`)
     site.front.nodes.reverse()
   })
 
@@ -296,13 +298,15 @@ describe('single sign-on', () => {
     await click(page, 'Continue')
     await openProfile(page, 'fir')
     await see(page, 'Unlink')
-    expect(await page.locator('.logins li').count(), 'the login from the setup, and the new one').toBe(2)
+    await expect
+      .poll(() => page.locator('.logins li').count(), { message: 'the login from the setup, and the new one' })
+      .toBe(2)
     await signOut(page)
     await page.getByLabel('Site').waitFor()
     await page.goto(`${base}admin/#sign-in`)
     await click(page, 'Sign in with Acme')
     await see(page, 'Only owners can change these settings')
-    expect(await page.getByLabel('Client ID').isDisabled()).toBe(true)
+    await expect.poll(() => page.getByLabel('Client ID').isDisabled()).toBe(true)
     await (await teammateRow('fir')).getByText('SSO').waitFor()
   })
 
@@ -315,7 +319,7 @@ describe('single sign-on', () => {
     await click(page, 'Sign in with Acme')
     await enter(page, 'Provider account', 'g.jones')
     await expectConsole(page, 'gale')
-    expect(page.url()).not.toContain('invite')
+    await expect.poll(() => page.url()).not.toContain('invite')
   })
 
   test('only owners can use a password when the site requires SSO', async () => {

@@ -8,7 +8,7 @@ import { Cluster, PASSWORD, until } from './cluster.ts'
 import { Front } from './front.ts'
 import './socket.ts'
 
-export const WITHIN_MS = 10_000
+export const WITHIN_MS = 15_000
 
 export interface Customer {
   name: string

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { removeDemoBot } from './demo-bot.ts'
 import { barriers } from './screens.ts'
-import { SingleNode, startConversation, WITHIN_MS, writeInWidget } from './single-node.ts'
+import { SingleNode, startConversation, writeInWidget } from './single-node.ts'
 
 const QUESTION = 'How do I return an item?'
 const ANSWER = 'Returns are free for 30 days.'
@@ -41,16 +41,14 @@ test('after an admin turns them on, a chosen suggestion is sent as a message', a
   const admin = await node.logIn('/desk/admin/#appearance')
   await admin.getByRole('switch', { name: 'Suggest questions' }).click()
   await admin.getByRole('button', { name: 'Publish' }).click()
-  await expect
-    .poll(() => node.api('GET', 'sites/demo/widget'), { timeout: WITHIN_MS })
-    .toMatchObject({ appearance: { suggestions: true } })
+  await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject({ appearance: { suggestions: true } })
 
   const panel = await startConversation(await node.open('/'))
   await panel.getByRole('textbox').fill(DRAFT)
   await panel.getByRole('option', { name: QUESTION }).click()
   await panel.getByRole('log').getByText(QUESTION).waitFor()
   await panel.getByRole('log').getByText(ANSWER).waitFor()
-  expect(await panel.getByRole('textbox').inputValue()).toBe('')
+  await expect.poll(() => panel.getByRole('textbox').inputValue()).toBe('')
 })
 
 test('Enter sends a suggestion only after an arrow key selects it', async () => {

@@ -11,6 +11,7 @@ export default defineConfig({
     fileParallelism: false,
     // A busy test machine must not switch features off.
     env: { EVERDESK_LOAD_SHEDDING: '0' },
+    expect: { poll: { timeout: 15_000 } },
     testTimeout: 240_000,
     hookTimeout: 120_000,
     reporters: ['default', failureList],

@@ -8,8 +8,6 @@ import { Front } from './front.ts'
 import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
 import { SmtpServer } from './smtp.ts'
 
-const POLL = { timeout: WITHIN_MS }
-
 const node = new SingleNode()
 const smtp = new SmtpServer()
 let shop: Front
@@ -33,7 +31,7 @@ afterAll(async () => {
 
 /** Opens the shop once the node, which caches for a few seconds, returns these settings. */
 async function openShop(settings: object, path = '/'): Promise<Page> {
-  await expect.poll(() => node.api('GET', 'sites/demo/widget'), POLL).toMatchObject(settings)
+  await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
   const context = await node.browser.newContext({ locale: 'en-US', viewport: { width: 1280, height: 800 } })
   context.setDefaultTimeout(WITHIN_MS)
   const page = await context.newPage()
@@ -64,8 +62,8 @@ test('with nobody online the widget is away, asks for an address, and promises n
   await panel.getByText('Delivered').waitFor()
   await panel.getByLabel('Leave your email so we can reach you').fill('wren@mail.example')
   await panel.getByRole('button', { name: 'Save' }).click()
-  await expect.poll(() => factsOf(page), POLL).toMatchObject({ email: 'wren@mail.example' })
-  expect(await panel.getByRole('log').textContent()).not.toMatch(/in line|wren@|Leave your email/)
+  await expect.poll(() => factsOf(page)).toMatchObject({ email: 'wren@mail.example' })
+  await expect.poll(() => panel.getByRole('log').textContent()).not.toMatch(/in line|wren@|Leave your email/)
   await panel.getByRole('button', { name: 'More', exact: true }).click()
   expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
 })
@@ -90,7 +88,7 @@ test('with email on, a reply by email is promised, and a verified address can ge
   await panel.getByRole('button', { name: 'New conversation' }).waitFor()
   await more.click()
   await panel.getByRole('menuitem', { name: 'Email transcript' }).click()
-  await expect.poll(() => smtp.emails.map(({ to }) => to), POLL).toContain('kit@work.example')
+  await expect.poll(() => smtp.emails.map(({ to }) => to)).toContain('kit@work.example')
 })
 
 test('a voice message is recorded, sent and played', async () => {
@@ -105,7 +103,7 @@ test('a voice message is recorded, sent and played', async () => {
   await panel.getByText('Delivered').waitFor()
   const player = panel.locator('audio')
   await player.evaluate((audio: HTMLAudioElement) => audio.play())
-  await expect.poll(() => player.evaluate((audio: HTMLAudioElement) => audio.currentTime), POLL).toBeGreaterThan(0)
+  await expect.poll(() => player.evaluate((audio: HTMLAudioElement) => audio.currentTime)).toBeGreaterThan(0)
 })
 
 test('the listed teams can be chosen while an agent is online', async () => {
@@ -121,7 +119,7 @@ test('the listed teams can be chosen while an agent is online', async () => {
     await panel.getByRole('radio', { name: 'Returns' }).check()
     await writeInWidget(panel, 'For Returns')
     await expect
-      .poll(async () => (await node.api<{ lines: object[] }>('GET', `inbox?team=${teams[1]}`)).lines, POLL)
+      .poll(async () => (await node.api<{ lines: object[] }>('GET', `inbox?team=${teams[1]}`)).lines)
       .toHaveLength(1)
   } finally {
     agent.stop()
@@ -147,16 +145,14 @@ test("the bubble, logo, branding and form follow the site's appearance", async (
   })
   expect(first).toEqual(['rgb(255, 136, 0)', 40, 90])
   const panel = await openWidget(page)
-  await expect
-    .poll(() => panel.locator('.logo').evaluate((image: HTMLImageElement) => image.naturalWidth), POLL)
-    .toBe(96)
+  await expect.poll(() => panel.locator('.logo').evaluate((image: HTMLImageElement) => image.naturalWidth)).toBe(96)
   expect(await panel.getByText('Everdesk').count()).toBe(0)
   await panel.getByRole('button', { name: 'Send us a message' }).click()
   await panel.getByLabel('Reason').selectOption('A return')
   await panel.getByLabel(/^Address/).fill('1 Main St\nLeeds')
   await panel.getByLabel('Message', { exact: true }).fill('With a form')
   await panel.getByRole('button', { name: /Start chat|Send message/ }).click()
-  await expect.poll(() => factsOf(page), POLL).toMatchObject({ topic: 'returns', address: '1 Main St Leeds' })
+  await expect.poll(() => factsOf(page)).toMatchObject({ topic: 'returns', address: '1 Main St Leeds' })
 })
 
 test('a trigger reaches a new visitor with the plain snippet, and stores nothing', async () => {

@@ -8,7 +8,6 @@ import { Front } from './front.ts'
 import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
 
 const VIEWPORT_TAG = '<meta name="viewport" content="width=device-width, initial-scale=1">'
-const POLL = { timeout: WITHIN_MS }
 
 const node = new SingleNode()
 let shop: Front
@@ -61,7 +60,7 @@ test('the panel stays open across pages, and a reply to a closed one has a previ
   await page.getByRole('link', { name: 'Next' }).click()
   await page.waitForURL('**/next')
   await panel.getByRole('log').getByText('Across pages').waitFor()
-  expect(await page.evaluate(() => document.activeElement?.tagName)).toBe('INPUT')
+  await expect.poll(() => page.evaluate(() => document.activeElement?.tagName)).toBe('INPUT')
 
   await page.getByRole('button', { name: 'Close chat' }).click()
   await panelFrame(page)?.evaluate(() => {
@@ -73,14 +72,14 @@ test('the panel stays open across pages, and a reply to a closed one has a previ
   await agent.do('events', { text: 'It ships **today**' }, session)
   await panel.getByRole('button', { name: 'It ships today' }).waitFor()
   await panel.locator('body[data-sound]').waitFor()
-  await expect.poll(() => page.title(), POLL).toBe('(1) Shop')
+  await expect.poll(() => page.title()).toBe('(1) Shop')
   await panel.getByRole('button', { name: 'It ships today' }).click()
   await panel.getByRole('log').getByRole('strong').getByText('today').waitFor()
-  await expect.poll(() => page.title(), POLL).toBe('Shop')
+  await expect.poll(() => page.title()).toBe('Shop')
 
   await agent.do('close', {}, session)
   await panel.getByRole('radio', { name: 'Good' }).check()
-  await expect.poll(async () => (await eventsOf(session)).at(-1), POLL).toMatchObject({ kind: 'rated', score: 4 })
+  await expect.poll(async () => (await eventsOf(session)).at(-1)).toMatchObject({ kind: 'rated', score: 4 })
 })
 
 test("a visitor outlives the frame's storage, until they sign out", async () => {
@@ -110,16 +109,16 @@ test.each([
       return [left, top, width, height].map(length => Math.abs(Math.round(length * scale)))
     })
   const { width = 0, height = 0 } = viewport ?? {}
-  await expect.poll(() => boxOf('button'), POLL).toEqual([width - 76, height - 76, 56, 56])
+  await expect.poll(() => boxOf('button')).toEqual([width - 76, height - 76, 56, 56])
   await page.locator('button').dispatchEvent('click')
-  await expect.poll(() => boxOf('iframe'), POLL).toEqual([0, 0, width, height])
+  await expect.poll(() => boxOf('iframe')).toEqual([0, 0, width, height])
   const panel = page.frameLocator('iframe')
   await panel.getByRole('button', { name: 'Send us a message' }).press('Enter')
-  const sizes = await panel.getByRole('textbox').evaluate(field => [innerWidth, getComputedStyle(field).fontSize])
-  expect(sizes).toEqual([width, '16px'])
+  const sizes = () => panel.getByRole('textbox').evaluate(field => [innerWidth, getComputedStyle(field).fontSize])
+  await expect.poll(sizes).toEqual([width, '16px'])
   await page.goBack()
   await page.getByRole('button', { name: 'Open chat' }).waitFor()
-  expect(page.url()).toBe(`${shop.origin}/`)
+  await expect.poll(() => page.url()).toBe(`${shop.origin}/`)
 })
 
 test('images open in a viewer, which Escape closes before the panel', async () => {
@@ -137,7 +136,7 @@ test('images open in a viewer, which Escape closes before the panel', async () =
   await panel.getByRole('dialog', { name: 'Image: b.png' }).waitFor()
   await page.keyboard.press('Escape')
   await panel.getByRole('link', { name: 'Image: a.png' }).and(panel.locator(':focus')).waitFor()
-  expect(await page.getByRole('button', { name: 'Close chat' }).count()).toBe(1)
+  await expect.poll(() => page.getByRole('button', { name: 'Close chat' }).count()).toBe(1)
 })
 
 test('the chat link takes a language and a text, and has nothing to close', async () => {
@@ -146,9 +145,9 @@ test('the chat link takes a language and a text, and has nothing to close', asyn
   })
   await page.getByRole('button', { name: '傳送', exact: true }).click()
   const session = await sessionOf('From a QR code')
-  expect((await page.getByRole('main').boundingBox())?.width).toBe(640)
+  await expect.poll(async () => (await page.getByRole('main').boundingBox())?.width).toBe(640)
   expect(await page.getByRole('button', { name: '關閉' }).count()).toBe(0)
-  expect(await factsOf(session)).toMatchObject({ language: 'zh-HK', timezone: 'Asia/Hong_Kong' })
+  await expect.poll(() => factsOf(session)).toMatchObject({ language: 'zh-HK', timezone: 'Asia/Hong_Kong' })
 })
 
 async function factsOf(session: string) {
@@ -163,5 +162,5 @@ test("the demo shop writes to the site of this browser's console, and the panel 
   await page.evaluate(() => localStorage.setItem('everdesk.console', JSON.stringify({ site: 'tents' })))
   await page.reload()
   await page.getByText('the site “tents”').waitFor()
-  expect(await page.locator('iframe').getAttribute('src')).toContain('site=tents')
+  await expect.poll(() => page.locator('iframe').getAttribute('src')).toContain('site=tents')
 })

@@ -52,7 +52,9 @@ test('the bubble opens the panel and gets the focus back', async () => {
   await panel.getByRole('button', { name: 'Send us a message' }).waitFor()
   await panel.locator('body').press('Escape')
   await bubble(page).waitFor()
-  expect(await page.evaluate(() => document.activeElement?.shadowRoot?.activeElement?.tagName)).toBe('BUTTON')
+  await expect
+    .poll(() => page.evaluate(() => document.activeElement?.shadowRoot?.activeElement?.tagName))
+    .toBe('BUTTON')
   expect(errors).toEqual([])
 })
 
@@ -83,10 +85,11 @@ test('a strict policy of the host forbids nothing that the loader does', async (
   const { page, errors } = await visit(snippet(), policy)
   await bubble(page).click()
   await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
-  const size = await bubble(page)
-    .or(page.getByRole('button', { name: /Close chat/ }))
-    .boundingBox()
-  expect(size).toMatchObject({ width: 56, height: 56 })
+  const size = () =>
+    bubble(page)
+      .or(page.getByRole('button', { name: /Close chat/ }))
+      .boundingBox()
+  await expect.poll(size).toMatchObject({ width: 56, height: 56 })
   expect(errors).toEqual([])
 })
 
@@ -104,13 +107,10 @@ test("the host's styles and globals stay apart from the chat's", async () => {
     `<script>window.before=new Set(Object.getOwnPropertyNames(window))</script>${wild}${snippet()}`,
   )
   await bubble(page).waitFor()
-  const box = await bubble(page).boundingBox()
-  expect(box).toMatchObject({ width: 56, height: 56 })
-  const colors = await bubble(page).evaluate(button => [
-    getComputedStyle(button).backgroundColor,
-    getComputedStyle(button).color,
-  ])
-  expect(colors).toEqual(['rgb(15, 107, 79)', 'rgb(255, 255, 255)'])
+  await expect.poll(() => bubble(page).boundingBox()).toMatchObject({ width: 56, height: 56 })
+  const colors = () =>
+    bubble(page).evaluate(button => [getComputedStyle(button).backgroundColor, getComputedStyle(button).color])
+  await expect.poll(colors).toEqual(['rgb(15, 107, 79)', 'rgb(255, 255, 255)'])
   const added = await page.evaluate(() => {
     const { before } = window as unknown as { before: Set<string> }
     return Object.getOwnPropertyNames(window).filter(name => !before.has(name) && name !== 'before')
@@ -153,7 +153,7 @@ test('an app that changes its address without loading tells its pages', async ()
       const { told } = window as unknown as { told: [string, { url: string }][] }
       return told.flatMap(([what, { url }]) => (what === 'visit' ? [url] : []))
     })
-  await expect.poll(visits, { timeout: 5000 }).toEqual([`${host.origin}/`, `${host.origin}/tents/ridgeline`])
+  await expect.poll(visits).toEqual([`${host.origin}/`, `${host.origin}/tents/ridgeline`])
 })
 
 test('commands and events go through, also those from before the loader', async () => {
@@ -164,7 +164,7 @@ test('commands and events go through, also those from before the loader', async 
   )
   await page.waitForFunction(() => (window as unknown as { heard: string[] }).heard.length === 2)
   await page.evaluate(() => window.$everdesk?.push(['close'], ['hide']))
-  expect(await bubble(page).count()).toBe(0)
+  await expect.poll(() => bubble(page).count()).toBe(0)
   await page.evaluate(() => window.$everdesk?.push(['show'], ['toggle']))
   await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => window.$everdesk?.push(['shutdown']))
@@ -184,8 +184,8 @@ test('the npm package loads the same, once, and stops listening when told', asyn
   </script>`)
   await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => window.$everdesk?.push(['close'], ['open']))
-  expect(await page.evaluate(() => (window as unknown as { heard: string[] }).heard)).toEqual(['open'])
-  expect(await page.locator('script[src$="widget.js"]').count()).toBe(1)
+  await expect.poll(() => page.evaluate(() => (window as unknown as { heard: string[] }).heard)).toEqual(['open'])
+  await expect.poll(() => page.locator('script[src$="widget.js"]').count()).toBe(1)
 })
 
 const LOG_ERRORS = '["on","error",({reason})=>document.title=reason]'
@@ -205,14 +205,14 @@ test('a page that may not embed the panel shows nothing, and the loader gives up
   await page.locator('button').waitFor({ state: 'attached' })
   expect(await page.locator('button:visible, iframe:visible').count()).toBe(0)
   await expect.poll(() => page.clock.runFor(5000).then(() => page.title()), { timeout: 20_000 }).toBe('unavailable')
-  expect([tries, await page.locator('iframe').count()]).toEqual([3, 0])
+  await expect.poll(async () => [tries, await page.locator('iframe').count()]).toEqual([3, 0])
 })
 
 test('a browser that is too old gets no bubble and no frame', async () => {
   const { page } = await visit(
     `<script>delete window.structuredClone</script>${snippet(`["boot",{site:"demo"}],${LOG_ERRORS}`)}`,
   )
-  await expect.poll(() => page.title(), { timeout: 10_000 }).toBe('unsupported_browser')
+  await expect.poll(() => page.title()).toBe('unsupported_browser')
   expect(await page.locator('button, iframe').count()).toBe(0)
 })
 
@@ -226,6 +226,6 @@ test("the bubble waits for the site's color, and boot options place and label it
   host.pages['/'] = { body: `<!doctype html><title>Shop</title>${snippet(boot)}` }
   await page.goto(host.origin)
   const labeled = page.getByRole('button', { name: 'Help: Open chat' })
-  expect(await labeled.evaluate(button => getComputedStyle(button).backgroundColor)).toBe('rgb(255, 136, 0)')
-  expect(await labeled.boundingBox()).toMatchObject({ x: 8, y: 600 - 100 - 56 })
+  await expect.poll(() => labeled.evaluate(button => getComputedStyle(button).backgroundColor)).toBe('rgb(255, 136, 0)')
+  await expect.poll(() => labeled.boundingBox()).toMatchObject({ x: 8, y: 600 - 100 - 56 })
 })

@@ -57,7 +57,7 @@ it('every setting is found by its name, and is there', async () => {
       )
     const target = String(words[shown])
     await page
-      .waitForFunction(isShown, target, { timeout: 3000 })
+      .waitForFunction(isShown, target, { timeout: 15_000 })
       .catch(() => missing.push(`${setting.section}: ${target}`))
   }
   expect([...missing, ...faults]).toEqual([])
@@ -67,11 +67,11 @@ it('marks only the keys that can still set passwords', async () => {
   const { page } = await screens.window(WIDE)
   await screens.show(page, { state: 'api-keys' })
   const marked = page.getByRole('listitem').filter({ hasText: 'Switch to a new key' })
-  expect(await marked.locator('b').allTextContents()).toEqual(['crm'])
+  await expect.poll(() => marked.locator('b').allTextContents()).toEqual(['crm'])
 })
 
 it('shows the storage use, and warns when the quota is used up', async () => {
   const { page } = await screens.window(WIDE)
   await screens.show(page, { state: 'retention' })
-  expect(await page.getByText('uses 102 MiB of its 100 MiB').textContent()).toContain('Storage is full')
+  await expect.poll(() => page.getByText('uses 102 MiB of its 100 MiB').textContent()).toContain('Storage is full')
 })

@@ -44,7 +44,7 @@ it.each([
   ['queued', 'Assign to me'],
 ])('in the state %s, a reply can be typed right after a click on %s', async (state, name) => {
   const page = await show(state)
-  expect(await focusedField(page).count()).toBe(0)
+  await expect.poll(() => focusedField(page).count()).toBe(0)
   await page.getByRole('button', { name }).click()
   await focusedField(page).waitFor()
   await page.keyboard.type('thanks for waiting')
@@ -76,7 +76,7 @@ it('Escape leaves the composer, also beside an empty list', async () => {
   await page.keyboard.press('g')
   await page.keyboard.press('m')
   await page.getByRole('heading', { name: 'Your inbox' }).waitFor()
-  expect(await field(page).inputValue()).toBe('')
+  await expect.poll(() => field(page).inputValue()).toBe('')
 })
 
 it('what is begun stays with its conversation', async () => {
@@ -126,7 +126,7 @@ it('a canned reply is found by its beginning and put where the caret is', async 
   await page.locator('#suggestion-2').waitFor()
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('ArrowDown')
-  expect(await field(page).getAttribute('aria-activedescendant')).toBe('suggestion-2')
+  await expect.poll(() => field(page).getAttribute('aria-activedescendant')).toBe('suggestion-2')
   await page.keyboard.press('Enter')
   await expect.poll(() => field(page).inputValue()).toBe('We pay for sending it back: here is your label.')
 })
@@ -139,7 +139,7 @@ it('the last message is edited from an empty reply', async () => {
   await field(page).fill('Yes, you can')
   await page.keyboard.press('Enter')
   await page.getByRole('log').getByText('Yes, you can').waitFor()
-  expect(await field(page).inputValue()).toBe('')
+  await expect.poll(() => field(page).inputValue()).toBe('')
 })
 
 it('dialogs close by Escape and give the focus back', async () => {
@@ -151,7 +151,7 @@ it('dialogs close by Escape and give the focus back', async () => {
   await page.keyboard.press('Enter')
   await page.getByRole('dialog', { name: 'Transfer to…' }).waitFor()
   await page.keyboard.press('Escape')
-  expect(await page.getByRole('dialog').count()).toBe(0)
+  await expect.poll(() => page.getByRole('dialog').count()).toBe(0)
 })
 
 it('a list is narrowed, kept as a view and let go by keyboard', async () => {
@@ -168,7 +168,7 @@ it('a list is narrowed, kept as a view and let go by keyboard', async () => {
   await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'My advice: open 1' }).waitFor()
   await page.getByRole('button', { name: 'Delete view' }).press('Enter')
   await page.getByRole('button', { name: 'Save view' }).waitFor()
-  expect(await rows.count()).toBe(1)
+  await expect.poll(() => rows.count()).toBe(1)
 })
 
 it('a row that leaves the list keeps its place while the mouse is over it', async () => {

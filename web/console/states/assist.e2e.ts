@@ -28,12 +28,12 @@ it('Tab inserts a suggested reply with its formatting, and undo restores the typ
   await expect.poll(() => bodiesOf(page, '/suggestions')).toEqual([{}, { text: 'pole' }])
   await suggested(page).waitFor()
   await page.keyboard.press('Tab')
-  expect(await field(page).inputValue()).toBe(
-    'We send spare poles **free of charge**. [Order one](https://shop.example/parts).',
-  )
-  expect(await suggested(page).count()).toBe(0)
+  await expect
+    .poll(() => field(page).inputValue())
+    .toBe('We send spare poles **free of charge**. [Order one](https://shop.example/parts).')
+  await expect.poll(() => suggested(page).count()).toBe(0)
   await page.keyboard.press('Control+z')
-  expect(await field(page).inputValue()).toBe('pole')
+  await expect.poll(() => field(page).inputValue()).toBe('pole')
 })
 
 it('Enter sends the typed text while replies are suggested', async () => {
@@ -43,7 +43,7 @@ it('Enter sends the typed text while replies are suggested', async () => {
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('Enter')
   await expect.poll(() => bodiesOf(page, '/events')).toContainEqual({ text: 'One moment' })
-  expect(await suggested(page).count()).toBe(0)
+  await expect.poll(() => suggested(page).count()).toBe(0)
 })
 
 it('Escape hides the suggestions and leaves the composer, so that N starts a note', async () => {
@@ -62,7 +62,7 @@ it('a note gets no suggestions and is not sent to the server for any', async () 
   await page.waitForTimeout(400)
   await page.getByRole('button', { name: 'Reply', exact: true }).click()
   await suggested(page).waitFor()
-  expect(await bodiesOf(page, '/suggestions')).toEqual([{}, {}])
+  await expect.poll(() => bodiesOf(page, '/suggestions')).toEqual([{}, {}])
 })
 
 const respond = async (page: Page, ...events: object[]) => {
@@ -88,12 +88,14 @@ it('a rewrite from the palette replaces the text only when it is complete, and c
   await page.keyboard.press('Enter')
   await respond(page, { text: 'We will ship ' })
   await page.locator('.assist-text', { hasText: 'We will ship' }).waitFor()
-  expect(await field(page).inputValue()).toBe('pole goes out today')
+  await expect.poll(() => field(page).inputValue()).toBe('pole goes out today')
   await respond(page, { text: 'the pole today.' }, { done: true })
   await expect.poll(() => field(page).inputValue()).toBe('We will ship the pole today.')
-  expect(await bodiesOf(page, '/assist')).toEqual([{ task: 'rewrite', style: 'formal', text: 'pole goes out today' }])
+  await expect
+    .poll(() => bodiesOf(page, '/assist'))
+    .toEqual([{ task: 'rewrite', style: 'formal', text: 'pole goes out today' }])
   await page.getByRole('button', { name: 'Undo' }).click()
-  expect(await field(page).inputValue()).toBe('pole goes out today')
+  await expect.poll(() => field(page).inputValue()).toBe('pole goes out today')
 })
 
 it.each<[string, (page: Page) => Promise<void>]>([
@@ -107,7 +109,7 @@ it.each<[string, (page: Page) => Promise<void>]>([
   await interrupt(page)
   await expectCanceled(page)
   expect(await field(page).inputValue()).not.toContain('Thanks')
-  expect(await page.locator('.assist-preview').count()).toBe(0)
+  await expect.poll(() => page.locator('.assist-preview').count()).toBe(0)
 })
 
 it('a rewritten note does not reach the reply', async () => {
@@ -119,8 +121,8 @@ it('a rewritten note does not reach the reply', async () => {
   await respond(page, { text: 'Secret.' }, { done: true })
   await expect.poll(() => field(page).inputValue()).toBe('Secret.')
   await page.getByRole('button', { name: 'Reply', exact: true }).click()
-  expect(await field(page).inputValue()).toBe('')
-  expect(await page.getByRole('button', { name: 'Undo' }).count()).toBe(0)
+  await expect.poll(() => field(page).inputValue()).toBe('')
+  await expect.poll(() => page.getByRole('button', { name: 'Undo' }).count()).toBe(0)
 })
 
 it('a transfer does not wait for the summary, and sends no part of it', async () => {
@@ -134,14 +136,14 @@ it("a summary never replaces the agent's own note", async () => {
   const page = await show('summary-streaming')
   await transferNote(page).fill('Call first')
   await expectCanceled(page)
-  expect(await transferNote(page).inputValue()).toBe('Call first')
+  await expect.poll(() => transferNote(page).inputValue()).toBe('Call first')
 })
 
 it('a complete summary is sent as the note of the transfer', async () => {
   const page = await show('summary-done')
   const note = await transferNote(page).inputValue()
   expect(note).toContain('arrived cracked')
-  expect(await field(page).inputValue()).toBe('')
+  await expect.poll(() => field(page).inputValue()).toBe('')
   await page.getByRole('option', { name: 'Advice' }).click()
   await expect.poll(() => bodiesOf(page, '/transfer')).toEqual([{ team: 't2', note }])
 })

@@ -31,12 +31,12 @@ it('Enter picks a word while an input method composes, and sends afterwards', as
   })
   expect(await said(page)).toEqual([])
   await keys.send('Input.insertText', { text: '你好' })
-  expect(await field(page).inputValue()).toBe('你好')
+  await expect.poll(() => field(page).inputValue()).toBe('你好')
   await page.keyboard.press('Shift+Enter')
   await page.keyboard.type('a')
   await page.keyboard.press('Enter')
-  expect(await said(page)).toEqual(['你好\na'])
-  expect(await field(page).inputValue()).toBe('')
+  await expect.poll(() => said(page)).toEqual(['你好\na'])
+  await expect.poll(() => field(page).inputValue()).toBe('')
 })
 
 it('a visitor gets from the first screen to a sent message by keyboard alone', async () => {
@@ -48,7 +48,7 @@ it('a visitor gets from the first screen to a sent message by keyboard alone', a
   await field(page).and(page.locator(':focus')).waitFor()
   await page.keyboard.type('Hello')
   await page.keyboard.press('Enter')
-  expect(await said(page)).toEqual(['Hello'])
+  await expect.poll(() => said(page)).toEqual(['Hello'])
 })
 
 it('says that the page can be closed only after a message is delivered', async () => {
@@ -66,13 +66,13 @@ it('Escape closes the menu first, and then the panel', async () => {
   await more.press('Enter')
   await page.getByRole('menu').waitFor()
   await page.keyboard.press('ArrowDown')
-  expect(await page.evaluate(() => document.activeElement?.textContent)).toBe('Turn sound off')
+  await expect.poll(() => page.evaluate(() => document.activeElement?.textContent)).toBe('Turn sound off')
   await page.keyboard.press('Escape')
-  expect(await page.getByRole('menu').count()).toBe(0)
-  expect(await more.evaluate(button => button === document.activeElement)).toBe(true)
-  expect(await page.locator('.panel').getAttribute('data-view')).toBe('open')
+  await expect.poll(() => page.getByRole('menu').count()).toBe(0)
+  await expect.poll(() => more.evaluate(button => button === document.activeElement)).toBe(true)
+  await expect.poll(() => page.locator('.panel').getAttribute('data-view')).toBe('open')
   await page.keyboard.press('Escape')
-  expect(await page.locator('.panel').getAttribute('data-view')).toBe('closed')
+  await expect.poll(() => page.locator('.panel').getAttribute('data-view')).toBe('closed')
 })
 
 it('a message is edited in place, and the draft is there again afterwards', async () => {
@@ -81,8 +81,8 @@ it('a message is edited in place, and the draft is there again afterwards', asyn
   await page.getByRole('menuitem', { name: 'Edit' }).press('Enter')
   await field(page).fill('The red one')
   await page.keyboard.press('Enter')
-  expect(await said(page)).toContain('The red one')
-  expect(await field(page).inputValue()).toBe('One more thing')
+  await expect.poll(() => said(page)).toContain('The red one')
+  await expect.poll(() => field(page).inputValue()).toBe('One more thing')
 })
 
 it('a choice answers the question by keyboard, and what is being written stays', async () => {
@@ -92,20 +92,22 @@ it('a choice answers the question by keyboard, and what is being written stays',
   await page.keyboard.press('Shift+Tab')
   await page.keyboard.press('Shift+Tab')
   await page.keyboard.press('Enter')
-  expect((await said(page)).at(-1)).toBe('Sand')
-  expect(await field(page).inputValue()).toBe('By the way')
-  expect(await field(page).evaluate(element => element === document.activeElement)).toBe(true)
+  await expect.poll(async () => (await said(page)).at(-1)).toBe('Sand')
+  await expect.poll(() => field(page).inputValue()).toBe('By the way')
+  await expect.poll(() => field(page).evaluate(element => element === document.activeElement)).toBe(true)
 })
 
 it('choices can be taken once, and only those of the newest question', async () => {
   const page = await show('choices')
   const choices = page.getByRole('list', { name: 'Suggested replies' }).getByRole('button')
   const open = () => choices.and(page.locator(':enabled')).allTextContents()
-  expect(await open()).toEqual(['Moss', 'Sand', 'I would like to see all colours first'])
+  await expect.poll(() => open()).toEqual(['Moss', 'Sand', 'I would like to see all colours first'])
   await page.getByRole('button', { name: 'Moss' }).dblclick({ noWaitAfter: true })
-  expect((await said(page)).filter(text => text === 'Moss')).toHaveLength(1)
-  expect(await open()).toEqual([])
-  expect(await choices.and(page.locator('[aria-pressed=true]')).allTextContents()).toEqual(['For two', 'Moss'])
+  await expect.poll(async () => (await said(page)).filter(text => text === 'Moss')).toHaveLength(1)
+  await expect.poll(() => open()).toEqual([])
+  await expect
+    .poll(() => choices.and(page.locator('[aria-pressed=true]')).allTextContents())
+    .toEqual(['For two', 'Moss'])
 })
 
 it('a conversation is rated by keyboard', async () => {
@@ -114,7 +116,7 @@ it('a conversation is rated by keyboard', async () => {
   await page.keyboard.press('ArrowRight')
   await page.keyboard.press('ArrowRight')
   await page.keyboard.press('ArrowRight')
-  expect(await page.getByRole('radio', { name: 'Good' }).isChecked()).toBe(true)
+  await expect.poll(() => page.getByRole('radio', { name: 'Good' }).isChecked()).toBe(true)
   await page.getByRole('button', { name: 'Send' }).press('Enter')
   await page.getByText('Thanks for your feedback').waitFor()
 })
@@ -125,11 +127,11 @@ it('the form says what is missing, and goes there', async () => {
   await page.getByLabel('Email').fill('wren@mail')
   await page.getByRole('button', { name: 'Start chat' }).click()
   await page.waitForFunction(() => document.activeElement?.id === 'field-email')
-  expect(await page.getByText('Enter a valid email address.').isVisible()).toBe(true)
+  await expect.poll(() => page.getByText('Enter a valid email address.').isVisible()).toBe(true)
   await page.getByLabel('Email').fill('wren@mail.example')
   await page.keyboard.press('Enter')
   await page.waitForSelector('.said')
-  expect(await said(page)).toEqual(['One pole of my tent arrived cracked. Can I get just the pole?'])
+  await expect.poll(() => said(page)).toEqual(['One pole of my tent arrived cracked. Can I get just the pole?'])
 })
 
 it('files are chosen, dropped and pasted, and go with the text', async () => {
@@ -156,8 +158,8 @@ it('files are chosen, dropped and pasted, and go with the text', async () => {
   await page.waitForFunction(() => document.querySelectorAll('.uploads li').length === 3)
   await page.getByRole('button', { name: 'Remove two.txt' }).click()
   await field(page).press('Enter')
-  expect(await page.locator('.said .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
-  expect(await page.locator('.uploads').count()).toBe(0)
+  await expect.poll(() => page.locator('.said .document b').allTextContents()).toEqual(['one.txt', 'three.txt'])
+  await expect.poll(() => page.locator('.uploads').count()).toBe(0)
 })
 
 /** What a window keeps for the test of large photos. */
@@ -260,13 +262,13 @@ it('"Talk to a person" replaces the bot with the queue position', async () => {
   expect(await page.locator('.queue').count()).toBe(0)
   await page.getByRole('button', { name: 'Talk to a person' }).click()
   await page.getByText("You're number 2 in line").waitFor()
-  expect(await page.locator('.handoff, .choices-now').count()).toBe(0)
-  expect(await field(page).and(page.locator(':focus')).count()).toBe(1)
+  await expect.poll(() => page.locator('.handoff, .choices-now').count()).toBe(0)
+  await expect.poll(() => field(page).and(page.locator(':focus')).count()).toBe(1)
 })
 
 it("screen readers get a bot's complete messages, and not its streamed text", async () => {
   const page = await show('bot-streaming')
-  expect(await page.locator('.is-streaming strong').textContent()).toBe('covered for two')
+  await expect.poll(() => page.locator('.is-streaming strong').textContent()).toBe('covered for two')
   const spoken = await page.getByRole('main').ariaSnapshot()
   expect(spoken).toContain('Pinemoss assistant (Bot)')
   expect(spoken).toContain('Pinemoss assistant is typing')
