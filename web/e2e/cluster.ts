@@ -1,9 +1,9 @@
 // Three real nodes on free ports, with their data in a temporary directory. What was started here is ended by its pid.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { createWriteStream, mkdtempSync, rmSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { freePort } from './ports.ts'
 
 const BINARY = process.env.EVERDESK_BIN ?? ''
 const READY_WITHIN_MS = 60_000
@@ -18,14 +18,6 @@ export async function until<T>(what: string, within_ms: number, look: () => Prom
     if (Date.now() > deadline) throw new Error(`${what}: not within ${within_ms} ms`)
     await new Promise(resolve => setTimeout(resolve, 50))
   }
-}
-
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer())
-  await Promise.all(servers.map(server => new Promise<void>(done => server.listen(0, '127.0.0.1', done))))
-  const ports = servers.map(server => (server.address() as AddressInfo).port)
-  await Promise.all(servers.map(server => new Promise(done => server.close(done))))
-  return ports
 }
 
 export interface Node {
@@ -65,7 +57,7 @@ export class Cluster {
   }
 
   async #add(index: number) {
-    const [port = 0, peer = 0, admin = 0] = await freePorts(3)
+    const [port, peer, admin] = [await freePort(), await freePort(), await freePort()]
     const node: Node = {
       port,
       peer,

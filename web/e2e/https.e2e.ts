@@ -6,8 +6,9 @@ import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch } from './browser.ts'
-import { Cluster, freePorts, PASSWORD } from './cluster.ts'
+import { Cluster, PASSWORD } from './cluster.ts'
 import { replyField } from './desk.ts'
+import { freePort } from './ports.ts'
 import { bringFile, openWidget, writeInWidget } from './single-node.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'everdesk-https-'))
@@ -24,7 +25,7 @@ beforeAll(async () => {
   const [cert, key] = [join(directory, 'cert.pem'), join(directory, 'key.pem')]
   const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=test -addext subjectAltName=IP:127.0.0.1'.split(' ')
   execFileSync('openssl', [...request, '-out', cert, '-keyout', key], { stdio: 'ignore' })
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`
+  const address = `127.0.0.1:${await freePort()}`
   origin = `https://${address}`
   cluster = await Cluster.start(1, ['--https-listen', address, '--tls-cert', cert, '--tls-key', key])
   await cluster.agent('ann')
