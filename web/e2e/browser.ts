@@ -1,4 +1,7 @@
 // The system's Chromium, for stories.
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core'
 
 const FLAGS = [
@@ -13,12 +16,37 @@ const FLAGS = [
   '--use-fake-ui-for-media-stream',
 ]
 
-export function launch(): Promise<Browser> {
+const contexts = new Set<BrowserContext>()
+
+export async function launch(): Promise<Browser> {
   const isRoot = process.getuid?.() === 0
-  return chromium.launch({
+  const browser = await chromium.launch({
     executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
     args: isRoot ? [...FLAGS, '--no-sandbox'] : FLAGS,
   })
+  const newContext = browser.newContext.bind(browser)
+  browser.newContext = async options => {
+    const context = await newContext(options)
+    // Without DOM snapshots, which add globals to pages and use their memory.
+    await context.tracing.start()
+    contexts.add(context.on('close', () => contexts.delete(context)))
+    return context
+  }
+  return browser
+}
+
+/** Saves a trace of each open context, and a screenshot of each page. */
+export async function saveTraces(): Promise<void> {
+  if (contexts.size === 0) return
+  const folder = mkdtempSync(join(tmpdir(), 'everdesk-trace-'))
+  const save = async (context: BrowserContext, index: number) => {
+    await context.tracing.stopChunk({ path: join(folder, `${index}.zip`) })
+    await context.tracing.startChunk()
+    for (const [at, page] of context.pages().entries())
+      await page.screenshot({ path: join(folder, `${index}-${at}.png`), timeout: 10_000 })
+  }
+  await Promise.allSettled([...contexts].map(save))
+  console.error(`Browser traces and screenshots: ${folder}`)
 }
 
 /** A page whose errors fail the test that looks at them. */

@@ -1,12 +1,13 @@
 // Three real nodes on free ports, with their data in a temporary directory. What was started here is ended by its pid.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { createWriteStream, mkdtempSync, rmSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from './ports.ts'
 
 const BINARY = process.env.EVERDESK_BIN ?? ''
 const READY_WITHIN_MS = 60_000
+const LOG_LINES_MAX = 30
 export const PASSWORD = 'correct horse battery staple'
 
 /** Waits until it holds; throws with `what` when that takes too long. */
@@ -37,6 +38,16 @@ const ended = (running: ChildProcess) =>
     else running.once('exit', () => done())
   })
 
+/** The log files of the clusters that have not been stopped. */
+const logs = new Set<string>()
+
+export function printNodeLogs(): void {
+  for (const log of logs) {
+    const lines = readFileSync(log, 'utf8').trimEnd().split('\n')
+    console.error(`The end of ${log}:\n${lines.slice(-LOG_LINES_MAX).join('\n')}`)
+  }
+}
+
 export class Cluster {
   readonly nodes: Node[] = []
   #root = mkdtempSync(join(tmpdir(), 'everdesk-e2e-'))
@@ -50,6 +61,7 @@ export class Cluster {
     try {
       for (let i = 0; i < count; i++) await cluster.#add(i)
     } catch (error) {
+      printNodeLogs()
       await cluster.stop()
       throw error
     }
@@ -82,15 +94,15 @@ export class Cluster {
     await node.gone
     const at = (port: number) => `127.0.0.1:${port}`
     const listen = ['--listen', at(node.port), '--peer-listen', at(node.peer), '--admin-listen', at(node.admin)]
+    const log = openSync(`${node.data}.log`, 'a')
     const running = spawn(BINARY, ['start', '--data-dir', node.data, ...listen, ...this.#flags, ...more], {
-      stdio: ['ignore', 'pipe', 'pipe'],
+      stdio: ['ignore', log, log],
     })
-    const log = createWriteStream(`${node.data}.log`, { flags: 'a' })
-    running.stdout.pipe(log)
-    running.stderr.pipe(log)
+    closeSync(log)
+    logs.add(`${node.data}.log`)
     node.process = running
     await until(`node on port ${node.port} is ready`, READY_WITHIN_MS, async () => {
-      if (running.exitCode !== null) throw new Error(`the node ended with ${running.exitCode}; see ${node.data}.log`)
+      if (running.exitCode !== null) throw new Error(`the node ended with ${running.exitCode}`)
       return fetch(`http://${at(node.port)}/health/ready`).then(
         answer => answer.ok,
         () => false,
@@ -117,6 +129,7 @@ export class Cluster {
     const running = this.nodes.flatMap(({ process }) => process ?? [])
     for (const each of running) each.kill('SIGKILL')
     await Promise.all(running.map(ended))
+    for (const { data } of this.nodes) logs.delete(`${data}.log`)
     rmSync(this.#root, { recursive: true, force: true })
   }
 

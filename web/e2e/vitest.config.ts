@@ -7,6 +7,7 @@ export default defineConfig({
   root: resolve(import.meta.dirname, '..'),
   test: {
     include: ['{e2e,loader,widget,console,admin,cluster}/**/*.e2e.ts'],
+    setupFiles: ['e2e/on-failure.ts'],
     // One browser at a time: two cores are not more.
     fileParallelism: false,
     // A busy test machine must not switch features off.

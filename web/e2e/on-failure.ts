@@ -1,0 +1,11 @@
+// Keeps what explains a failed test, before its cluster and browser are removed.
+import { beforeEach } from 'vitest'
+import { saveTraces } from './browser.ts'
+import { printNodeLogs } from './cluster.ts'
+
+beforeEach(({ onTestFailed }) => {
+  onTestFailed(async () => {
+    printNodeLogs()
+    await saveTraces()
+  })
+})
