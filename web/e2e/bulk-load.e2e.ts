@@ -1,7 +1,9 @@
 // Bulk actions on 1,000 conversations on a real node. Times are meaningless on a busy machine, so this runs only with MEASURE=1.
+
 import type { Page } from 'playwright-core'
 import { afterAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
+import { SHARDED } from './cluster.ts'
 import { writeAsVisitor } from './desk.ts'
 import { SingleNode } from './single-node.ts'
 
@@ -39,7 +41,7 @@ async function followProgress(page: Page) {
 test.runIf(process.env.MEASURE)(
   'measures selecting, labeling and resolving 1,000 conversations',
   async () => {
-    await node.start()
+    await node.start(1, SHARDED)
     node.front.servesDist = true
     await node.api('PUT', 'teams/t2', { name: 'Advice' })
     for (let made = 0; made < COUNT; made += AT_ONCE) {

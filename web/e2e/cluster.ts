@@ -8,6 +8,8 @@ import { freePort } from './ports.ts'
 const BINARY = process.env.EVERDESK_BIN ?? ''
 const READY_WITHIN_MS = 60_000
 const LOG_LINES_MAX = 30
+/** The default number of shards, for tests of what spans shards. */
+export const SHARDED = ['--shards', '6']
 export const PASSWORD = 'correct horse battery staple'
 
 /** Waits until it holds; throws with `what` when that takes too long. */
@@ -53,11 +55,11 @@ export class Cluster {
   #root = mkdtempSync(join(tmpdir(), 'everdesk-e2e-'))
   #flags: readonly string[] = []
 
-  /** `flags` are passed to every node. */
+  /** `flags` are passed to every node. A single node has one shard, unless they include `SHARDED`. */
   static async start(count = 3, flags: readonly string[] = []): Promise<Cluster> {
     if (!BINARY) throw new Error('EVERDESK_BIN names no binary: run this by `make test-web`')
     const cluster = new Cluster()
-    cluster.#flags = flags
+    cluster.#flags = count === 1 && !flags.includes('--shards') ? [...flags, '--shards', '1'] : flags
     try {
       for (let i = 0; i < count; i++) await cluster.#add(i)
     } catch (error) {

@@ -1,9 +1,11 @@
 // The customer pages, the visitor panel and the team view, on a real node.
+
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { SiteResponse } from '../api/schemas.ts'
 import type { ConversationView } from '../api/types.ts'
+import { SHARDED } from './cluster.ts'
 import { axe, barriers } from './screens.ts'
 import { SingleNode, WITHIN_MS } from './single-node.ts'
 
@@ -13,7 +15,7 @@ const node = new SingleNode()
 let page: Page
 
 beforeAll(async () => {
-  await node.start()
+  await node.start(1, SHARDED)
   await node.api('PUT', 'attributes/visitor/plan', { type: 'choice', title: 'Plan', options: ['Free', 'Pro'] })
   const options = [{ value: 'ret', label: { en: 'Returns', 'zh-CN': '退货' } }]
   const label = { en: 'What is it about?', 'zh-CN': '咨询类型' }

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Chat, type MessageItem } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
 import { AgentAtWork } from './agent.ts'
-import { Cluster, until } from './cluster.ts'
+import { Cluster, SHARDED, until } from './cluster.ts'
 
 let cluster: Cluster
 let agent: AgentAtWork
@@ -13,7 +13,7 @@ let secret: Buffer
 let token: string
 
 beforeAll(async () => {
-  cluster = await Cluster.start(1)
+  cluster = await Cluster.start(1, SHARDED)
   base = `http://127.0.0.1:${cluster.nodes[0]?.port}/`
   token = await cluster.agent('eve', 'owner')
   agent = new AgentAtWork([base], token)

@@ -3,7 +3,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
 import { AgentAtWork } from './agent.ts'
-import { until } from './cluster.ts'
+import { SHARDED, until } from './cluster.ts'
 import { axe, barriers } from './screens.ts'
 import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
@@ -23,7 +23,7 @@ const assign = ({ session }: Customer, agent: string | undefined) =>
   node.api('POST', `conversations/${session}/transfer`, { agent })
 
 beforeAll(async () => {
-  await node.start()
+  await node.start(1, SHARDED)
   node.front.servesDist = true
   alder = new AgentAtWork([node.base], await node.cluster.agent('alder', 'supervisor'))
   const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')

@@ -1,8 +1,10 @@
 // Imports, lists, searches and exports many customers on a real node.
 // MEASURE=1 uses 100,000 customers, or MEASURE_COUNT, and prints the times.
+
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { SHARDED } from './cluster.ts'
 import { SingleNode } from './single-node.ts'
 
 const { MEASURE, MEASURE_COUNT = 100_000 } = process.env
@@ -42,7 +44,7 @@ test(
   async ({ onTestFinished }) => {
     const node = new SingleNode()
     onTestFinished(() => node.stop())
-    await node.start()
+    await node.start(1, SHARDED)
     node.front.servesDist = true
     const page = await node.logIn('/desk/console/#customers')
     page.setDefaultTimeout(WITHIN_MS)

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import type { Browser, BrowserContext, FrameLocator, Locator, Page } from 'playwright-core'
 import { SiteApi } from '../api/site-api.ts'
 import { launch } from '../e2e/browser.ts'
-import { Cluster, type Node, until } from '../e2e/cluster.ts'
+import { Cluster, type Node, SHARDED, until } from '../e2e/cluster.ts'
 import '../e2e/socket.ts'
 import { Chat } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
@@ -55,7 +55,7 @@ export class Studio {
     const browser = await launch()
     let studio: Studio | undefined
     try {
-      studio = new Studio(language, await Cluster.start(nodes), browser)
+      studio = new Studio(language, await Cluster.start(nodes, SHARDED), browser)
       await steps(studio)
     } finally {
       if (studio) for (const chat of studio.#chats) chat.stop()
