@@ -19,7 +19,7 @@ beforeAll(async () => {
   await cluster.agent('alder', 'supervisor')
   front = await Front.start('/desk/')
   front.nodes = cluster.nodes.map(({ port }) => port)
-  desks = await Desks.start(front, token)
+  desks = new Desks(front, token)
   await desks.ask('PUT', 'teams/t2', { name: 'Advice' })
   browser = await launch()
   ;({ page, errors } = await desks.logIn(browser, 'alder'))
@@ -27,7 +27,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close()
-  await desks?.stop()
   front?.stop()
   await cluster?.stop()
 })

@@ -26,7 +26,7 @@ beforeAll(async () => {
   const owner = await cluster.agent('fern', 'owner')
   front = await Front.start('/desk/')
   front.nodes = cluster.nodes.map(({ port }) => port)
-  desks = await Desks.start(front, owner)
+  desks = new Desks(front, owner)
   await desks.ask('PUT', 'teams/t1', { name: 'Returns', shares: true })
   const nodes = cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}/`)
   for (let number = 1; number <= DAY.agents; number++) {
@@ -40,7 +40,6 @@ beforeAll(async () => {
 afterAll(async () => {
   for (const agent of agents) agent.stop()
   await browser?.close()
-  await desks?.stop()
   front?.stop()
   await cluster?.stop()
 })

@@ -29,7 +29,7 @@ beforeAll(async () => {
     body: `<!doctype html><title>Tents</title><p>Tents</p>
       <script async src="${front.origin}/desk/widget.js" data-site="demo"></script>`,
   }
-  desks = await Desks.start(front, token)
+  desks = new Desks(front, token)
   // Its agents are asked before they get a conversation. Nobody answers for the other team.
   await desks.ask('PUT', 'teams/t1', { name: 'Returns', accept_s: 60, shares: true })
   await desks.ask('PUT', 'teams/t2', { name: 'Advice' })
@@ -40,7 +40,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close()
-  await desks?.stop()
   front?.stop()
   await cluster?.stop()
 })

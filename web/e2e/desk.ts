@@ -1,7 +1,5 @@
-// Consoles of agents in browsers, for stories: they come from the sources, and talk to the nodes behind a proxy.
-import { resolve } from 'node:path'
+// Consoles of agents in browsers, for stories: the nodes serve them from behind a proxy.
 import type { Browser, Page } from 'playwright-core'
-import { createServer, type ViteDevServer } from 'vite'
 import type { InboxPage } from '../api/types.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { openPage } from './browser.ts'
@@ -32,42 +30,19 @@ export async function writeAsVisitor(base: string, text: string, team: string): 
 }
 
 export class Desks {
-  #pages: ViteDevServer
   #base: string
   #token: string
 
-  private constructor(pages: ViteDevServer, base: string, token: string) {
-    this.#pages = pages
-    this.#base = base
-    this.#token = token
-  }
-
   /** `token`: of an owner, who asks the API what there is. */
-  static async start(front: Front, token: string): Promise<Desks> {
-    const base = `${front.origin}${front.prefix}`
-    const pages = await createServer({
-      configFile: resolve(import.meta.dirname, '../vite.config.ts'),
-      server: {
-        port: 0,
-        host: '127.0.0.1',
-        hmr: false,
-        watch: null,
-        proxy: { '/v1': { target: front.origin, ws: true, rewrite: path => `${front.prefix}${path.slice(1)}` } },
-      },
-      logLevel: 'silent',
-    })
-    await pages.listen()
-    return new Desks(pages, base, token)
-  }
-
-  async stop(): Promise<void> {
-    await this.#pages.close()
+  constructor(front: Front, token: string) {
+    this.#base = `${front.origin}${front.prefix}`
+    this.#token = token
   }
 
   async logIn(browser: Browser, name: string): Promise<{ page: Page; errors: string[] }> {
     const opened = await openPage(await browser.newContext({ viewport: { width: 1440, height: 900 } }))
     const { page } = opened
-    await page.goto(`${this.#pages.resolvedUrls?.local[0]}console/index.html?lang=en`)
+    await page.goto(`${this.#base}console/?lang=en`)
     await page.getByLabel('Site').fill('demo')
     await page.getByLabel('Username').fill(name)
     await page.getByLabel('Password').fill(PASSWORD)

@@ -20,7 +20,7 @@ beforeAll(async () => {
   const token = await cluster.agent('fern', 'owner')
   front = await Front.start('/desk/')
   front.nodes = cluster.nodes.map(({ port }) => port)
-  desks = await Desks.start(front, token)
+  desks = new Desks(front, token)
   await desks.ask('PUT', 'teams/t2', { name: 'Advice' })
   for (let made = 0; made < COUNT; made += AT_ONCE)
     await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => desks.visitorWrites(`Question ${made + at}`, 't2')))
@@ -29,7 +29,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await browser?.close()
-  await desks?.stop()
   front?.stop()
   await cluster?.stop()
 })
