@@ -1,19 +1,16 @@
 // Opens the page of states in a real browser, for the tests beside it.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
-import { build, type PreviewServer, preview } from 'vite'
+import { inject, onTestFinished } from 'vitest'
 import { launch } from './browser.ts'
 
 export const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-const WEB = resolve(import.meta.dirname, '..')
 const READY_WITHIN_MS = 10_000
 const TRIES_MAX = 3
 /** A page mostly waits, so a few are looked at side by side. */
-const WINDOWS = 3
+const WINDOWS = 2
 /** What a page complains about that is the machine's. */
 const NOT_OURS = /favicon|ERR_NETWORK_CHANGED/
 
@@ -36,37 +33,21 @@ export const WIDE_VARIANTS: readonly (readonly ['light' | 'dark', string])[] = [
 ]
 
 export class Screens {
-  private readonly server: PreviewServer
   private readonly browser: Browser
-  private readonly outDir: string
   private readonly address: string
 
-  private constructor(server: PreviewServer, browser: Browser, outDir: string, path: string) {
-    this.server = server
+  private constructor(browser: Browser, path: string) {
     this.browser = browser
-    this.outDir = outDir
-    this.address = `${server.resolvedUrls?.local[0] ?? ''}${path}`
+    this.address = `${inject('previewUrl')}${path}`
   }
 
-  /**
-   * `path`: the page of states; `frames`: pages that it embeds. They are built first: hundreds of loads from a few files are done
-   * long before those from the sources.
-   */
-  static async start(path = 'widget/states.html', ...frames: string[]): Promise<Screens> {
-    const outDir = mkdtempSync(join(tmpdir(), 'everdesk-screens-'))
-    const shared = { configFile: join(WEB, 'vite.config.ts'), logLevel: 'error' } as const
-    await build({
-      ...shared,
-      build: { outDir, minify: false, rolldownOptions: { input: [path, ...frames].map(page => join(WEB, page)) } },
-    })
-    const server = await preview({ ...shared, build: { outDir }, preview: { port: 0, host: '127.0.0.1' } })
-    return new Screens(server, await launch(), outDir, path)
+  /** `path`: one of the pages in preview-server.ts. */
+  static async start(path = 'widget/states.html'): Promise<Screens> {
+    return new Screens(await launch(), path)
   }
 
   async stop() {
     await this.browser.close()
-    await this.server.close()
-    rmSync(this.outDir, { recursive: true, force: true })
   }
 
   /** A window of the panel's size. Everything that the browser complains about goes into `faults`. */
@@ -76,6 +57,8 @@ export class Screens {
       reducedMotion: 'reduce',
       ...options,
     })
+    // An open page keeps its timers running. That of a failed test stays open for its trace.
+    onTestFinished(({ task }) => (task.result?.state === 'fail' ? undefined : context.close()))
     const page = await context.newPage()
     const faults: string[] = []
     page.on('pageerror', error => faults.push(String(error)))
@@ -88,9 +71,6 @@ export class Screens {
     page.on('console', message => {
       if (message.type() === 'error' && !NOT_OURS.test(message.text())) faults.push(message.text())
     })
-    // The page's own policy forbids scripts that are not its own; axe is put in by the browser.
-    await page.addInitScript(axe)
-    await page.route('**/favicon.ico', route => route.fulfill({ status: 204 }))
     return { page, faults }
   }
 
@@ -148,7 +128,8 @@ export async function barriers(page: Page): Promise<string[]> {
   return barriersNow(page)
 }
 
-function barriersNow(page: Page): Promise<string[]> {
+async function barriersNow(page: Page): Promise<string[]> {
+  if (page.url().startsWith(inject('previewUrl'))) await loadAxe(page)
   return page.evaluate(async () => {
     const { axe } = window as unknown as { axe: typeof import('axe-core') }
     const { violations } = await axe.run({ resultTypes: ['violations'] })
@@ -156,6 +137,15 @@ function barriersNow(page: Page): Promise<string[]> {
       nodes.map(node => `${id}: ${node.target.join(' ')} ${node.failureSummary ?? ''}`),
     )
   })
+}
+
+async function loadAxe(page: Page): Promise<void> {
+  for (const frame of page.frames()) {
+    await frame.waitForLoadState()
+    if (await frame.evaluate(() => 'axe' in window)) continue
+    // A frame's policy may forbid every script element.
+    await (frame.parentFrame() ? frame.evaluate(axe) : frame.addScriptTag({ url: '/axe.js' }))
+  }
 }
 
 /** What makes the window scroll sideways, or cannot be seen whole because it reaches over its side. */

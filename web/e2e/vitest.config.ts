@@ -7,9 +7,10 @@ export default defineConfig({
   root: resolve(import.meta.dirname, '..'),
   test: {
     include: ['{e2e,loader,widget,console,admin,cluster}/**/*.e2e.ts'],
+    globalSetup: ['e2e/preview-server.ts'],
     setupFiles: ['e2e/on-failure.ts'],
-    // One browser at a time: two cores are not more.
-    fileParallelism: false,
+    // One file per core of a small machine. Measurements need the machine for themselves.
+    maxWorkers: process.env.MEASURE || process.env.DAY ? 1 : 2,
     // A busy test machine must not switch features off.
     env: { EVERDESK_LOAD_SHEDDING: '0' },
     expect: { poll: { timeout: 15_000 } },

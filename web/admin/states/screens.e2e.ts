@@ -13,7 +13,7 @@ vi.setConfig({ testTimeout: 480_000 })
 
 let screens: Screens
 beforeAll(async () => {
-  screens = await Screens.start('admin/states.html', 'admin/preview/index.html')
+  screens = await Screens.start('admin/states.html')
 })
 afterAll(() => screens?.stop())
 
