@@ -263,7 +263,7 @@ upgrade-test: build-tests ## upgrade a cluster node by node, this build to one t
 	@install -m 755 "$(CARGO_TARGET_DIR)/release/everdesk" '$(TEST_BIN_DIR)/everdesk-next'
 	@EVERDESK_NEXT_BIN='$(TEST_BIN_DIR)/everdesk-next' $(NEXTEST) --test upgrade --no-capture $(ARGS)
 
-RELEASE ?= 130bfd1d
+RELEASE ?= ec086bab
 .PHONY: upgrade-release-test
 upgrade-release-test: setup ## upgrade a cluster of the commit RELEASE to this build while visitors talk (builds that commit once, unless RELEASE_BIN is its binary)
 	@released=$(if $(RELEASE_BIN),'$(abspath $(RELEASE_BIN))',$$(scripts/build-commit.sh '$(RELEASE)')); \
