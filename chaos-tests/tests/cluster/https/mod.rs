@@ -5,7 +5,7 @@ mod client;
 mod files;
 mod grpcurl;
 mod openssl;
-mod pebble;
+pub mod pebble;
 mod routes;
 mod sm;
 
@@ -18,10 +18,10 @@ use chaos_tests::wait;
 use client::Server;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 
-const DOMAIN: &str = "chat.example";
+pub const DOMAIN: &str = "chat.example";
 const SOON: Duration = Duration::from_secs(20);
 /// Each node picks its own ports and prints them.
-const LISTEN_FLAGS: [&str; 4] = ["--https-listen", "127.0.0.1:0", "--redirect-listen", "127.0.0.1:0"];
+pub const LISTEN_FLAGS: [&str; 4] = ["--https-listen", "127.0.0.1:0", "--redirect-listen", "127.0.0.1:0"];
 
 /// A certificate authority, and the files of a certificate that it has issued.
 struct Authority {
@@ -72,7 +72,7 @@ async fn start_node(more: &[&str]) -> anyhow::Result<(Authority, Cluster, Server
     Ok((authority, cluster, server))
 }
 
-fn https_address(cluster: &Cluster, number: u64) -> anyhow::Result<String> {
+pub fn https_address(cluster: &Cluster, number: u64) -> anyhow::Result<String> {
     printed_after(cluster, number, "HTTPS on ")
 }
 

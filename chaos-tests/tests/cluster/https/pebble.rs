@@ -108,13 +108,17 @@ impl Pebble {
 
     /// Starts three nodes with `--domain`. They reach Pebble once all of them are voters.
     pub async fn start_cluster(&self) -> anyhow::Result<Cluster> {
+        self.start_nodes(3, &[]).await
+    }
+
+    /// Like `start_cluster`, with another number of nodes and more flags.
+    pub async fn start_nodes(&self, count: usize, more: &[&str]) -> anyhow::Result<Cluster> {
         let directory = format!("https://127.0.0.1:{}/dir", self.gate.port);
         let root = self.authority.file("root.pem").display().to_string();
         let domains = format!("{DOMAIN},www.{DOMAIN}");
         let flags = ["--domain", &domains, "--acme-directory", &directory, "--acme-root-cert", &root];
-        let cluster =
-            Cluster::start_with(3, &[&LISTEN_FLAGS[..], &flags, &["--acme-email", "ops@chat.example"]].concat())
-                .await?;
+        let flags = [&LISTEN_FLAGS[..], &flags, &["--acme-email", "ops@chat.example"], more].concat();
+        let cluster = Cluster::start_with(count, &flags).await?;
         self.gate.route_to(vec![self.address.clone()]);
         Ok(cluster)
     }

@@ -1,47 +1,38 @@
-//! Fills one node of a release with data of nearly every kind, and records its answers. Run it with the binary of that release:
-//! `EVERDESK_BIN=<the release's binary> EVERDESK_RELEASED_OUT=<directory> cargo nextest run --run-ignored only -E 'test(keep_a_release)'`
+//! Fills the demo site of a release with the kinds of data that exist since the first release.
 
 use super::*;
-use chaos_tests::cluster::SITE;
 use chaos_tests::http::Connection;
-use chaos_tests::person::Person;
-use everdesk_client::{ChatClient, Config, http};
-use proto::client::Party;
 use proto::client::http::VisitorCreated;
-use proto::ids::{AgentId, SessionId};
+use proto::ids::AgentId;
 use proto::model::action::Act;
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use proto::model::desk::SeatState;
 
-const PASSWORD: &str = "correct horse battery staple";
-const STOP_WITHIN: Duration = Duration::from_secs(30);
+/// A visitor who has left the queue is marked after half a minute.
+const LEFT_WITHIN: Duration = Duration::from_secs(90);
 
-/// A request to the release, and its answer.
-#[derive(Debug, Serialize, Deserialize)]
-pub struct Recorded {
-    /// True when it was sent to the operators' listener.
-    pub operators: bool,
-    pub token: String,
-    pub path: String,
-    pub answer: Value,
+/// What [`demo_site`] has created.
+pub struct Demo {
+    pub owner: String,
+    pub visitor: Returning,
+    pub requests: Vec<Request>,
 }
 
 /// A visitor of the release, who comes back in today's build.
 #[derive(Debug, Serialize, Deserialize)]
-struct Returning {
-    session: SessionId,
-    visitor: String,
-    token: String,
-    head: u64,
+pub struct Returning {
+    pub session: SessionId,
+    pub visitor: String,
+    pub token: String,
+    pub head: u64,
 }
 
-struct Filled {
-    cluster: Cluster,
+struct Filled<'a> {
+    cluster: &'a Cluster,
     owner: String,
     agent: AgentId,
 }
 
-impl Filled {
+impl Filled<'_> {
     async fn set(&self, method: &str, path: &str, body: Value) -> anyhow::Result<Value> {
         let is_operators = path.starts_with("/admin/");
         let node = self.cluster.node(1);
@@ -66,6 +57,7 @@ impl Filled {
             ("PUT", "/v1/views/urgent".to_owned(), json!({ "filters": { "label": "vip" } })),
             ("PUT", "/v1/blocklist/casino".to_owned(), json!({ "word": "casino" })),
             ("PUT", "/v1/settings".to_owned(), json!({ "retention_days": 3650, "archive_after_days": 30 })),
+            ("PUT", "/v1/settings".to_owned(), endless_logins()),
             ("PUT", "/v1/mail".to_owned(), json!({ "sender": "Shop" })),
             // Switched off, so that nothing is ever sent there.
             ("PUT", "/v1/webhooks/crm".to_owned(), json!({ "url": "https://crm.example/events", "on": false })),
@@ -77,9 +69,9 @@ impl Filled {
         Ok(())
     }
 
-    /// A conversation with nearly every kind of event, which is closed and rated.
-    async fn talk(&self, ann: &Person) -> anyhow::Result<(VisitorCreated, ChatClient)> {
-        let (new, visitor) = Person::visitor(&self.cluster, 0).await?;
+    /// A conversation with nearly every kind of event, which is closed and rated. Also returns the ID of its file.
+    async fn talk(&self, ann: &Person) -> anyhow::Result<(VisitorCreated, String)> {
+        let (new, visitor) = Person::visitor(self.cluster, 0).await?;
         let session = new.session;
         visitor.client.send(session, "我的订单在哪里？ 🙂").await?;
         ann.wait("the conversation", |told| told.holder(session).filter(|agent| *agent == self.agent)).await?;
@@ -95,116 +87,68 @@ impl Filled {
         }
         let attributes = json!({ "visitor": { "plan": "pro" } });
         self.set("PUT", &format!("/v1/conversations/{session}/attributes"), attributes).await?;
-        let path = format!("/v1/conversations/{session}/attachments?name=%E5%8F%91%E7%A5%A8.txt");
-        let bearer = format!("Bearer {}", self.owner);
-        let headers = [("Connection", "close"), ("Authorization", bearer.as_str()), ("Content-Type", "text/plain")];
-        let address = &self.cluster.node(1).client;
-        let uploaded = Connection::open(address).await?.request("POST", &path, &headers, b"invoice 17").await?;
-        ensure!(uploaded.status == 200, "{}", uploaded.text());
-        let file = json_of(&uploaded)?;
-        let id = file["id"].as_str().or(file["attachment"].as_str()).context("no id")?.to_owned();
+        let id = upload(self.cluster, &self.owner, session, "%E5%8F%91%E7%A5%A8.txt", b"invoice 17").await?;
         self.set("POST", &events, json!({ "text": "The invoice", "attachments": [id] })).await?;
         ann.client.close_because(session, "solved").await?;
         let rate = Act::Rate { conversation: 1, score: 5, comment: "quick".into() };
         visitor.client.act(session, rate).await?;
-        Ok((new, visitor.client.clone()))
+        Ok((new, id))
     }
 
-    async fn record(&self, key: &str, sessions: &[SessionId]) -> anyhow::Result<Vec<Recorded>> {
-        let admin = self.cluster.admin_token()?;
-        let mut asked: Vec<(bool, String, String)> = [
-            "/v1/conversations",
-            "/v1/me",
-            "/v1/agents",
-            "/v1/keys",
-            "/v1/desk",
-            "/v1/canned",
-            "/v1/macros",
-            "/v1/triggers",
-            "/v1/views",
-            "/v1/attributes",
-            "/v1/blocklist",
-            "/v1/settings",
-            "/v1/mail",
-            "/v1/mail/queue",
-            "/v1/webhooks",
-            "/v1/events?limit=500",
-            "/v1/search?q=invoice",
-        ]
-        .map(|path| (false, self.owner.clone(), path.to_owned()))
-        .to_vec();
+    fn requests(&self, key: &str, sessions: [SessionId; 2]) -> anyhow::Result<Vec<Request>> {
+        let site = "conversations me agents keys desk canned macros triggers views attributes blocklist settings mail \
+            mail/queue webhooks events?limit=500 search?q=invoice";
+        let mut all = Request::each(&self.owner, "/v1/", site);
         for session in sessions {
-            for part in ["", "/events", "/transcript?format=json&notes=true"] {
-                asked.push((false, key.to_owned(), format!("/v1/conversations/{session}{part}")));
-            }
+            all.push(Request::new(key, format!("/v1/conversations/{session}")));
+            let parts = "events transcript?format=json&notes=true";
+            all.extend(Request::each(key, &format!("/v1/conversations/{session}/"), parts));
         }
-        for path in ["/admin/v1/sites", "/admin/v1/agents", "/admin/v1/settings", "/admin/v1/api-tokens"] {
-            asked.push((true, admin.clone(), path.to_owned()));
-        }
-        let mut all = Vec::new();
-        for (operators, token, path) in asked {
-            let node = self.cluster.node(1);
-            let address = if operators { &node.admin } else { &node.client };
-            let answer = ask(address, &token, "GET", &path, None).await?;
-            ensure!(answer.status == 200, "{path}: {} {}", answer.status, answer.text());
-            all.push(Recorded { operators, token, path, answer: json_of(&answer)? });
-        }
+        all.extend(Request::each(&self.cluster.admin_token()?, "/admin/v1/", "sites agents settings api-tokens"));
         Ok(all)
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "makes what a release left, with the binary of that release"]
-async fn keep_a_release() -> anyhow::Result<()> {
-    let out = std::env::var_os("EVERDESK_RELEASED_OUT").map(PathBuf::from).context("EVERDESK_RELEASED_OUT")?;
-    let cluster = Cluster::start_with(1, &["--shards", "2"]).await?;
-    cluster.add_agent("ann", PASSWORD).await?;
-    let login = http::login(&cluster.node(1).client, SITE, "ann", PASSWORD).await?;
-    let role = format!("/admin/v1/agents/{}/role", login.agent);
-    let mut filled = Filled { cluster, owner: login.token.clone(), agent: login.agent };
-    filled.set("PUT", &role, json!({ "role": "owner" })).await?;
+/// Creates an owner, rules, keys, a closed conversation, and a waiting one whose visitor has left.
+pub async fn demo_site(cluster: &Cluster) -> anyhow::Result<Demo> {
+    let (agent, owner) = person(cluster, SITE, "ann", "owner").await?;
+    let filled = Filled { cluster, owner: owner.clone(), agent };
     filled.rules().await?;
-    let scopes = json!({ "name": "crm", "scopes": ["conversations:read", "desk:read"] });
-    let key = filled.set("POST", "/v1/keys", scopes).await?["key"].as_str().context("no key")?.to_owned();
+    let key = key(&cluster.node(1).client, &owner, "crm", &["conversations:read", "desk:read"]).await?;
     filled.set("POST", "/admin/v1/api-tokens", json!({ "name": "ci", "role": "viewer" })).await?;
-    let nodes = filled.cluster.clients_from(0);
-    let ann = Person::start(Config::new(nodes, login.token, Party::Agent(login.agent)));
-    let (first, visitor) = filled.talk(&ann).await?;
-    ann.client.seat(proto::model::desk::SeatState::Away).await?;
-    let (waiting, other) = Person::visitor(&filled.cluster, 0).await?;
+    let ann = Person::start(Config::new(cluster.clients_from(0), owner.clone(), Party::Agent(agent)));
+    let (first, file) = filled.talk(&ann).await?;
+    ann.client.seat(SeatState::Away).await?;
+    let (waiting, other) = Person::visitor(cluster, 0).await?;
     other.client.send(waiting.session, "anybody there?").await?;
-    drop((ann, other, visitor));
-    wait::pause(Duration::from_secs(35)).await;
-    let answers = filled.record(&key, &[first.session, waiting.session]).await?;
-    let head = answers.iter().find(|one| one.path.ends_with(&first.session.to_string()));
-    let head = head.and_then(|one| one.answer["head"].as_u64()).context("no head")?;
-    let visitor = first.visitor.to_string();
-    let returning = Returning { session: first.session, visitor, token: first.token, head };
-    filled.cluster.process(1).context("not running")?.terminate(STOP_WITHIN).await?;
-    std::fs::create_dir_all(&out)?;
-    std::fs::write(out.join("answers.json"), serde_json::to_vec_pretty(&answers)?)?;
-    std::fs::write(out.join("visitor.json"), serde_json::to_vec_pretty(&returning)?)?;
-    let data = filled.cluster.node(1).data_dir.clone();
-    let name = data.file_name().context("no name")?.to_owned();
-    let packed = Command::new("tar")
-        .args(["--exclude", "search", "--exclude", "everdesk.lock", "--owner=0", "--group=0", "--sort=name"])
-        .arg(format!("--transform=s/^{}/data/", name.to_string_lossy()))
-        .arg("-czf")
-        .arg(out.join("data.tar.gz"))
-        .arg("-C")
-        .arg(data.parent().context("no parent")?)
-        .arg(&name)
-        .status()?;
-    ensure!(packed.success(), "tar");
-    surface::keep(&out).await
+    drop((ann, other));
+
+    let get = async |path: &str| done_by_any(cluster, &owner, "GET", path, None).await;
+    let has_left = async || {
+        let is_offline = get("/v1/desk").await.ok()?["seats"][0]["state"] == "offline";
+        let line = get(&format!("/v1/inbox/lines?sessions={}", waiting.session)).await.ok()?;
+        (is_offline && line["lines"][0]["left_ms"].is_u64()).then_some(())
+    };
+    wait::until("the agent and the visitor have left", LEFT_WITHIN, has_left).await?;
+
+    let session = first.session;
+    let mut requests = filled.requests(&key, [session, waiting.session])?;
+    requests.push(Request::new(&owner, format!("/v1/files/{session}/{file}")));
+    let head = get(&format!("/v1/conversations/{session}")).await?["head"].as_u64().context("no head")?;
+    let visitor = Returning { session, visitor: first.visitor.to_string(), token: first.token, head };
+    Ok(Demo { owner, visitor, requests })
 }
 
-/// The release's visitor comes back and writes. The session goes on behind its old head.
-pub async fn goes_on(cluster: &Cluster, released: &Path) -> anyhow::Result<()> {
-    let was: Returning = serde_json::from_slice(&std::fs::read(released.join("visitor.json"))?)?;
-    let visitor = Party::Visitor(was.visitor.parse().ok().context("a visitor's id")?);
-    let person = Person::start(Config::new(cluster.clients_from(0), was.token, visitor));
-    let ack = tokio::time::timeout(WITHIN, person.client.send(was.session, "I am back")).await??;
-    ensure!(ack.seq > was.head, "seq {} behind head {}", ack.seq, was.head);
-    person.check()
+/// Uploads a text file to a conversation, and returns its ID.
+pub async fn upload(
+    cluster: &Cluster,
+    token: &str,
+    session: SessionId,
+    name: &str,
+    text: &[u8],
+) -> anyhow::Result<String> {
+    let (path, bearer) = (format!("/v1/conversations/{session}/attachments?name={name}"), format!("Bearer {token}"));
+    let headers = [("Authorization", bearer.as_str()), ("Content-Type", "text/plain")];
+    let uploaded = Connection::open(&cluster.node(1).client).await?.request("POST", &path, &headers, text).await?;
+    json_of(&uploaded)?["id"].as_str().map(str::to_owned).with_context(|| uploaded.text())
 }

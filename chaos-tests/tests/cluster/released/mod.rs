@@ -1,25 +1,99 @@
-//! Tests that today's build opens the data directory of a release, with all its data and with the credentials of that time.
+//! Tests that today's build opens the data of each release, completely and with the credentials of that time.
 //! Invariant: `chaos-tests/released/vN` is what the build of version N wrote and answered. Nobody edits it.
 
-/// Creates the data directory of a release with the release's own build.
+/// Records a release with the release's own build.
+mod record;
+
+/// Fills a release with conversations, agents and rules.
 mod fill;
-/// Compares routes, commands and metrics with those of a release.
+/// Fills a release with the features of format version 4.
+mod fill_v4;
+
+/// Tests that stored secrets, modules and keys still work.
+mod secrets;
+/// Compares routes, commands, metrics, variables and socket frames with those of a release.
 mod surface;
 
 use crate::asks::{ask, json_of};
+use crate::rest_api::{PASSWORD, done_by_any, key, operate, person};
 use anyhow::{Context, ensure};
-use chaos_tests::cluster::Cluster;
+use chaos_tests::cluster::{Cluster, SITE};
+use chaos_tests::person::Person;
 use chaos_tests::wait;
-use serde_json::Value;
+use everdesk_client::{Config, http};
+use proto::client::Party;
+use proto::ids::SessionId;
+use proto::version::VERSION_MAX;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
 const WITHIN: Duration = Duration::from_secs(30);
+/// The file with the master key, in the folder of encrypted data.
+const MASTER_KEY: &str = "master-key";
+
+/// A `GET` request.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Request {
+    /// True when it is sent to the operators' listener.
+    operators: bool,
+    token: String,
+    path: String,
+}
+
+/// A request to the release, and its answer.
+#[derive(Debug, Serialize, Deserialize)]
+struct Recorded {
+    #[serde(flatten)]
+    request: Request,
+    answer: Value,
+    /// The answer after a restore, if it differs. Backups leave out secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    restored: Option<Value>,
+    /// When the data behind the answer may expire.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    until_ms: Option<u64>,
+}
+
+impl Request {
+    fn new(token: &str, path: String) -> Request {
+        Request { operators: path.starts_with("/admin/"), token: token.to_owned(), path }
+    }
+
+    /// One request for each word of `paths`.
+    fn each(token: &str, prefix: &str, paths: &str) -> Vec<Request> {
+        paths.split_whitespace().map(|path| Request::new(token, format!("{prefix}{path}"))).collect()
+    }
+
+    /// Returns the body. A body that is not JSON becomes a string.
+    async fn send(&self, cluster: &Cluster) -> anyhow::Result<Value> {
+        let node = cluster.node(1);
+        let address = if self.operators { &node.admin } else { &node.client };
+        let answer = ask(address, &self.token, "GET", &self.path, None).await?;
+        ensure!(answer.status == 200, "{}: {} {}", self.path, answer.status, answer.text());
+        Ok(json_of(&answer).unwrap_or_else(|_| answer.text().into()))
+    }
+}
 
 /// Returns the directory with the files of a release.
 fn released(version: u16) -> PathBuf {
     PathBuf::from(format!("released/v{version}"))
+}
+
+fn read<T: DeserializeOwned>(folder: &Path, name: &str) -> anyhow::Result<T> {
+    Ok(serde_json::from_slice(&std::fs::read(folder.join(name))?)?)
+}
+
+fn now_ms() -> anyhow::Result<u64> {
+    Ok(std::time::UNIX_EPOCH.elapsed()?.as_millis().try_into()?)
+}
+
+/// The site settings with which recorded logins never expire.
+fn endless_logins() -> Value {
+    json!({ "login_idle_days": 0, "login_max_days": 0 })
 }
 
 /// Fields that may differ although nothing is lost: signed URLs, the node's address, values that hold only for a moment, and explanations.
@@ -67,53 +141,163 @@ fn differences(before: &Value, now: &Value, path: &str) -> String {
 }
 
 pub fn unpack(version: u16, into: &Path) -> anyhow::Result<()> {
-    let archive = released(version).join("data.tar.gz");
+    extract(&released(version), into)
+}
+
+/// Starts today's build on the data directory of a release.
+pub async fn start(version: u16) -> anyhow::Result<Cluster> {
+    let cluster = Cluster::empty(&[])?;
+    unpack(version, cluster.dir())?;
+    run(cluster).await
+}
+
+/// Returns a cluster without nodes, with the folder's data in its directory and the flags that this data needs.
+fn unpack_cluster(folder: &Path) -> anyhow::Result<Cluster> {
+    let mut cluster = Cluster::empty(&[])?;
+    extract(folder, cluster.dir())?;
+    for (flag, path) in
+        [("--encryption-key-file", folder.join(MASTER_KEY)), ("--archive", cluster.dir().join("archive"))]
+    {
+        if path.exists() {
+            cluster.args.extend([flag.to_owned(), path.display().to_string()]);
+        }
+    }
+    Ok(cluster)
+}
+
+fn extract(folder: &Path, into: &Path) -> anyhow::Result<()> {
+    let archive = folder.join("data.tar.gz");
     let unpacked = Command::new("tar").arg("-xzf").arg(&archive).arg("-C").arg(into).status()?;
     ensure!(unpacked.success(), "{}", archive.display());
     Ok(())
 }
 
-/// Starts today's build on the data directory of a release.
-pub async fn start(version: u16) -> anyhow::Result<Cluster> {
-    let mut cluster = Cluster::empty(&[])?;
-    unpack(version, cluster.dir())?;
+/// Starts a node on the unpacked data directory.
+async fn run(mut cluster: Cluster) -> anyhow::Result<Cluster> {
     let number = cluster.add_node(Some(cluster.dir().join("data")))?;
     cluster.run(number).await?;
     cluster.wait_settled().await?;
     Ok(cluster)
 }
 
+/// Restores the folder's backup, and starts a node on the result.
+async fn restore(folder: &Path) -> anyhow::Result<Cluster> {
+    let cluster = unpack_cluster(folder)?;
+    let [backups, data] = ["backups", "data"].map(|name| cluster.dir().join(name).display().to_string());
+    std::fs::remove_dir_all(&data)?;
+    let mut args = vec!["backup", "restore", &backups, "--data-dir", &data, "--keep-credentials"];
+    let key_flag = cluster.args.chunks(2).find(|flag| flag[0] == "--encryption-key-file");
+    args.extend(key_flag.into_iter().flatten().map(String::as_str));
+    cluster.offline(&args, "").await?;
+    run(cluster).await
+}
+
 /// Checks that everything that a release stored is there, and that the credentials that it issued are valid.
-async fn opens_whole(version: u16) -> anyhow::Result<()> {
-    let cluster = start(version).await?;
-    let answers: Vec<fill::Recorded> = serde_json::from_slice(&std::fs::read(released(version).join("answers.json"))?)?;
+/// The same must hold after the upgrade is finalized.
+async fn check_whole(mut cluster: Cluster, folder: &Path, answers: &[Recorded]) -> anyhow::Result<()> {
     ensure!(answers.len() > 20, "only {} answers were kept", answers.len());
-    for fill::Recorded { operators, token, path, answer } in &answers {
-        let node = cluster.node(1);
-        let address = if *operators { &node.admin } else { &node.client };
+    compare(&cluster, answers).await?;
+    if finalize(&cluster).await? {
+        compare(&cluster, answers).await.context("after the upgrade was finalized")?;
+        cluster.process(1).context("not running")?.terminate(WITHIN).await?;
+        cluster.run(1).await?;
+        compare(&cluster, answers).await.context("after a restart in the new version")?;
+    }
+
+    // The release's visitor comes back, and the session continues after its old head.
+    let was: fill::Returning = read(folder, "visitor.json")?;
+    let visitor = Party::Visitor(was.visitor.parse()?);
+    let person = Person::start(Config::new(cluster.clients_from(0), was.token, visitor));
+    let ack = tokio::time::timeout(WITHIN, person.client.send(was.session, "I am back")).await??;
+    ensure!(ack.seq > was.head, "seq {} behind head {}", ack.seq, was.head);
+    person.check()
+}
+
+async fn compare(cluster: &Cluster, answers: &[Recorded]) -> anyhow::Result<()> {
+    for Recorded { request, answer, until_ms, .. } in answers {
+        let is_expired = now_ms()? >= until_ms.unwrap_or(u64::MAX);
         let mut last = String::new();
         // The search index is rebuilt first.
-        let whole = wait::until(path, WITHIN, async || {
-            last = match ask(address, token, "GET", path, None).await {
-                Ok(now) if now.status == 200 => differences(answer, &json_of(&now).ok()?, path),
-                Ok(now) => format!("{} {}", now.status, now.text()),
+        let whole = wait::until(&request.path, WITHIN, async || {
+            last = match request.send(cluster).await {
+                Ok(_) if is_expired => String::new(),
+                Ok(now) => differences(answer, &now, &request.path),
                 Err(error) => error.to_string(),
             };
             last.is_empty().then_some(())
         });
         whole.await.context(last)?;
     }
-    fill::goes_on(&cluster, &released(version)).await
+    Ok(())
+}
+
+/// Activates the newest version in every shard. Returns false if it was active already.
+async fn finalize(cluster: &Cluster) -> anyhow::Result<bool> {
+    let mut has_finalized = false;
+    let finalized = wait::until("every shard has the newest version", WITHIN, async || {
+        let status = operate(cluster, "GET", "/admin/v1/upgrade", &Value::Null).await.ok()?;
+        if status["next"].is_u64() {
+            has_finalized |= cluster.command(&["admin", "upgrade", "finalize"], "").await.is_ok();
+        }
+        let mut groups = status["shards"].as_array()?.iter().chain([&status]);
+        groups.all(|group| group["version"] == VERSION_MAX).then_some(())
+    });
+    finalized.await?;
+    Ok(has_finalized)
+}
+
+async fn opens_whole(folder: &Path) -> anyhow::Result<()> {
+    let answers: Vec<Recorded> = read(folder, "answers.json")?;
+    check_whole(run(unpack_cluster(folder)?).await?, folder, &answers).await
+}
+
+async fn restores_whole(folder: &Path) -> anyhow::Result<()> {
+    let (cluster, mut answers) = (restore(folder).await?, read::<Vec<Recorded>>(folder, "answers.json")?);
+    for recorded in &mut answers {
+        recorded.answer = recorded.restored.take().unwrap_or(recorded.answer.take());
+        // A restore replaces the founder's token.
+        if recorded.request.operators {
+            recorded.request.token = cluster.admin_token()?;
+        }
+    }
+    check_whole(cluster, folder, &answers).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
-    opens_whole(1).await
+    opens_whole(&released(1)).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_second_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
-    opens_whole(3).await
+    let (cluster, mut answers) = (start(3).await?, read::<Vec<Recorded>>(&released(3), "answers.json")?);
+    // This data has the default rules, under which the recorded login expires after 30 days.
+    let login = http::login(&cluster.node(1).client, SITE, "ann", PASSWORD).await?;
+    done_by_any(&cluster, &login.token, "PUT", "/v1/settings", Some(endless_logins())).await?;
+    for Recorded { answer, .. } in answers.iter_mut().filter(|recorded| recorded.request.path == "/v1/settings") {
+        (answer["login_idle_days"], answer["login_max_days"]) = (json!(0), json!(0));
+    }
+    check_whole(cluster, &released(3), &answers).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_third_release_s_data_opens_whole_with_its_credentials() -> anyhow::Result<()> {
+    opens_whole(&released(4)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_third_release_s_encrypted_data_opens_whole() -> anyhow::Result<()> {
+    opens_whole(&released(4).join("encrypted")).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_third_release_s_backup_restores_whole() -> anyhow::Result<()> {
+    restores_whole(&released(4)).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_third_release_s_encrypted_backup_restores_whole() -> anyhow::Result<()> {
+    restores_whole(&released(4).join("encrypted")).await
 }
 
 #[test]

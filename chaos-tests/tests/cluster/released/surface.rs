@@ -1,12 +1,16 @@
-//! Tests that routes with their fields, commands with their flags, and metrics of a release still exist. Additions are allowed.
+//! Tests that the routes, fields, commands, flags, metrics, variables and socket frames of a release still exist. Additions are allowed.
 //! Invariant: what a program sent to the release is still accepted, and what it read is still returned.
 
 use super::*;
 use chaos_tests::http;
+use proto::client::{EVENT_KINDS, ErrorCode, reply, request};
 use std::collections::BTreeSet;
 
-/// The files of each release, with one name per line.
-const FILES: [&str; 4] = ["site-api.txt", "operators-api.txt", "commands.txt", "metrics.txt"];
+/// The format versions of the releases.
+const RELEASES: [u16; 3] = [1, 3, 4];
+/// The files of a release, with one name per line. From version 4 on, they omit the names of earlier releases.
+const FILES: [&str; 6] =
+    ["site-api.txt", "operators-api.txt", "commands.txt", "metrics.txt", "variables.txt", "socket.txt"];
 
 /// Returns routes, parameters, fields and successful statuses of an OpenAPI document, one per entry.
 fn routes(document: &Value) -> BTreeSet<String> {
@@ -99,20 +103,46 @@ async fn metrics(cluster: &Cluster) -> anyhow::Result<BTreeSet<String>> {
     Ok(types.map(str::to_owned).collect())
 }
 
-async fn all(cluster: &Cluster) -> anyhow::Result<[BTreeSet<String>; 4]> {
+/// Returns the environment variables for production. Tests of the node keep the reference equal to the code.
+fn variables() -> anyhow::Result<BTreeSet<String>> {
+    let page = std::fs::read_to_string("../docs/CONFIGURATION.md")?;
+    let (production, _) = page.split_once("### Testing").context("no section about testing")?;
+    let cells = production.split('|').map(|cell| cell.trim().trim_matches('`'));
+    Ok(cells.filter(|cell| cell.starts_with("EVERDESK_") && !cell.contains(' ')).map(str::to_owned).collect())
+}
+
+/// Returns the verbs, replies, event kinds and error codes of the socket protocol.
+fn socket() -> BTreeSet<String> {
+    let codes: Vec<&str> = ErrorCode::ALL.iter().map(|code| code.as_str()).collect();
+    let lists = [("verb", &request::VERBS[..]), ("reply", &reply::REPLIES), ("event", &EVENT_KINDS), ("error", &codes)];
+    lists.into_iter().flat_map(|(kind, names)| names.iter().map(move |name| format!("{kind} {name}"))).collect()
+}
+
+async fn all(cluster: &Cluster) -> anyhow::Result<[BTreeSet<String>; 6]> {
     let node = cluster.node(1);
     let of = async |address: &str, path: &str| json_of(&http::get(address, path, &[]).await?);
     let site = routes(&of(&node.client, "/v1/openapi.json").await?);
     let operators = routes(&of(&node.admin, "/openapi.json").await?);
-    Ok([site, operators, commands(cluster).await?, metrics(cluster).await?])
+    Ok([site, operators, commands(cluster).await?, metrics(cluster).await?, variables()?, socket()])
 }
 
-/// Writes the lists of a release to `out`.
+/// Returns the names in one file of these releases. Older releases lack some of the files.
+fn recorded(file: &str, versions: impl Iterator<Item = u16>) -> anyhow::Result<BTreeSet<String>> {
+    let mut names = BTreeSet::new();
+    for path in versions.map(|version| released(version).join(file)).filter(|path| path.exists()) {
+        names.extend(std::fs::read_to_string(path)?.lines().map(str::to_owned));
+    }
+    Ok(names)
+}
+
+/// Writes the names that are new in a release to `out`.
 pub async fn keep(out: &Path) -> anyhow::Result<()> {
     let cluster = Cluster::start(1).await?;
+    let version = operate(&cluster, "GET", "/admin/v1/upgrade", &Value::Null).await?["version"].as_u64();
     for (file, names) in FILES.iter().zip(all(&cluster).await?) {
-        let lines: Vec<String> = names.into_iter().collect();
-        std::fs::write(out.join(file), lines.join("\n") + "\n")?;
+        let earlier = recorded(file, RELEASES.into_iter().filter(|release| Some(u64::from(*release)) < version))?;
+        let lines: Vec<&str> = names.difference(&earlier).flat_map(|name| [name.as_str(), "\n"]).collect();
+        std::fs::write(out.join(file), lines.concat())?;
     }
     Ok(())
 }
@@ -122,12 +152,9 @@ async fn programs_of_every_release_find_all_that_they_use() -> anyhow::Result<()
     let cluster = Cluster::start(1).await?;
     let mut gone = Vec::new();
     for (file, now) in FILES.iter().zip(all(&cluster).await?) {
-        for version in [1, 3] {
-            let before = std::fs::read_to_string(released(version).join(file))?;
-            ensure!(before.lines().count() > 20, "v{version}/{file} is nearly empty");
-            let lost = before.lines().filter(|line| !now.contains(*line));
-            gone.extend(lost.map(|line| format!("v{version}/{file}: {line}")));
-        }
+        let before = recorded(file, RELEASES.into_iter())?;
+        ensure!(before.len() > 20, "{file} is nearly empty");
+        gone.extend(before.difference(&now).map(|line| format!("{file}: {line}")));
     }
     ensure!(gone.is_empty(), "released programs lose:\n{}", gone.join("\n"));
     Ok(())

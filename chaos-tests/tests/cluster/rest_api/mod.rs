@@ -13,7 +13,7 @@ mod archived_files;
 /// What visitors see of a site and its agents.
 mod appearance;
 /// Messaging platforms.
-mod channels;
+pub mod channels;
 /// Customers, notes, and what supervisors do with the conversations of others.
 mod customers;
 mod desk;

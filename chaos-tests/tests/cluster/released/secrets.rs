@@ -1,0 +1,98 @@
+//! Tests the stored data of a release that no answer shows: secrets, keys, modules and the HTTPS certificate.
+
+use super::*;
+use crate::https::{DOMAIN, LISTEN_FLAGS};
+use crate::rest_api::channels::callbacks::SECRET;
+use base64ct::{Base64, Encoding};
+use chaos_tests::http::Connection;
+use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, VisitorSession};
+use proto::client::Event;
+use totp_rs::{Builder, Secret};
+
+/// The texts of the end-to-end encrypted conversation.
+pub const QUESTION: &str = "What is my balance?";
+pub const REPLY: &str = "It is 17 euros.";
+
+/// What the people of the recorded cluster have kept.
+#[derive(Serialize, Deserialize)]
+pub struct Secrets {
+    pub shop_owner: String,
+    pub agent_totp: String,
+    pub operator_totp: String,
+    pub vault_owner: String,
+    /// The end-to-end encrypted session, and the keys of its visitor and its agent.
+    pub session: SessionId,
+    pub visitor: VisitorSession,
+    pub device: DeviceKey,
+}
+
+/// The code that an authenticator app shows now.
+pub fn totp_code(secret: &str) -> anyhow::Result<String> {
+    let totp = Builder::new().with_secret(Secret::try_from_base32(secret)?).build()?;
+    Ok(totp.generate(now_ms()? / 1_000).to_string())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_third_release_s_secrets_work_after_the_upgrade() -> anyhow::Result<()> {
+    // The node orders from an authority that never responds, so it can serve only the stored certificate.
+    let authority = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    let directory = format!("https://{}/dir", authority.local_addr()?);
+    let mut cluster = unpack_cluster(&released(4))?;
+    let flags = LISTEN_FLAGS.into_iter().chain(["--domain", DOMAIN, "--acme-directory", &directory]);
+    cluster.args.extend(flags.map(str::to_owned));
+    let (cluster, secrets) = (run(cluster).await?, read::<Secrets>(&released(4), "secrets.json")?);
+    finalize(&cluster).await?;
+
+    let has_certificate = async || cluster.status(1).await.ok()?.raw["https"][0]["expires_ms"].as_u64();
+    wait::until("the node serves the stored certificate", WITHIN, has_certificate).await?;
+    check_second_factors(&cluster, &secrets).await?;
+    check_extensions(&cluster, &secrets.shop_owner).await?;
+    check_decryption(&cluster, secrets).await
+}
+
+async fn check_second_factors(cluster: &Cluster, secrets: &Secrets) -> anyhow::Result<()> {
+    let node = cluster.node(1);
+    let login = json!({ "site": "shop", "name": "tom", "password": PASSWORD });
+    let refusal = json_of(&ask(&node.client, "", "POST", "/v1/agents/login", Some(&login)).await?)?;
+    let code = json!({ "ticket": refusal["ticket"], "code": totp_code(&secrets.agent_totp)? });
+    done_by_any(cluster, "", "POST", "/v1/agents/login/code", Some(code)).await?;
+
+    let basic = format!("Basic {}", Base64::encode_string(format!("admin:{PASSWORD}").as_bytes()));
+    let code = totp_code(&secrets.operator_totp)?;
+    let headers = [("Authorization", basic.as_str()), ("Everdesk-Code", &code)];
+    let answer = Connection::open(&node.admin).await?.request("POST", "/admin/v1/totp/sign-in", &headers, b"").await?;
+    ensure!(json_of(&answer)?["token"].is_string(), "{}", answer.text());
+    Ok(())
+}
+
+/// Checks a channel's secret, a bot's model file and a plug-in's module.
+async fn check_extensions(cluster: &Cluster, owner: &str) -> anyhow::Result<()> {
+    let path = format!("/v1/channels/shop/whatsapp?hub.mode=subscribe&hub.verify_token={SECRET}&hub.challenge=echo");
+    ensure!(Request::new("", path).send(cluster).await? == "echo");
+
+    let question = json!({ "text": "These boots pinch" });
+    let is_answered = async || {
+        let test = done_by_any(cluster, owner, "POST", "/v1/bots/from-file/test", Some(question.clone())).await.ok()?;
+        (test["step"] == "knowledge").then_some(())
+    };
+    wait::until("the bot answers with its model file", WITHIN, is_answered).await?;
+
+    let new = http::create_visitor(&cluster.node(1).client, "shop").await?;
+    let visitor = Person::start(Config::new(cluster.clients_from(0), new.token, Party::Visitor(new.visitor)));
+    let ack = tokio::time::timeout(WITHIN, visitor.client.send(new.session, "4111")).await??;
+    ensure!(ack.text.as_deref() == Some("****"), "the filter did not run: {ack:?}");
+    Ok(())
+}
+
+async fn check_decryption(cluster: &Cluster, secrets: Secrets) -> anyhow::Result<()> {
+    let Secrets { vault_owner, session, mut visitor, mut device, .. } = secrets;
+    let site_secrets = device.unlock(&KeyringApi::new(&cluster.node(1).client, &vault_owner).get().await?)?;
+    let page = Request::new(&vault_owner, format!("/v1/conversations/{session}/events")).send(cluster).await?;
+    let text = page["events"].to_string();
+    let events: Vec<Event<'_>> = serde_json::from_str(&text)?;
+    let encrypted: Vec<_> = events.iter().filter(|event| event.encrypted.is_some()).collect();
+    let [question, reply] = encrypted[..] else { anyhow::bail!("expected two encrypted messages: {page}") };
+    ensure!(AgentSession::new(session).decrypt(&site_secrets, question)?.text == QUESTION);
+    ensure!(visitor.decrypt(reply)?.text == REPLY);
+    Ok(())
+}
