@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use chaos_tests::chaos::fault_kinds::Kind;
-use chaos_tests::chaos::{Abilities, Ended, Settings, run, sum};
+use chaos_tests::chaos::{Abilities, Ended, Settings, ZONES, run, sum};
 use clap::Parser;
 
 /// A run of at least this length is invalid unless it had each group of faults that is possible here.
 const ALL_GROUPS_FROM: Duration = Duration::from_secs(5 * 60);
+/// A shorter run has a `slow-copy` only if `--only` names it.
+const SLOW_COPY_FROM: Duration = Duration::from_secs(20 * 60);
 
 /// Runs real nodes, causes faults while clients talk, and checks what the clients were told.
 /// Exit status: 0 all checks passed, 1 a check failed, 2 the run is invalid and proves nothing.
@@ -23,8 +25,8 @@ struct Args {
     /// Minutes in which faults are caused; founding, healing and the final reads take extra time.
     #[arg(long, default_value_t = 10.0)]
     minutes: f64,
-    /// Nodes of the cluster, 3 to 5.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=5))]
+    /// Nodes of the cluster, 3 to 7. Seven nodes are in three zones.
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(3..=7))]
     nodes: u64,
     /// Visitors, each with a session of their own.
     #[arg(long, default_value_t = 200)]
@@ -107,6 +109,14 @@ fn settings(args: Args) -> anyhow::Result<Settings> {
             required.extend(groups.into_iter().map(|group| (group.to_owned(), 1)));
         }
     }
+    let is_named = |kind: Kind| args.only.iter().any(|word| word == kind.name());
+    let has_zones = args.nodes == ZONES.len() as u64;
+    ensure!(has_zones || !is_named(Kind::ZoneLost), "zone-lost needs --nodes {}", ZONES.len());
+    kinds.retain(|kind| match kind {
+        Kind::ZoneLost => has_zones,
+        Kind::SlowCopy => faults_for >= SLOW_COPY_FROM || is_named(*kind),
+        _ => true,
+    });
     let command = std::env::args().skip(1).collect::<Vec<_>>().join(" ");
     let out = args.out.unwrap_or_else(|| format!("target/chaos/seed-{}-{}-nodes", args.seed, args.nodes).into());
     Ok(Settings {

@@ -10,6 +10,7 @@ pub enum Kind {
     KillMinority,
     KillMajority,
     KillAll,
+    ZoneLost,
     Stop,
     StopLeader,
     Halves,
@@ -32,6 +33,8 @@ pub enum Kind {
     PowerLossAll,
     Corrupt,
     Wipe,
+    PartsLost,
+    SlowCopy,
     Drain,
     Transfer,
     Restart,
@@ -51,12 +54,13 @@ pub enum FaultOverlap {
 }
 
 impl Kind {
-    pub const ALL: [Kind; 32] = [
+    pub const ALL: [Kind; 35] = [
         Kind::Kill,
         Kind::KillLeader,
         Kind::KillMinority,
         Kind::KillMajority,
         Kind::KillAll,
+        Kind::ZoneLost,
         Kind::Stop,
         Kind::StopLeader,
         Kind::Halves,
@@ -79,6 +83,8 @@ impl Kind {
         Kind::PowerLossAll,
         Kind::Corrupt,
         Kind::Wipe,
+        Kind::PartsLost,
+        Kind::SlowCopy,
         Kind::Drain,
         Kind::Transfer,
         Kind::Restart,
@@ -93,6 +99,7 @@ impl Kind {
             Kind::KillMinority => "kill-minority",
             Kind::KillMajority => "kill-majority",
             Kind::KillAll => "kill-all",
+            Kind::ZoneLost => "zone-lost",
             Kind::Stop => "stop",
             Kind::StopLeader => "stop-leader",
             Kind::Halves => "halves",
@@ -115,6 +122,8 @@ impl Kind {
             Kind::PowerLossAll => "power-loss-all",
             Kind::Corrupt => "corrupt",
             Kind::Wipe => "wipe",
+            Kind::PartsLost => "parts-lost",
+            Kind::SlowCopy => "slow-copy",
             Kind::Drain => "drain",
             Kind::Transfer => "transfer",
             Kind::Restart => "restart",
@@ -127,6 +136,7 @@ impl Kind {
     pub fn group(self) -> &'static str {
         match self {
             Kind::Kill | Kind::KillLeader | Kind::KillMinority | Kind::KillMajority | Kind::KillAll => "kills",
+            Kind::ZoneLost => "kills",
             Kind::Stop | Kind::StopLeader => "stops",
             Kind::Halves | Kind::IsolateLeader | Kind::OneWay | Kind::Ring | Kind::Bridge | Kind::Flapping => "cuts",
             Kind::ClientsCut => "cuts",
@@ -134,7 +144,7 @@ impl Kind {
             Kind::ClockJump | Kind::ClockStrobe => "clocks",
             Kind::DiskFull | Kind::FsyncEio | Kind::FsyncSlow => "disks",
             Kind::PowerLoss | Kind::PowerLossMajority | Kind::PowerLossAll => "power",
-            Kind::Corrupt | Kind::Wipe => "data",
+            Kind::Corrupt | Kind::Wipe | Kind::PartsLost | Kind::SlowCopy => "data",
             Kind::Drain | Kind::Transfer | Kind::Restart | Kind::Join | Kind::Upgrade => "planned",
         }
     }
@@ -144,6 +154,7 @@ impl Kind {
             Kind::Loss | Kind::Delay | Kind::Bandwidth => FaultOverlap::Soft,
             Kind::ClockJump | Kind::ClockStrobe | Kind::FsyncSlow => FaultOverlap::Soft,
             Kind::Corrupt | Kind::Wipe | Kind::Join | Kind::Upgrade => FaultOverlap::Whole,
+            Kind::PartsLost | Kind::SlowCopy | Kind::ZoneLost => FaultOverlap::Whole,
             _ => FaultOverlap::Hard,
         }
     }

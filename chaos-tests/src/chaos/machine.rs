@@ -16,6 +16,14 @@ use crate::lab::preload::{DiskFaults, Vars};
 /// The size of a disk. The image only takes what is written, and no run writes this much.
 const DISK_MIB: u64 = 4_096;
 
+/// The zone of each machine in a cluster of this size. Smaller clusters have no zones.
+pub const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
+
+/// The zone of a machine in a cluster with zones. The spare is in the last one.
+pub fn zone_of(machine: u64) -> &'static str {
+    ZONES[(machine as usize).min(ZONES.len()) - 1]
+}
+
 /// A machine.
 pub struct Machine {
     pub number: u64,
@@ -33,7 +41,7 @@ pub struct Machine {
     /// Address and token with which it joins. A node that already belongs to a cluster ignores them.
     pub joins: Option<(String, String)>,
     namespace: Vec<String>,
-    /// Arguments of `everdesk start` that all machines share.
+    /// Further arguments of `everdesk start`.
     args: Vec<String>,
 }
 
@@ -43,6 +51,7 @@ pub struct Parts<'a> {
     pub has_power: bool,
     pub has_disk_faults: bool,
     pub has_clock: bool,
+    pub has_zones: bool,
     pub binary: &'a Path,
     pub args: &'a [String],
     /// The directory for small files of the run: control files of clocks and disks, and data directories without a disk of their own.
@@ -64,6 +73,7 @@ impl Machine {
         std::fs::create_dir_all(&data_dir)?;
         let faults = parts.has_disk_faults.then(|| DiskFaults::new(parts.dir, &data_dir)).transpose()?;
         let clock = parts.has_clock.then(|| NodeClock::new(parts.dir, &number.to_string(), 0)).transpose()?;
+        let zone = parts.has_zones.then(|| format!("--zone={}", zone_of(number)));
         Ok(Machine {
             number,
             client: addr(CLIENT_PORT)?,
@@ -78,7 +88,7 @@ impl Machine {
             is_damaged: false,
             joins: None,
             namespace: parts.network.map(|network| network.exec_in(End::Node(number))).unwrap_or_default(),
-            args: parts.args.to_vec(),
+            args: parts.args.iter().cloned().chain(zone).collect(),
         })
     }
 

@@ -19,6 +19,8 @@ mod ways;
 
 mod observer;
 
+mod health;
+
 mod stage;
 
 mod plan;
@@ -34,6 +36,7 @@ mod silences;
 mod summary;
 
 pub use abilities::Abilities;
+pub use machine::ZONES;
 pub use run::run;
 pub use settings::{Ended, Settings};
 pub use silences::sum;

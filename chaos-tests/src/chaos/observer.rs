@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 
 use super::admin::Admin;
+use super::health::Report;
 use super::ways::{Address, Ids};
 use crate::cluster::{ShardStatus, Status};
 use crate::history::{Body, Epoch, NodeId, Recorder, ShardId};
@@ -23,6 +24,8 @@ const FRESH_FOR: Duration = Duration::from_millis(2_500);
 struct Seen {
     /// By machine.
     views: BTreeMap<u64, (Instant, Status)>,
+    /// The responses that the health checker has not taken yet.
+    reports: Vec<Report>,
 }
 
 /// The latest status of all machines.
@@ -56,10 +59,18 @@ impl Observer {
     }
 
     async fn look(&self, machine: &Address, admin: &Admin) {
+        let asked = Instant::now();
         let answer = tokio::time::timeout(ANSWERS_WITHIN, admin.status(&machine.admin)).await;
         let Ok(Ok(status)) = answer else { return };
         self.ids.lock().insert(status.node, machine.machine);
-        self.seen.lock().views.insert(machine.machine, (Instant::now(), status));
+        let mut seen = self.seen.lock();
+        seen.reports.push(Report::new(&status, asked));
+        seen.views.insert(machine.machine, (Instant::now(), status));
+    }
+
+    /// The responses since the last call, oldest first.
+    pub fn take_reports(&self) -> Vec<Report> {
+        std::mem::take(&mut self.seen.lock().reports)
     }
 
     fn note_leaders(&self, leaders: &mut BTreeMap<u64, (Option<u64>, u64)>, book: &Recorder) {
@@ -94,7 +105,7 @@ impl Observer {
         ids.iter().filter(|(_, of)| **of == machine).map(|(id, _)| *id).max()
     }
 
-    fn shards(&self) -> Vec<u64> {
+    pub fn shards(&self) -> Vec<u64> {
         let seen = self.seen.lock();
         let longest = seen.views.values().map(|(_, status)| &status.shards).max_by_key(|shards| shards.len());
         longest.into_iter().flatten().map(|shard| shard.shard).collect()
@@ -150,7 +161,9 @@ impl Observer {
                     machines.contains(machine) && views.get(machine).map(|v| v.node) == Some(*id)
                 })
             };
-            if voters.len() != wanted || led.view.replicas.len() != wanted || !voters.iter().all(is_here) {
+            // Every node has a replica of the meta group, whether it votes or not.
+            let members = if *shard == 0 { machines.len() } else { wanted };
+            if voters.len() != wanted || led.view.replicas.len() != members || !voters.iter().all(is_here) {
                 return Some(format!("g{shard} has the voters {voters:?} of {:?}", led.view.replicas));
             }
         }

@@ -24,11 +24,13 @@ impl Plan {
 
     /// The kind of fault that must begin now, if any.
     pub fn due(&mut self, lasting: &[ActiveFault]) -> Option<Kind> {
-        if Instant::now() < self.next_at || self.kinds.is_empty() {
+        if Instant::now() < self.next_at {
             return None;
         }
         if self.deck.is_empty() {
             self.deck = self.kinds.clone();
+            // It takes minutes and leaves a large shard behind, so it comes only once.
+            self.kinds.retain(|kind| *kind != Kind::SlowCopy);
             for at in (1..self.deck.len()).rev() {
                 self.deck.swap(at, self.dice.below(at + 1));
             }

@@ -10,9 +10,10 @@ use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinSet;
 
 use super::faults;
+use super::health::is_healthy_on_busy_machine;
 use super::plan::Plan;
 use super::settings::{Ended, Settings};
-use super::stage::Stage;
+use super::stage::{Stage, WHOLE_WITHIN};
 use super::stop::Stop;
 use super::ways::HttpWays;
 use super::{summary, verdict};
@@ -20,7 +21,7 @@ use crate::history::{Applied, Body, NodeId, Recorder, RunKind, ShardId};
 use crate::talk::{Shape, Talk};
 
 /// Data shards of a cluster that `everdesk start` founds.
-const SHARDS: u32 = 6;
+pub const SHARDS: u32 = 6;
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 /// All nodes must serve again within this time after the last fault. The checkers allow less.
 const SERVES_WITHIN: Duration = Duration::from_secs(180);
@@ -111,6 +112,7 @@ fn play(stage: &mut Stage, runtime: &Runtime, watch: impl FnOnce()) -> anyhow::R
         }
     })?;
     note_hashes(stage)?;
+    wait_healthy(stage)?;
     check_encryption(stage, runtime)
 }
 
@@ -197,6 +199,21 @@ fn serves_again(stage: &mut Stage) -> anyhow::Result<()> {
     stage.book.record(Body::Ready { since: healed.elapsed().as_micros() as u64 });
     stage.say(&format!("all serve again {:.1} s after the last fault", healed.elapsed().as_secs_f64()));
     Ok(())
+}
+
+/// Waits until every node reports a healthy cluster. Otherwise a build that never does so would pass the health checker.
+fn wait_healthy(stage: &mut Stage) -> anyhow::Result<()> {
+    stage.observer.blink();
+    let (mut waiting, mut last) = (stage.numbers(), String::new());
+    let healthy = stage.until("every node reports a healthy cluster", WHOLE_WITHIN, |stage| {
+        let views = stage.observer.views();
+        waiting.retain(|machine| !views.get(machine).is_some_and(is_healthy_on_busy_machine));
+        if let Some(view) = waiting.iter().find_map(|machine| views.get(machine)) {
+            last = format!("n{} reports {}", view.node, view.raw["health"]["summary"]);
+        }
+        waiting.is_empty().then_some(())
+    });
+    healthy.with_context(|| format!("machines {waiting:?}: {last}"))
 }
 
 /// Records the state hash of every replica of each shard at one common index.

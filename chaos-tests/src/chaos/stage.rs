@@ -10,8 +10,9 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 use super::admin::Admin;
-use super::faults::ActiveFault;
-use super::machine::{Machine, Parts};
+use super::faults::{ActiveFault, outages};
+use super::health::HealthChecker;
+use super::machine::{Machine, Parts, ZONES};
 use super::observer::{Observer, is_ready};
 use super::stop::Stop;
 use super::supervisor::Supervisor;
@@ -54,6 +55,7 @@ pub struct Stage {
     pub machines: Vec<Machine>,
     pub network: Option<Arc<Network>>,
     pub observer: Observer,
+    pub health: HealthChecker,
     pub admin: Admin,
     pub book: Recorder,
     pub stop: Stop,
@@ -105,6 +107,7 @@ impl Stage {
             has_power: abilities.power.is_ok(),
             has_disk_faults: abilities.disk.is_ok(),
             has_clock: abilities.clock.is_ok(),
+            has_zones: settings.nodes == ZONES.len() as u64,
             binary: &binary,
             args: &args,
             dir: dir.path(),
@@ -122,6 +125,7 @@ impl Stage {
             machines,
             network,
             observer,
+            health: HealthChecker::default(),
             admin,
             book,
             stop,
@@ -281,10 +285,11 @@ impl Stage {
         Ok(())
     }
 
-    /// Advances the active faults, and ends those whose time is over.
+    /// Checks the reported health, advances the active faults, and ends those whose time is over.
     /// # Errors
     /// The lab failed.
     pub fn tend(&mut self) -> anyhow::Result<()> {
+        self.check_health();
         let mut at = 0;
         while at < self.lasting.len() {
             // Taken out of the list, because its end may wait for something and call `tend` for the others.
@@ -298,6 +303,15 @@ impl Stage {
             }
         }
         Ok(())
+    }
+
+    /// Checks the health in the responses since the last call. Only the first wrong one is printed, because more follow at once.
+    fn check_health(&mut self) {
+        for report in self.observer.take_reports() {
+            if let Some(why) = self.health.check(&report, &outages(self)).filter(|_| self.health.wrong == 1) {
+                self.breach(format!("at {:.1} s, {why}", self.began.elapsed().as_secs_f64()));
+            }
+        }
     }
 
     /// Ends all active faults.

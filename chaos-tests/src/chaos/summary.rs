@@ -60,6 +60,7 @@ fn write(out: &mut String, stage: &Stage, judged: &Judged) -> std::fmt::Result {
     )?;
     let bot: Vec<String> = judged.bot.iter().map(|(name, count)| format!("{name} {count}")).collect();
     writeln!(out, "bot: {}", bot.join(", "))?;
+    writeln!(out, "health: {} healthy answers checked, {} wrong", stage.health.checked, stage.health.wrong)?;
     writeln!(out, "page: {}", settings.out.join("report.html").display())?;
     writeln!(out, "history: {}", stage.history().display())?;
     writeln!(out, "again: {}", settings.command)?;

@@ -43,6 +43,8 @@ struct Charge {
     process: Option<NodeProcess>,
     start_at: Instant,
     starts: u64,
+    /// When the process ended or was stopped; `None` while it runs.
+    down_since: Option<Instant>,
 }
 
 #[derive(Default)]
@@ -78,6 +80,7 @@ impl Supervisor {
             process: None,
             start_at: now,
             starts: 0,
+            down_since: None,
         });
         (charge.line, charge.is_wanted, charge.start_at) = (line, true, now);
     }
@@ -94,6 +97,7 @@ impl Supervisor {
         }
         for (_, charge) in charges.iter_mut().filter(|(machine, _)| machines.contains(machine)) {
             charge.process = None;
+            charge.down_since.get_or_insert_with(Instant::now);
         }
     }
 
@@ -116,9 +120,18 @@ impl Supervisor {
     /// # Errors
     /// The process does not run.
     pub fn signal(&self, machine: u64, name: &str) -> anyhow::Result<()> {
-        let charges = self.shared.charges.lock();
-        let process = charges.get(&machine).and_then(|charge| charge.process.as_ref());
-        process.with_context(|| format!("machine {machine} does not run"))?.signal(name)
+        let mut charges = self.shared.charges.lock();
+        let running =
+            charges.get_mut(&machine).and_then(|charge| Some((charge.process.as_ref()?, &mut charge.down_since)));
+        let (process, down_since) = running.with_context(|| format!("machine {machine} does not run"))?;
+        process.signal(name)?;
+        *down_since = (name == "STOP").then(Instant::now);
+        Ok(())
+    }
+
+    /// When the machine's process ended or was stopped; `None` while it runs.
+    pub fn down_since(&self, machine: u64) -> Option<Instant> {
+        self.shared.charges.lock().get(&machine)?.down_since
     }
 
     pub fn is_running(&self, machine: u64) -> bool {
@@ -161,7 +174,7 @@ impl Charge {
     fn look(&mut self, machine: u64, shared: &Shared) {
         if let Some(status) = self.process.as_mut().and_then(NodeProcess::ended) {
             shared.ends.lock().push(End { machine, at: Instant::now(), status });
-            self.process = None;
+            (self.process, self.down_since) = (None, Some(Instant::now()));
             let after = RESTART_AFTER[(self.starts + machine) as usize % RESTART_AFTER.len()];
             self.start_at = Instant::now() + after;
         }
@@ -169,7 +182,7 @@ impl Charge {
             self.starts += 1;
             let line = &self.line;
             match NodeProcess::start_behind(&line.prefix, &line.binary, &line.args, &line.log) {
-                Ok(process) => self.process = Some(process),
+                Ok(process) => (self.process, self.down_since) = (Some(process), None),
                 Err(error) => {
                     eprintln!("machine {machine} is not started: {error:#}");
                     self.start_at = Instant::now() + RESTART_AFTER[0];

@@ -14,7 +14,7 @@ use crate::checkers::{bots, check_all};
 use crate::report::{self, Gaps, ReportInput, Run, judged};
 
 /// A fault that leaves a majority may keep a shard silent for at most this long. That is enough for some elections on two shared cores.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+pub const SILENCE_MAX: Duration = Duration::from_secs(20);
 
 /// The result of a run.
 pub struct Judged {

@@ -34,6 +34,9 @@ pub struct ReplicaStatus {
     pub replica: u64,
     pub node: u64,
     pub voter: bool,
+    /// The log index that the replica has applied, as its own node reports it.
+    pub applied: Option<u64>,
+    pub is_being_copied: bool,
 }
 
 impl Status {
@@ -89,6 +92,8 @@ fn read_shard(raw: &Value) -> anyhow::Result<ShardStatus> {
             replica: number(&raw["replica"]).with_context(|| format!("no replica id in {raw}"))?,
             node: number(&raw["node"]).with_context(|| format!("no node in {raw}"))?,
             voter: raw["voter"].as_bool().with_context(|| format!("no voter in {raw}"))?,
+            applied: number(&raw["applied"]),
+            is_being_copied: !raw["copy"].is_null(),
         })
     });
     Ok(ShardStatus {

@@ -1,6 +1,7 @@
-//! Destroys data on one machine: damages files or wipes the disk, and then replaces the machine like an operator.
+//! Destroys data on one machine: damages or deletes files, or wipes the disk, and then replaces the machine like an operator.
 //! Invariant: at most one machine lacks data that it once acknowledged. The cluster is whole again before another one loses data.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
@@ -20,6 +21,9 @@ const ENDS_MAX: usize = 3;
 const FAILED_WITHIN: Duration = Duration::from_secs(10);
 /// The cluster must remove a lost node within this time.
 const REMOVED_WITHIN: Duration = Duration::from_secs(120);
+/// The parts of a data directory. A node must refuse to start without any of the last `VITAL_PARTS`.
+const PARTS: [&str; 6] = ["db", "version", "search", "watermarks", "identity", "tls"];
+const VITAL_PARTS: usize = 3;
 
 /// The machine that may lose data now: the one with damaged files, or a random one.
 fn victim(stage: &mut Stage) -> u64 {
@@ -57,21 +61,7 @@ pub fn corrupt(stage: &mut Stage) -> anyhow::Result<()> {
     stage.machine(victim).is_damaged = true;
     // Excused until it is wiped, because some damage shows late.
     stage.excuse(victim);
-    let ended_before = stage.supervisor.ends().len();
-    stage.observer.blink();
-    stage.supervisor.release(&[victim]);
-    let ends =
-        |stage: &Stage| stage.supervisor.ends()[ended_before..].iter().filter(|end| end.machine == victim).count();
-    let mut since = Instant::now();
-    let back = stage.until("a damaged node is back, or gives up", COMES_BACK_WITHIN, |stage| {
-        if ends(stage) >= ENDS_MAX {
-            return Some(false);
-        }
-        if !stage.is_ready(victim) || stage.observer.lacks(&numbers).is_some() {
-            since = Instant::now();
-        }
-        (since.elapsed() >= BACK_FOR).then_some(true)
-    });
+    let back = restart(stage, victim);
     stage.stop.check()?;
     match back {
         Ok(true) => stage.remark(format!("#{} {note}: machine {victim} came back by itself", id.0)),
@@ -92,6 +82,85 @@ pub fn corrupt(stage: &mut Stage) -> anyhow::Result<()> {
     }
     stage.ends(id);
     Ok(())
+}
+
+/// Deletes some parts of a killed machine's data directory and starts it. The node must heal, or refuse to start if it cannot know what it lost.
+pub fn lose_parts(stage: &mut Stage) -> anyhow::Result<()> {
+    let numbers = stage.numbers();
+    stage.wait_whole(&numbers, WHOLE_WITHIN).context("before parts are deleted")?;
+    let victim = victim(stage);
+    // Most subsets contain a vital part, so half of the faults choose among the others.
+    let count = if stage.dice.once_in(2) { PARTS.len() } else { PARTS.len() - VITAL_PARTS };
+    let subset = 1 + stage.dice.below((1 << count) - 1);
+    let lost: Vec<&str> = (0..count).filter(|bit| subset >> bit & 1 == 1).map(|bit| PARTS[bit]).collect();
+    let id = stage.begins(Kind::PartsLost.name(), &[victim], format!("deletes {}", lost.join(", ")));
+    let replicas = replicas_on(stage, victim);
+    stage.supervisor.kill(&[victim]);
+    let dir = stage.machine(victim).data_dir.clone();
+    for path in lost.iter().map(|part| dir.join(part)).filter(|path| path.exists()) {
+        if path.is_dir() { std::fs::remove_dir_all(path) } else { std::fs::remove_file(path) }?;
+    }
+    let what = format!("#{} machine {victim} without {}", id.0, lost.join(", "));
+    // An empty directory is a new node's. The founder would create a second cluster in it.
+    if PARTS.iter().all(|part| !dir.join(part).exists()) {
+        stage.remark(format!("{what} is wiped"));
+        replace(stage, victim)?;
+    } else if !restart_without(stage, victim, &lost, &what)? {
+        replace(stage, victim)?;
+    } else if lost.contains(&"db") && !replicas_on(stage, victim).is_disjoint(&replicas) {
+        stage.breach(format!("{what} votes under the ID of a replica whose log it has lost"));
+    }
+    stage.ends(id);
+    Ok(())
+}
+
+/// Starts a machine that has lost these parts, and judges what its node does. Returns whether it has healed.
+fn restart_without(stage: &mut Stage, victim: u64, lost: &[&str], what: &str) -> anyhow::Result<bool> {
+    let must_refuse = lost.iter().any(|part| PARTS[PARTS.len() - VITAL_PARTS..].contains(part));
+    if must_refuse {
+        stage.excuse(victim);
+    }
+    let log = stage.machine(victim).log.clone();
+    let log_bytes = std::fs::metadata(&log)?.len() as usize;
+    let is_back = restart(stage, victim).ok();
+    stage.stop.check()?;
+    let refusals = String::from_utf8_lossy(&std::fs::read(&log)?[log_bytes..]).matches("empty directory").count();
+    let words = stage.machine(victim).last_words();
+    match (is_back, must_refuse) {
+        (Some(true), false) => stage.remark(format!("{what} healed")),
+        (Some(false), true) if refusals >= ENDS_MAX => stage.remark(format!("{what} refused to start: {words}")),
+        (Some(false), _) if stage.machine(victim).is_damaged => stage.remark(format!("{what} is damaged: {words}")),
+        (_, true) => stage.breach(format!("{what} did not refuse to start; its log ends with: {words}")),
+        (_, false) => stage.breach(format!("{what} did not heal; its log ends with: {words}")),
+    }
+    Ok(is_back == Some(true) && !must_refuse)
+}
+
+/// The IDs of a machine's replicas, according to their leaders.
+fn replicas_on(stage: &Stage, machine: u64) -> BTreeSet<u64> {
+    let node = stage.observer.id(machine);
+    let replicas = stage.observer.led().into_values().flat_map(|led| led.view.replicas);
+    replicas.filter(|one| Some(one.node) == node).map(|one| one.replica).collect()
+}
+
+/// Starts a killed machine. Returns true once the cluster is whole again, and false if the node keeps exiting.
+fn restart(stage: &mut Stage, victim: u64) -> anyhow::Result<bool> {
+    let numbers = stage.numbers();
+    let ended_before = stage.supervisor.ends().len();
+    stage.observer.blink();
+    stage.supervisor.release(&[victim]);
+    let ends =
+        |stage: &Stage| stage.supervisor.ends()[ended_before..].iter().filter(|end| end.machine == victim).count();
+    let mut since = Instant::now();
+    stage.until("a damaged node is back, or gives up", COMES_BACK_WITHIN, |stage| {
+        if ends(stage) >= ENDS_MAX {
+            return Some(false);
+        }
+        if !stage.is_ready(victim) || stage.observer.lacks(&numbers).is_some() {
+            since = Instant::now();
+        }
+        (since.elapsed() >= BACK_FOR).then_some(true)
+    })
 }
 
 /// The machine whose damage has shown late: its node came back at first, and now ends with an error again and again.

@@ -7,17 +7,21 @@ mod disks;
 mod links;
 mod planned;
 mod processes;
+mod slow_copy;
+mod zones;
 
 pub use data::{crash_looping, replace_damaged};
 
 use std::time::{Duration, Instant};
 
 use super::fault_kinds::{FaultOverlap, Kind};
+use super::health::Outages;
 use super::stage::Stage;
 use crate::history::FaultId;
 use crate::lab::clock::Strobing;
 use crate::lab::cuts::Flapping;
 use crate::lab::delay::{Delaying, Limited};
+use crate::lab::net::End;
 use crate::lab::shapes::Pair;
 
 /// An active fault.
@@ -86,12 +90,33 @@ pub fn begin(stage: &mut Stage, kind: Kind) -> anyhow::Result<Option<ActiveFault
         Kind::Restart => planned::restart(stage)?,
         Kind::Corrupt => return data::corrupt(stage).map(|()| None),
         Kind::Wipe => return data::wipe(stage).map(|()| None),
+        Kind::PartsLost => return data::lose_parts(stage).map(|()| None),
+        Kind::SlowCopy => return slow_copy::slow_copy(stage).map(|()| None),
+        Kind::ZoneLost => return zones::lose_each(stage, lasts).map(|()| None),
         Kind::Join => return planned::join(stage).map(|()| None),
         Kind::Upgrade => return planned::upgrade(stage).map(|()| None),
     };
     let Some((id, hold)) = begun else { return Ok(None) };
     let began = Instant::now();
     Ok(Some(ActiveFault { id, kind, until: began + lasts, began, hold }))
+}
+
+/// The nodes that are down and the links that are cut now. A flapping link is never cut for long enough to count.
+pub fn outages(stage: &Stage) -> Outages {
+    let ids = stage.observer.ids.lock().clone();
+    let down = ids.iter().filter_map(|(node, machine)| Some((*node, stage.supervisor.down_since(*machine)?)));
+    let node_at = |end: &End| match end {
+        End::Node(machine) => stage.observer.id(*machine),
+        End::Clients | End::Harness => None,
+    };
+    let mut outages = Outages { down: down.collect(), ..Outages::default() };
+    for fault in &stage.lasting {
+        if let Hold::Cut(pairs, _) = &fault.hold {
+            let links = pairs.iter().filter_map(|(from, to)| node_at(from).zip(node_at(to)));
+            outages.cuts.extend(links.map(|link| (link, fault.began)));
+        }
+    }
+    outages
 }
 
 /// The begun fault, or `None` if there was nothing to hit.
