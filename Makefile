@@ -237,6 +237,10 @@ imap-test: build-tests ## test the email channel against Dovecot (needs Debian's
 acme-test: build-tests ## order and renew HTTPS certificates at Pebble, with three nodes and a killed leader (needs Debian's pebble)
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::acme::/)' $(ARGS)
 
+.PHONY: zone-test
+zone-test: build-tests ## kill each zone of seven nodes in turn, while visitors and agents chat through HAProxy (needs Debian's haproxy)
+	@$(NEXTEST) --run-ignored only -E 'test(/^zones::/)' $(ARGS)
+
 .PHONY: sm-tls-test
 sm-tls-test: build-tests ## connect to a node with OpenSSL over both suites of RFC 8998 (needs OpenSSL 4 in PATH, e.g. from conda-forge)
 	@$(NEXTEST) --run-ignored only -E 'test(/^https::openssl::/)' $(ARGS)
@@ -295,6 +299,11 @@ bench-scenarios: build ## measure thousands of connected visitors who chat with 
 bench-sustained: build ## hold a load for 15 minutes or 40 GB, and check that nothing is lost (ARGS="--rate N --overload-secs 60")
 	@$(SYNC_BINARIES)
 	@'$(EVERDESK_BENCH_BIN)' sustained $(ARGS)
+
+.PHONY: bench-heal
+bench-heal: build ## add, restart and replace the nodes of a 6 GB shard under load; fails if a send fails or a replica is copied twice
+	@$(SYNC_BINARIES)
+	@'$(EVERDESK_BENCH_BIN)' heal $(ARGS)
 
 .PHONY: soak
 soak: build ## run mixed work for an hour while nodes are killed; fails if memory, tasks or open files keep growing

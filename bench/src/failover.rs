@@ -240,7 +240,7 @@ impl Gaps {
         Gaps(gaps)
     }
 
-    fn at(&self, quantile: f64) -> f64 {
+    pub fn at(&self, quantile: f64) -> f64 {
         let rank = (self.0.len() as f64 * quantile).ceil() as usize;
         self.0.get(rank.saturating_sub(1)).copied().unwrap_or(f64::NAN)
     }

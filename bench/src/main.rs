@@ -46,6 +46,7 @@ mod tls;
 mod pushes;
 
 mod crowd;
+mod heal;
 mod resources;
 mod scenarios;
 mod soak;
@@ -117,6 +118,8 @@ enum Other {
     Sustained(sustained::SustainedArgs),
     /// Run mixed work while nodes are killed, and fail if memory, tasks or open files keep growing.
     Soak(soak::SoakArgs),
+    /// Add, restart and replace the nodes of one large shard under load, and fail if a target is missed.
+    Heal(heal::HealArgs),
     /// Give three nodes the load from which `make build PGO=1` learns.
     Train,
 }
@@ -242,6 +245,7 @@ async fn run(args: Args) -> anyhow::Result<()> {
         Some(Other::Scenarios(args)) => scenarios::run(&args).await,
         Some(Other::Sustained(args)) => sustained::run(&args).await,
         Some(Other::Soak(args)) => soak::run(args).await,
+        Some(Other::Heal(args)) => heal::run(&args).await,
         Some(Other::Train) => train::run().await,
         None if args.failover.is_asked() => failover::run(&args.failover, &args.target, args.load.json).await,
         None if args.drain.is_asked() => drain::run(&args.drain, &args.target, args.load.json).await,

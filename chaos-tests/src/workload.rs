@@ -44,6 +44,14 @@ pub struct Shape {
     pub send_every: Duration,
     /// The transport that every client uses.
     pub via: Via,
+    /// `host:port` of a proxy through which every client connects. `None`: clients connect to the nodes.
+    pub proxy: Option<String>,
+}
+
+impl Shape {
+    fn addresses(&self, cluster: &Cluster, client: usize) -> Vec<String> {
+        self.proxy.clone().map_or_else(|| cluster.clients_from(client), |proxy| vec![proxy])
+    }
 }
 
 impl Default for Shape {
@@ -57,6 +65,7 @@ impl Default for Shape {
             close_after: 0,
             send_every: Duration::from_millis(2),
             via: Via::Ws,
+            proxy: None,
         }
     }
 }
@@ -132,7 +141,7 @@ impl Workload {
     }
 
     async fn add_agent(&mut self, cluster: &Cluster, shape: &Shape, number: usize, name: &str) -> anyhow::Result<()> {
-        let nodes = cluster.clients_from(number);
+        let nodes = shape.addresses(cluster, number);
         let login = http::login(&nodes[0], SITE, name, PASSWORD).await.context("login")?;
         let me = Party::Agent(login.agent);
         let config = Config { send_twice: shape.send_twice, via: shape.via, ..Config::new(nodes, login.token, me) };
@@ -145,7 +154,7 @@ impl Workload {
     }
 
     async fn add_visitor(&mut self, cluster: &Cluster, shape: &Shape, number: usize) -> anyhow::Result<()> {
-        let nodes = cluster.clients_from(number);
+        let nodes = shape.addresses(cluster, number);
         let new = http::create_visitor(&nodes[0], SITE).await.context("create a visitor")?;
         let (session, party) = (new.session, Party::Visitor(new.visitor));
         self.visitors.push(Visitor { session, token: new.token.clone(), party });

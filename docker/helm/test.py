@@ -73,6 +73,7 @@ def test_everything_fits_the_schemas_of_kubernetes():
         "nodeSelector": {"disk": "nvme"},
         "tolerations": [{"key": "desk", "operator": "Exists"}],
         "antiAffinity": "preferred",
+        "zoneSpread": "required",
         "priorityClassName": "high",
         "imagePullSecrets": [{"name": "pull"}],
         "extraEnv": [{"name": "EVERDESK_DEAD_AFTER_S", "value": "600"}],
@@ -113,6 +114,24 @@ def test_a_pod_drains_before_it_is_killed():
     assert container(objects)["readinessProbe"]["httpGet"]["path"] == "/health/ready"
     # The clients' port takes no more connections when the pod is full.
     assert container(objects)["livenessProbe"]["httpGet"] == {"path": "/health/live", "port": "admin"}
+
+
+def test_a_long_copy_pauses_a_rollout_but_restarts_no_pod():
+    objects = render()
+    for probe in ("startupProbe", "livenessProbe"):
+        assert container(objects)[probe]["httpGet"]["path"] == "/health/live"
+    assert container(objects)["readinessProbe"]["httpGet"] == {"path": "/health/ready", "port": "clients"}
+    # Without `maxUnavailable`, one pod is replaced at a time.
+    assert of_kind(objects, "StatefulSet")[0]["spec"]["updateStrategy"] == {"type": "RollingUpdate"}
+    # `AlwaysAllow` would evict a voter that is catching up while another pod is down.
+    assert "unhealthyPodEvictionPolicy" not in of_kind(objects, "PodDisruptionBudget")[0]["spec"]
+
+
+def test_spreading_over_zones_can_be_required():
+    # After `helm upgrade --reuse-values` from an older chart, the value is missing.
+    for value, wanted in ((None, "ScheduleAnyway"), ("preferred", "ScheduleAnyway"), ("required", "DoNotSchedule")):
+        (rule,) = pod(render(zoneSpread=value))["spec"]["topologySpreadConstraints"]
+        assert (rule["topologyKey"], rule["whenUnsatisfiable"]) == ("topology.kubernetes.io/zone", wanted)
 
 
 def test_pods_know_one_another_by_names_that_exist():
@@ -212,7 +231,7 @@ def test_the_alerts_and_the_dashboard_are_those_of_the_compose_file():
 
 
 def test_values_that_cannot_work_are_refused():
-    for values in ({"replicas": 0}, {"shards": 65}, {"founding": {"mode": "often"}}, {"antiAffinity": "none"}):
+    for values in ({"replicas": 0}, {"shards": 65}, {"founding": {"mode": "often"}}, {"antiAffinity": "none"}, {"zoneSpread": "none"}):
         try:
             render(**values)
         except helm_python.HelmError as error:

@@ -9,6 +9,7 @@ mod history;
 mod kills;
 
 mod planned;
+mod zones;
 
 mod presence;
 mod socket_rights;

@@ -34,6 +34,7 @@ const TALK: Shape = Shape {
     close_after: 0,
     send_every: Duration::from_micros(80),
     via: Via::Ws,
+    proxy: None,
 };
 
 struct Upgrade {

@@ -68,6 +68,8 @@ trustedProxies: []
 
 # required: two pods never share a machine. preferred: they may share one if no other is available.
 antiAffinity: required
+# required: a pod stays pending rather than unbalance the zones, and every machine needs a zone label. preferred: it may start in any zone.
+zoneSpread: preferred
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
@@ -76,7 +78,8 @@ priorityClassName: ""
 # Delay before SIGTERM, so that load balancers remove the pod first. The node then shuts down within 10 seconds.
 preStopSeconds: 5
 terminationGracePeriodSeconds: 45
-# How long a pod must be ready before the next one is replaced, so that its replicas can catch up.
+# How long a pod must be ready before the next one is replaced, so that load balancers add it first. Older Kubernetes versions ignore it.
+# It need not cover catching up: a pod is not ready until its replicas have caught up.
 minReadySeconds: 20
 
 # Allows only this release's pods to reach the peer and admin ports.

@@ -63,7 +63,7 @@ spec:
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: {{ eq (toString .Values.zoneSpread) "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
           labelSelector:
             matchLabels: {{- include "everdesk.selector" . | nindent 14 }}
       {{- with .Values.nodeSelector }}
@@ -121,7 +121,7 @@ spec:
             - {name: peers, containerPort: 7080}
             - {name: admin, containerPort: 9080}
           # Liveness is checked on the admin port, so that a pod at its connection limit is not restarted.
-          # The startup probe gives a new pod time to find the others.
+          # The startup probe gives a new pod time to find the others. Neither probe waits for replicas, whose copies can take hours.
           startupProbe:
             httpGet: {path: /health/live, port: admin}
             periodSeconds: 2
@@ -131,6 +131,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # A started pod is not ready until its replicas have caught up, which pauses a rolling update.
+          # With `?all=1`, one shard without a quorum would take every pod out of service.
           readinessProbe:
             httpGet: {path: /health/ready, port: clients}
             periodSeconds: 2

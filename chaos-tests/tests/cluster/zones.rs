@@ -1,0 +1,243 @@
+//! Tests that a partial failure of seven nodes in three zones stays partial. `make zone-test` runs the test with HAProxy.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use chaos_tests::cluster::{Cluster, NodeProcess, SITE, ShardStatus, Status, free_port};
+use chaos_tests::history::EventKind as Stored;
+use chaos_tests::person::{Person, SOON};
+use chaos_tests::workload::{PASSWORD, Shape, Visitor, Workload};
+use chaos_tests::{http as plain, oracle, wait};
+use everdesk_client::{Config, http};
+use proto::client::{EventKind, Party};
+use proto::ids::SiteId;
+use proto::log::command::Target;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::asks::{ask, json_of};
+
+/// In this join order, the first five nodes have a majority in zone a.
+const ZONES: [&str; 7] = ["a", "a", "a", "b", "b", "c", "c"];
+const HEALTHY_WITHIN: Duration = Duration::from_secs(120);
+/// Shorter than the timeout of a call to a shard that has no leader.
+const PROMPTLY: Duration = Duration::from_secs(2);
+const READY: &str = "/health/ready";
+const ALL_READY: &str = "/health/ready?all=1";
+const HAPROXY: &str = "/usr/sbin/haproxy";
+const QUESTION: &str = "is anybody there?";
+const ANSWER: &str = "how can I help?";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn administration_survives_the_loss_of_the_largest_zone() -> anyhow::Result<()> {
+    let mut cluster = start().await?;
+    let survivors = kill(&mut cluster, &nodes_in("a"));
+    wait_for_health(&cluster, &survivors, ALL_READY, 200).await?;
+    wait_for_health(&cluster, &survivors, READY, 200).await?;
+    chat_on_new_site(&cluster, survivors[0], &cluster.node(survivors[1]).client, "shop").await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::Result<()> {
+    let mut cluster = start().await?;
+    let status = cluster.overview().await?;
+    let desk_of = |site| u64::from(Target::Desk(site).shard(status.data_shards().count() as u32).0);
+    // Killing the followers is the harder case, because the leader remains and has to notice that it lost its quorum.
+    let demo_desk = desk_of(add_site(&cluster, 1, SITE).await?);
+    let desk = status.data_shards().find(|shard| shard.shard == demo_desk).context("no such shard")?;
+    let victims: Vec<u64> =
+        desk.replicas.iter().map(|one| one.node).filter(|node| Some(*node) != desk.leader).collect();
+    let is_stopped = |shard: &&ShardStatus| shard.replicas.iter().filter(|one| victims.contains(&one.node)).count() > 1;
+    let stopped: Vec<u64> = status.data_shards().filter(is_stopped).map(|shard| shard.shard).collect();
+    // The desk of a second site stays available.
+    let mut shop = "shop".to_owned();
+    while stopped.contains(&desk_of(add_site(&cluster, 1, &shop).await?)) {
+        shop.push('s');
+    }
+
+    let survivors = kill(&mut cluster, &victims);
+    for &number in &survivors {
+        let has_noticed = |status: &Status| {
+            status.shards.iter().all(|shard| shard.leader.is_none() == stopped.contains(&shard.shard))
+        };
+        wait_for_status(&cluster, number, &format!("only {stopped:?} have no leader"), SOON, has_noticed).await?;
+    }
+    wait_for_health(&cluster, &survivors, ALL_READY, 503).await?;
+    wait_for_health(&cluster, &survivors, READY, 200).await?;
+    for site in [shop.as_str(), SITE] {
+        for &number in survivors.iter().cycle().take(18) {
+            let asked = new_visitor_asks(&cluster.node(number).client, site, PROMPTLY).await;
+            asked
+                .with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
+        }
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs HAProxy: make zone-test"]
+async fn chat_continues_behind_haproxy_while_each_zone_is_lost() -> anyhow::Result<()> {
+    ensure!(Path::new(HAPROXY).exists(), "HAProxy is missing: apt-get install haproxy");
+    let mut cluster = start().await?;
+    let (proxy, _haproxy) = start_haproxy(&cluster).await?;
+    ensure!(plain::get(&proxy, "/metrics", &[]).await?.status == 404, "the proxy exposes /metrics");
+    let send_every = Duration::from_millis(10);
+    let shape = Shape { visitors: 30, agents: 2, send_every, proxy: Some(proxy.clone()), ..Shape::default() };
+    let mut load = Workload::start(&cluster, &shape).await?;
+    let mut answered = Vec::new();
+    for zone in ["a", "b", "c"] {
+        wait_for_everyone(&load).await?;
+        let reconnects = load.count(|stats| &stats.reconnects);
+        let survivors = kill(&mut cluster, &nodes_in(zone));
+        let served = async {
+            wait_for_health(&cluster, &survivors, ALL_READY, 200).await?;
+            wait_for_everyone(&load).await?;
+            chat_on_new_site(&cluster, survivors[0], &proxy, &format!("shop-{zone}")).await
+        };
+        answered.push(served.await.with_context(|| format!("without zone {zone}"))?);
+        ensure!(load.count(|stats| &stats.reconnects) > reconnects, "no client was connected to zone {zone}");
+        cluster.restart(&nodes_in(zone)).await?;
+        wait_for_status(&cluster, 1, "the cluster is healthy", HEALTHY_WITHIN, is_healthy).await?;
+    }
+    load.stop().await?;
+    let tally = oracle::check(&cluster, &load).await?;
+    for (session, events) in oracle::histories(&cluster, 1, &answered).await? {
+        let texts = events.iter().filter_map(|event| match &event.kind {
+            Stored::Message { text, .. } => Some(&**text),
+            _ => None,
+        });
+        ensure!(texts.eq([QUESTION, ANSWER]), "session {session} has {events:?}");
+    }
+    println!("{tally:?}; p99 and longest wait for an ack: {:?}", load.waits());
+    Ok(())
+}
+
+/// Starts the nodes, and waits until the balancer has nothing left to move.
+async fn start() -> anyhow::Result<Cluster> {
+    let mut cluster = Cluster::empty(&[])?;
+    for zone in ZONES {
+        cluster.run_in(zone).await?;
+    }
+    let is_spread = |status: &Status| {
+        let zones = |shard: &ShardStatus| -> BTreeSet<&str> {
+            shard.replicas.iter().map(|replica| cluster.node(replica.node).zone()).collect()
+        };
+        let shards = status.data_shards().count();
+        status.data_shards().all(|shard| zones(shard).len() == 3)
+            && cluster.nodes().iter().all(|node| status.held_by(node.number) == shards / nodes_in(node.zone()).len())
+    };
+    let is_settled = |status: &Status| status.has_voters(ZONES.len()) && is_spread(status) && is_healthy(status);
+    wait_for_status(&cluster, 1, "every shard is in three zones", HEALTHY_WITHIN, is_settled).await?;
+    Ok(cluster)
+}
+
+/// Runs the configuration from the proxy guide, with this cluster's addresses and without TLS. Returns its address.
+async fn start_haproxy(cluster: &Cluster) -> anyhow::Result<(String, NodeProcess)> {
+    let guide = std::fs::read_to_string("../docs/PROXIES.md")?;
+    let address = format!("127.0.0.1:{}", free_port()?);
+    let mut config = String::new();
+    for line in guide.lines().skip_while(|line| *line != "```haproxy").skip(1).take_while(|line| *line != "```") {
+        match line.split_whitespace().next() {
+            Some("bind") => config += &format!("    bind {address}\n"),
+            Some("server") => {}
+            _ => config += &format!("{line}\n"),
+        }
+    }
+    config.extend(cluster.nodes().iter().map(|node| format!("    server n{} {}\n", node.number, node.client)));
+    let (file, log) = (cluster.dir().join("haproxy.cfg"), cluster.dir().join("haproxy.log"));
+    std::fs::write(&file, config)?;
+    let process = NodeProcess::start(Path::new(HAPROXY), &["-f".to_owned(), file.display().to_string()], &log)?;
+    let is_ready = async || (plain::get(&address, READY, &[]).await.ok()?.status == 200).then_some(());
+    let ready = wait::until("HAProxy forwards requests", SOON, is_ready).await;
+    ready.with_context(|| std::fs::read_to_string(&log).unwrap_or_default())?;
+    Ok((address, process))
+}
+
+fn nodes_in(zone: &str) -> Vec<u64> {
+    (1..).zip(ZONES).filter(|(_, other)| *other == zone).map(|(number, _)| number).collect()
+}
+
+/// Returns the survivors.
+fn kill(cluster: &mut Cluster, victims: &[u64]) -> Vec<u64> {
+    victims.iter().for_each(|number| cluster.kill(*number));
+    cluster.nodes().iter().map(|node| node.number).filter(|number| !victims.contains(number)).collect()
+}
+
+/// Creates a site and an agent through the admin port of a node. Then the agent answers a new visitor through `addr`.
+async fn chat_on_new_site(cluster: &Cluster, number: u64, addr: &str, site: &str) -> anyhow::Result<Visitor> {
+    add_site(cluster, number, site).await?;
+    let ann = json!({ "site": site, "name": "ann", "password": PASSWORD });
+    admin_post(cluster, number, "/admin/v1/agents", &ann).await?;
+    let login = http::login(addr, site, "ann", PASSWORD).await?;
+    let agent = Person::start(Config::new(vec![addr.to_owned()], login.token, Party::Agent(login.agent)));
+    let (visitor, person) = new_visitor_asks(addr, site, SOON).await?;
+    agent.wait("the assignment", |told| told.holder(visitor.session)).await?;
+    timeout(SOON, agent.client.send(visitor.session, ANSWER)).await.context("the answer timed out")??;
+    let is_answer = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text, .. } if text == ANSWER);
+    person.wait("the answer", |told| told.events.iter().any(|event| is_answer(&event.kind)).then_some(())).await?;
+    Ok(visitor)
+}
+
+/// Creates an anonymous visitor without a retry, and sends their first message. Each step may take `within`.
+async fn new_visitor_asks(addr: &str, site: &str, within: Duration) -> anyhow::Result<(Visitor, Person)> {
+    let new = timeout(within, http::create_visitor(addr, site)).await.context("creating a visitor timed out")??;
+    let visitor = Visitor { session: new.session, token: new.token, party: Party::Visitor(new.visitor) };
+    let person = Person::start(Config::new(vec![addr.to_owned()], visitor.token.clone(), visitor.party));
+    timeout(within, person.client.send(visitor.session, QUESTION)).await.context("the first message timed out")??;
+    Ok((visitor, person))
+}
+
+/// Also returns the ID of a site that exists already.
+async fn add_site(cluster: &Cluster, number: u64, name: &str) -> anyhow::Result<SiteId> {
+    let made = admin_post(cluster, number, "/admin/v1/sites", &json!({ "name": name })).await?;
+    Ok(serde_json::from_value(made["site"].clone())?)
+}
+
+async fn admin_post(cluster: &Cluster, number: u64, path: &str, body: &Value) -> anyhow::Result<Value> {
+    let answer = ask(&cluster.node(number).admin, &cluster.admin_token()?, "POST", path, Some(body)).await?;
+    ensure!(answer.status == 200, "{path} returned {}: {}", answer.status, answer.text());
+    json_of(&answer)
+}
+
+/// Waits until every visitor of the load, and an agent, has sent another acknowledged message.
+async fn wait_for_everyone(load: &Workload) -> anyhow::Result<()> {
+    let before = load.acks() as usize;
+    wait::until("every visitor writes and an agent answers", SOON, async || {
+        let acked = load.acked().split_off(before);
+        let has_written = |visitor: &Visitor| acked.iter().any(|message| message.session == visitor.session);
+        let has_answer = acked.iter().any(|message| message.text.starts_with("answer"));
+        (load.visitors.iter().all(has_written) && has_answer).then_some(())
+    })
+    .await
+}
+
+async fn wait_for_health(cluster: &Cluster, numbers: &[u64], path: &str, wanted: u16) -> anyhow::Result<()> {
+    for &number in numbers {
+        let addr = &cluster.node(number).client;
+        let is_wanted = async || (plain::get(addr, path, &[]).await.ok()?.status == wanted).then_some(());
+        wait::until(&format!("node {number} returns {wanted} at {path}"), SOON, is_wanted).await?;
+    }
+    Ok(())
+}
+
+async fn wait_for_status(
+    cluster: &Cluster,
+    number: u64,
+    what: &str,
+    within: Duration,
+    is_wanted: impl Fn(&Status) -> bool,
+) -> anyhow::Result<()> {
+    let mut last = String::new();
+    let found = wait::until(what, within, async || {
+        let status = cluster.status(number).await.ok()?;
+        last = status.raw.to_string();
+        is_wanted(&status).then_some(())
+    });
+    found.await.with_context(|| format!("last status of node {number}: {last}"))
+}
+
+fn is_healthy(status: &Status) -> bool {
+    status.raw["health"]["state"] == "healthy"
+}
