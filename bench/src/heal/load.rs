@@ -29,12 +29,12 @@ const ACK_WITHIN: Duration = Duration::from_secs(10);
 
 pub struct Load {
     visitors: Vec<Visitor>,
-    sends: Rc<RefCell<Vec<Send>>>,
+    sends: Rc<RefCell<Vec<Message>>>,
     is_stopped: Rc<Cell<bool>>,
     sender: JoinSet<()>,
 }
 
-struct Send {
+struct Message {
     session: SessionId,
     text: String,
     due: Instant,
@@ -44,7 +44,7 @@ struct Send {
     seq: Option<u64>,
 }
 
-impl Send {
+impl Message {
     fn has_failed(&self) -> bool {
         self.took.is_some() && self.seq.is_none()
     }
@@ -93,7 +93,7 @@ impl Load {
             }
         }
         let (sends, mut acked) = (self.sends.borrow(), 0);
-        for Send { session, text, seq, .. } in sends.iter() {
+        for Message { session, text, seq, .. } in sends.iter() {
             let Some(seq) = *seq else { continue };
             let is_stored = stored.get(&(*session, seq)).is_some_and(|found| **found == **text);
             ensure!(is_stored, "message {seq} of session {session} is lost or has changed");
@@ -104,13 +104,18 @@ impl Load {
     }
 }
 
-async fn send(clients: Vec<(SessionId, ChatClient)>, rate: u32, sends: Rc<RefCell<Vec<Send>>>, stop: Rc<Cell<bool>>) {
+async fn send(
+    clients: Vec<(SessionId, ChatClient)>,
+    rate: u32,
+    sends: Rc<RefCell<Vec<Message>>>,
+    stop: Rc<Cell<bool>>,
+) {
     let (started, mut texts, mut in_flight) = (Instant::now(), Texts::new(TextKind::Words, TEXT_BYTES), JoinSet::new());
     for (nth, (session, client)) in clients.iter().cycle().cloned().enumerate().take_while(|_| !stop.get()) {
         let due = started + Duration::from_secs(nth as u64) / rate;
         sleep_until(due.into()).await;
         let text = String::from_utf8_lossy(texts.draw()).into_owned();
-        sends.borrow_mut().push(Send { session, text: text.clone(), due, took: None, seq: None });
+        sends.borrow_mut().push(Message { session, text: text.clone(), due, took: None, seq: None });
         let sends = sends.clone();
         in_flight.spawn_local(async move {
             let ack = timeout_at((due + ACK_WITHIN).into(), client.send(session, text)).await;

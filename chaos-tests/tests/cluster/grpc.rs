@@ -75,13 +75,6 @@ impl Client {
     }
 }
 
-/// Changes one setting through node 1.
-pub async fn set(cluster: &Cluster, token: &str, scope: Scope, setting: (&str, &str)) -> anyhow::Result<()> {
-    let client = Client::connect(cluster, 1, token, scope).await?;
-    client.put(&client.get().await?, &[setting]).await?;
-    Ok(())
-}
-
 fn code<T>(result: Result<T, Status>) -> Code {
     result.map_or_else(|status| status.code(), |_| Code::Ok)
 }

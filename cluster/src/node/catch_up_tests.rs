@@ -25,6 +25,7 @@ fn copy_to(cluster: &TestCluster, number: usize) -> Option<CopyProgress> {
 /// Starts a fourth node that has this much free disk space, and moves the replica of node 3 there.
 async fn move_to_new_node(cluster: &mut TestCluster, free_bytes: u64) {
     cluster.add().await;
+    until("node 4 has the meta state", || cluster.node(4).has_caught_up().then_some(())).await;
     cluster.node(4).set_disk(Disk { bytes: 1 << 40, free_bytes, reserved_bytes: 0 });
     let command = MetaCommand::MoveReplica { replica: cluster.group(3).unwrap().replica, to: NodeId(4) };
     cluster.node(1).meta_propose(command, Duration::from_secs(30)).await;

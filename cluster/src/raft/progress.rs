@@ -8,6 +8,8 @@ use tokio::time::Instant;
 
 /// A replica that takes longer than this to get a committed entry is behind.
 pub const LAG_MAX: Duration = Duration::from_secs(3);
+/// A follower must apply each goal within this time. Its lag can reach twice as much before it misses one.
+const GOAL_WITHIN: Duration = Duration::from_secs(2);
 /// The resolution of the history of applied indexes.
 const STEP: Duration = Duration::from_millis(250);
 
@@ -68,7 +70,7 @@ impl CatchUp {
         let (mut state, now) = (self.0.lock(), Instant::now());
         state.heard_at = now;
         let goal = if applied >= committed { Some((committed, now)) } else { state.goal };
-        match goal.map(|(index, at)| (applied >= index, now - at <= LAG_MAX)) {
+        match goal.map(|(index, at)| (applied >= index, now - at <= GOAL_WITHIN)) {
             Some((false, true)) => return,
             Some((true, true)) => (state.is_current, state.was_current) = (true, true),
             Some((false, false)) => state.is_current = false,

@@ -152,6 +152,12 @@ export interface components {
             id: string;
             name: string;
         };
+        CopyView: {
+            blocked?: string | null;
+            remaining_s?: number | null;
+            sent_bytes: number;
+            total_bytes: number;
+        };
         CpuUse: {
             agent?: string | null;
             cores: number;
@@ -512,6 +518,8 @@ export interface components {
         };
         ReplicaView: {
             applied?: number | null;
+            caught_up: boolean;
+            copy?: components["schemas"]["CopyView"] | null;
             lag?: number | null;
             log_bytes?: number | null;
             node: string;
@@ -733,6 +741,7 @@ export interface components {
             advice: string[];
             causes: components["schemas"]["WarningView"][];
             nodes_down: string[];
+            nodes_required: string[];
             shards_electing: string[];
             shards_without_majority: string[];
             state: components["schemas"]["Health"];
@@ -807,6 +816,20 @@ export interface components {
         } | {
             about: "alert_targets";
             names: string[];
+        } | {
+            about: "replica_copy";
+            copy: components["schemas"]["CopyView"];
+            shard: string;
+        } | {
+            about: "replicas_behind";
+            shards: string[];
+        } | {
+            about: "nodes_required";
+            nodes: string[];
+        } | {
+            about: "zone_majority";
+            shards: string[];
+            zone: string;
         };
         WarningView: components["schemas"]["Warning"] & {
             node?: string | null;

@@ -174,7 +174,9 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
         )}
       </td>
       <td class="behind num">
-        {behind.map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, say) : formatNumber(say, lag ?? 0)}`).join(', ')}
+        {behind
+          .map(({ node, copy, lag }) => `${node}: ${copy ? copyText(copy, say) : formatNumber(say, lag ?? 0)}`)
+          .join(', ')}
       </td>
     </>
   )

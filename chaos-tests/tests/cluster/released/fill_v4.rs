@@ -10,7 +10,6 @@ use crate::rest_api::channels::mock::{Fault, Mock};
 use base64ct::{Base64UrlUnpadded, Encoding};
 use chaos_tests::http::Connection;
 use everdesk_client::encryption::{AgentSession, DeviceKey, KeyringApi, SigningKey, Suite, VisitorSession, site_key};
-use grpc::Scope;
 use proto::client::{Act, HistoryFrom};
 use ring::digest::{SHA256, digest};
 use ring::hmac;
@@ -206,7 +205,9 @@ async fn email(shop: &Shop) -> anyhow::Result<()> {
     let path = format!("/v1/conversations/{}", json_of(&received)?["session"].as_str().context(received.text())?);
     let events = format!("{path}/events");
     done_by_any(&shop.cluster, &key, "POST", &events, Some(json!({ "text": "It has left." }))).await?;
-    wait_for_text(shop, &events, r#""state":"sent""#).await?;
+    // Replies by email are collected for a while before they are sent.
+    let is_sent = async || shop.get(&events).await.ok()?.to_string().contains("platform_id").then_some(());
+    wait::until("the reply is sent", 4 * WITHIN, is_sent).await?;
     shop.post(&format!("{path}/transcript/mail"), json!({})).await?;
     shop.wait_for("/v1/mail/queue", |queue| !queue.to_string().contains("session")).await.map(drop)
 }
@@ -262,7 +263,7 @@ fn passkey(challenge: &Value) -> anyhow::Result<Value> {
         "authenticator_data": encode(&authenticator), "public_key": encode(&public_key) }))
 }
 
-/// Alerts, a quota, settings by gRPC, and a second factor for the admin password. Returns the secret of that factor.
+/// Alerts, a quota, settings with revisions, and a second factor for the admin password. Returns the secret of that factor.
 async fn operators(shop: &Shop) -> anyhow::Result<String> {
     let cluster = &shop.cluster;
     // Later nodes run without `--webhook-allow`, so they never connect to this address.
@@ -270,8 +271,8 @@ async fn operators(shop: &Shop) -> anyhow::Result<String> {
     let alert = json!({ "format": "feishu", "url": receiver.url, "secret": SECRET });
     operate(cluster, "PUT", "/admin/v1/alerts/ops", &alert).await?;
     operate(cluster, "PUT", "/admin/v1/sites/shop/quota", &json!({ "mib": 512 })).await?;
-    crate::grpc::set(cluster, &cluster.admin_token()?, Scope::Cluster, ("peer_cipher", "sm4")).await?;
-    crate::grpc::set(cluster, &shop.owner.token, Scope::Site, ("archive_after_days", "90")).await?;
+    operate(cluster, "PUT", "/admin/v1/settings/peer_cipher", &json!({ "value": "sm4" })).await?;
+    shop.put("/v1/settings", json!({ "archive_after_days": 90, "login_idle_days": 0, "login_max_days": 0 })).await?;
 
     operate(cluster, "POST", "/admin/v1/credentials/password", &json!({ "secret": PASSWORD })).await?;
     let prepared = operate(cluster, "POST", "/admin/v1/totp/setup", &json!({})).await?;

@@ -176,7 +176,6 @@ fn extract(folder: &Path, into: &Path) -> anyhow::Result<()> {
 async fn run(mut cluster: Cluster) -> anyhow::Result<Cluster> {
     let number = cluster.add_node(Some(cluster.dir().join("data")))?;
     cluster.run(number).await?;
-    cluster.wait_settled().await?;
     Ok(cluster)
 }
 

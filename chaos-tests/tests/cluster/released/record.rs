@@ -25,7 +25,7 @@ async fn keep_a_release_s_data() -> anyhow::Result<()> {
     let out = out_directory()?;
     let (pebble, smtp) = (Pebble::start(CERTIFICATE_VALID_S).await?, SmtpServer::start().await?);
     let flags = format!(
-        "--shards 2 --webhook-allow 127.0.0.1/32 --grpc-listen 127.0.0.1:0 --smtp-url {} \
+        "--shards 2 --webhook-allow 127.0.0.1/32 --smtp-url {} \
          --mail-from chat@everdesk.example --mail-replies-to reply@everdesk.example",
         smtp.url()
     );
