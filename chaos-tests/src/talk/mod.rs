@@ -242,6 +242,7 @@ impl Dice {
         dice
     }
 
+    #[expect(clippy::should_implement_trait, reason = "it never ends, so it is no iterator")]
     pub fn next(&mut self) -> u64 {
         // Source: Vigna, xorshift64*.
         self.0 ^= self.0 >> 12;
