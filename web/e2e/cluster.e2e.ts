@@ -131,8 +131,15 @@ test('the demo is erased once nobody needs it', async () => {
   await page.getByRole('button', { name: 'Erase demo' }).click()
   const dialog = page.getByRole('dialog')
   await dialog.getByLabel('Type demo to confirm').fill('demo')
-  await dialog.getByRole('button', { name: 'Erase' }).click()
-  await page.getByText(/^Erased demo/).waitFor({ timeout: 20_000 })
+  const erased = page.getByText(/^Erased demo/)
+  // Leaders still move after the faults above. The dialog then asks the operator to try again.
+  await until('the demo is erased', 30_000, async () => {
+    const answer = page.waitForResponse(response => response.request().method() === 'DELETE')
+    await dialog.getByRole('button', { name: 'Erase' }).click()
+    await answer
+    await erased.or(dialog.getByText(/no leader right now/)).waitFor({ timeout: 20_000 })
+    return erased.isVisible()
+  })
   await page.getByRole('button', { name: 'Reopen demo' }).waitFor()
   await until('the demo is gone', 10_000, async () => (await fetch(demo)).status === 404)
 })
