@@ -52,17 +52,22 @@ pub async fn check(cluster: &Cluster, load: &Workload) -> anyhow::Result<Tally> 
     let verdict = verdict.context("nothing was judged")?;
     ensure!(told.is_ok() && verdict.outcome() == Outcome::Passed, "{verdict}");
     replicas::check_same_state(cluster).await?;
-    let events = || finals.iter().take(1).flat_map(|(_, found)| found.values().flatten());
+    let (_, first) = finals.first().context("the cluster has no members")?;
     let tally = Tally {
         acked: load.acks(),
-        events: events().count(),
-        assignments: events().filter(|event| matches!(event.kind, EventKind::Assigned { .. })).count(),
+        events: first.values().flatten().count(),
+        assignments: assignments(first),
         reconnects: load.count(|stats| &stats.reconnects),
     };
     ensure!(tally.acked > 0, "nothing was acked: the talk proved nothing");
     let reloads = load.count(|stats| &stats.reloads_needed);
     ensure!(reloads == 0, "{reloads} resumed sessions needed a reload");
     Ok(tally)
+}
+
+/// Counts how often a conversation was given to an agent.
+pub fn assignments(histories: &Histories) -> usize {
+    histories.values().flatten().filter(|event| matches!(event.kind, EventKind::Assigned { .. })).count()
 }
 
 /// Judges the records of a load together with what the nodes have at the end.

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use chaos_tests::cluster::{Cluster, SITE};
-use chaos_tests::oracle;
 use chaos_tests::socket::Socket;
 use chaos_tests::workload::{Shape, Workload};
+use chaos_tests::{oracle, wait};
 use everdesk_client::http;
 use serde_json::json;
 
@@ -45,10 +45,14 @@ async fn a_visitor_is_never_given_to_two_agents() -> anyhow::Result<()> {
     load.talk(2_000, TALK_WITHIN).await?;
     cluster.restart(&[victim]).await?;
     load.talk(2_000, TALK_WITHIN).await?;
+    // On a busy machine, agents close fewer conversations per message.
+    let is_enough = async || {
+        let histories = oracle::histories(&cluster, 1, &load.visitors).await.ok()?;
+        (oracle::assignments(&histories) > 200).then_some(())
+    };
+    wait::until("more than 200 assignments", TALK_WITHIN, is_enough).await?;
     load.stop().await?;
-    let tally = oracle::check(&cluster, &load).await?;
-    println!("{tally:?}");
-    assert!(tally.assignments > 200, "only {} assignments: the test proved nothing", tally.assignments);
+    println!("{:?}", oracle::check(&cluster, &load).await?);
     Ok(())
 }
 

@@ -300,8 +300,8 @@ impl Faults {
             Kind::PartsLost => {
                 self.crash(world, node, Crash::Kill);
                 // Every subset except none and all, which is a wipe.
-                machine.lose_parts(1 + self.plan.dice.below((1 << PARTS.len()) - 2));
-                self.repair = Some(Repair::Start { machine: node, id });
+                let lost = machine.lose_parts(1 + self.plan.dice.below((1 << PARTS.len()) - 2));
+                self.repair = Some(Repair::Start { machine: node, id, lost });
             }
             _ => {
                 self.repair = (kind == Kind::SlowCopy).then(|| Repair::slow_copy(world));
@@ -318,7 +318,7 @@ impl Faults {
 
     fn follow_repair(&mut self, world: &mut World) {
         match self.repair.take() {
-            Some(Repair::Start { machine, id })
+            Some(Repair::Start { machine, id, .. })
                 if !self.down.contains(&machine) && Repair::is_refused(world, machine) =>
             {
                 self.replace(world, machine, id);

@@ -99,16 +99,18 @@ impl Machine {
         self.is_wiped.store(true, Ordering::Relaxed);
     }
 
-    /// Deletes the parts of a stopped node's data directory whose bits are set.
-    pub fn lose_parts(&self, bits: usize) {
+    /// Deletes the parts of a stopped node's data directory whose bits are set, and returns their names.
+    pub fn lose_parts(&self, bits: usize) -> Vec<&'static str> {
         self.has_lost_rows.store(true, Ordering::Relaxed);
-        for (_, part) in PARTS.iter().enumerate().filter(|(bit, _)| bits >> bit & 1 == 1) {
+        let lost: Vec<&str> = (0..PARTS.len()).filter(|bit| bits >> bit & 1 == 1).map(|bit| PARTS[bit]).collect();
+        for part in &lost {
             match *part {
                 "db" => self.engine().wipe_rows(),
                 "watermarks" => self.engine().wipe_watermarks(),
                 file => std::fs::remove_file(self.dir.join(file)).expect("a node has all its files"),
             }
         }
+        lost
     }
 
     pub fn zone(&self) -> &'static str {

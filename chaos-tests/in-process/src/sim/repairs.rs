@@ -6,12 +6,14 @@ use super::run::World;
 
 /// A slow copy of a shard takes about this many seconds. The logs are flushed every two.
 const SLOW_COPY_S: u64 = 7;
+/// Without one of these, a node cannot know what it has lost.
+const VITAL_PARTS: [&str; 2] = ["watermarks", "identity"];
 
 pub(super) enum Repair {
     /// Snapshots are sent at this rate until the lost replicas are replaced.
     SlowCopy { bytes_per_s: u64 },
     /// Parts of a data directory are missing. Its node either starts, or refuses and is replaced.
-    Start { machine: u64, id: NodeId },
+    Start { machine: u64, id: NodeId, lost: Vec<&'static str> },
 }
 
 impl Repair {
@@ -29,7 +31,12 @@ impl Repair {
     /// Returns true when the repair is over.
     pub fn advance(&self, world: &World) -> bool {
         match self {
-            Repair::Start { machine, .. } => world.machines[*machine as usize - 1].node().is_some(),
+            Repair::Start { machine, lost, .. } => {
+                let has_started = world.machines[*machine as usize - 1].node().is_some();
+                let must_refuse = lost.iter().any(|part| VITAL_PARTS.contains(part));
+                assert!(!(has_started && must_refuse), "machine {machine} started without {lost:?}");
+                has_started
+            }
             Repair::SlowCopy { bytes_per_s } => {
                 let is_over = world.is_settled(world.machines.len() as u64);
                 // A node that has restarted needs the rate again.

@@ -40,7 +40,7 @@ fn fuzz_bodies_read_the_golden_bytes_of_every_tag() {
 
 #[test]
 fn fuzz_targets_have_a_binary_each() {
-    let crate_dir = Path::new("fuzz");
+    let crate_dir = Path::new("../fuzz");
     let manifest = std::fs::read_to_string(crate_dir.join("Cargo.toml")).unwrap();
     let found = manifest.lines().filter_map(|line| line.strip_prefix("name = \""));
     let mut found: Vec<&str> =

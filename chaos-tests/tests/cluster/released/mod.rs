@@ -129,9 +129,19 @@ fn lost(before: &Value, now: &Value, at: &str, out: &mut Vec<String>) {
                 lost(before, now, &format!("{at}[{number}]"), out);
             }
         }
+        // An event cursor counts the events of all sites, and a timer of another site may add one.
+        (Value::String(before), Value::String(now)) if is_same_or_later_cursor(before, now) => {}
         _ if before == now => {}
         _ => out.push(format!("{at} was {before} and is {now}")),
     }
+}
+
+fn is_same_or_later_cursor(before: &str, now: &str) -> bool {
+    let positions = |cursor: &str| {
+        cursor.strip_prefix("e1.")?.split('.').map(|part| part.parse().ok()).collect::<Option<Vec<u64>>>()
+    };
+    let (Some(before), Some(now)) = (positions(before), positions(now)) else { return false };
+    before.len() == now.len() && before.iter().zip(&now).all(|(before, now)| before <= now)
 }
 
 fn differences(before: &Value, now: &Value, path: &str) -> String {
@@ -307,4 +317,5 @@ fn a_lost_field_or_entry_is_noticed_and_an_added_one_is_not() {
     assert_eq!(found(before.clone(), serde_json::json!({ "a": 2, "list": [{ "b": 2 }] })), 1);
     assert_eq!(found(before.clone(), serde_json::json!({ "list": [{ "b": 2 }] })), 1);
     assert_eq!(found(before, serde_json::json!({ "a": 1, "list": [] })), 1);
+    assert_eq!(["e1.5.4", "e1.6.2"].map(|now| found(json!("e1.5.3"), json!(now))), [0, 1]);
 }
