@@ -911,7 +911,7 @@ components:
           items:
             $ref: '#/components/schemas/session_seq'
     envelope:
-      description: An end-to-end encrypted message or note, with bytes in Base64. See END-TO-END.md.
+      description: An end-to-end encrypted message or note, with bytes in Base64. See reference/end-to-end.md.
       type: object
       required: [key, data]
       properties:

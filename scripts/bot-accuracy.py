@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the matcher on public data sets and compares the results with the goals. See docs/MATCHING.md.
+"""Measures the matcher on public data sets and compares the results with the goals. See docs/reference/matching.md.
 
     bot-accuracy.py CORPORA [ENCODER]
 

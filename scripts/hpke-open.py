@@ -1,4 +1,4 @@
-"""Decrypts a session with pyhpke and the recovery code, following docs/END-TO-END.md.
+"""Decrypts a session with pyhpke and the recovery code, following docs/reference/end-to-end.md.
 
 Reads the node's URL, the site's keys and the events as JSON on standard input, and prints the texts and files.
 `make hpke-test` runs it on what Chromium encrypted.

@@ -1,7 +1,14 @@
 //! Finds the JSON examples in the guides of `docs`, each with the route that is named before it.
 
 /// The guides to the API of a site.
-pub const GUIDES: [&str; 6] = ["REST.md", "MAIL.md", "ATTACHMENTS.md", "REPORTS.md", "ARCHIVE.md", "BOTS.md"];
+pub const GUIDES: [&str; 6] = [
+    "REST.md",
+    "operate/email.md",
+    "reference/attachments.md",
+    "reference/reports.md",
+    "operate/archive.md",
+    "reference/bots.md",
+];
 
 /// The method and path of a route, such as `PUT /v1/labels/{label}`.
 fn route_of(code: &str) -> Option<(&str, &str)> {

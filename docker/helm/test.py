@@ -2,7 +2,7 @@
 """Renders the chart with Helm's own engine and checks what comes out: `make test-packages`.
 
 Needs helm-python-sdk (Helm 4 as a library, no binary) and kubernetes-validate (the schemas of Kubernetes) from PyPI.
-Does not need a cluster. Invariant: what is rendered is what the API server takes, and says what docs/PACKAGES.md promises.
+Does not need a cluster. Invariant: what is rendered is what the API server takes, and says what docs/operate/install.md promises.
 """
 
 import functools

@@ -64,7 +64,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: All attempts to send email have failed for 15 minutes
-          description: The SMTP server is rejecting emails or is not responding. Queued emails are retried for one day. See docs/MAIL.md.
+          description: The SMTP server is rejecting emails or is not responding. Queued emails are retried for one day. See docs/operate/email.md.
 
       - alert: EverdeskEmailAccountRefused
         expr: max(chat_email_account_refused) > 0
@@ -72,14 +72,14 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: The SMTP server is rejecting the account
-          description: All emails stay queued. Run `everdesk status` to see the SMTP error, then fix the account, its password or the sender address. See docs/MAIL.md.
+          description: All emails stay queued. Run `everdesk status` to see the SMTP error, then fix the account, its password or the sender address. See docs/operate/email.md.
 
       - alert: EverdeskWebhookDeadLetters
         expr: sum(increase(chat_webhook_given_up_total[1h])) > 0
         labels: {severity: ticket}
         annotations:
           summary: A webhook event could not be delivered
-          description: Retries have ended and the event is now a dead letter. Fix the receiver, then replay the event. See docs/WEBHOOKS.md.
+          description: Retries have ended and the event is now a dead letter. Fix the receiver, then replay the event. See docs/reference/webhooks.md.
 
       - alert: EverdeskSearchBehind
         expr: max(chat_search_behind) > 500000
@@ -102,7 +102,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: Reads from the archive are failing
-          description: Archived conversations and files are unavailable. Live chat is not affected. See docs/ARCHIVE.md.
+          description: Archived conversations and files are unavailable. Live chat is not affected. See docs/operate/archive.md.
 
       - alert: EverdeskArchiveLost
         # A node counts each object once per run, so the alert fires until that node restarts.
@@ -110,7 +110,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Objects missing from the archive: {{ $value }}"
-          description: Their content cannot be read. Find their names in the node logs, and restore them from a copy of the archive. See docs/ARCHIVE.md.
+          description: Their content cannot be read. Find their names in the node logs, and restore them from a copy of the archive. See docs/operate/archive.md.
 
       - alert: EverdeskSlowAcks
         expr: histogram_quantile(0.99, sum by (le) (rate(chat_message_process_seconds_bucket[5m]))) > 0.5

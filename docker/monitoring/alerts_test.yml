@@ -58,14 +58,14 @@ tests:
           - exp_labels: {severity: ticket}
             exp_annotations:
               summary: All attempts to send email have failed for 15 minutes
-              description: The SMTP server is rejecting emails or is not responding. Queued emails are retried for one day. See docs/MAIL.md.
+              description: The SMTP server is rejecting emails or is not responding. Queued emails are retried for one day. See docs/operate/email.md.
       - eval_time: 40m
         alertname: EverdeskArchiveAway
         exp_alerts:
           - exp_labels: {severity: ticket}
             exp_annotations:
               summary: Reads from the archive are failing
-              description: Archived conversations and files are unavailable. Live chat is not affected. See docs/ARCHIVE.md.
+              description: Archived conversations and files are unavailable. Live chat is not affected. See docs/operate/archive.md.
   - interval: 15s
     input_series:
       - {series: 'chat_email_sent_total{instance="a", result="failed"}', values: "0+1x200"}

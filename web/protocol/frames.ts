@@ -32,7 +32,7 @@ export interface TypingFrame {
   bot?: Bot
 }
 
-/** An end-to-end encrypted message or note. See docs/END-TO-END.md. */
+/** An end-to-end encrypted message or note. See docs/reference/end-to-end.md. */
 export interface Encrypted {
   key: number
   wrapped?: string

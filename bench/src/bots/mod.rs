@@ -49,7 +49,7 @@ pub struct BotsArgs {
 /// The cluster does not start, the bot does not answer, or the encoder finishes before the measurement does.
 pub async fn run(args: &BotsArgs) -> anyhow::Result<()> {
     if let Some(dir) = &args.encoder {
-        ensure!(dir.join(MANIFEST).is_file(), "{} has no {MANIFEST}: see docs/ENCODER.md", dir.display());
+        ensure!(dir.join(MANIFEST).is_file(), "{} has no {MANIFEST}: see docs/operate/encoder.md", dir.display());
     }
     let target = Target::Own(Box::new(Target::own(&args.target).await?));
     let Target::Own(cluster) = &target else { anyhow::bail!("the nodes are not the benchmark's own") };

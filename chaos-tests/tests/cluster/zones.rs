@@ -135,7 +135,7 @@ async fn start() -> anyhow::Result<Cluster> {
 
 /// Runs the configuration from the proxy guide, with this cluster's addresses and without TLS. Returns its address.
 async fn start_haproxy(cluster: &Cluster) -> anyhow::Result<(String, NodeProcess)> {
-    let guide = std::fs::read_to_string("../docs/PROXIES.md")?;
+    let guide = std::fs::read_to_string("../docs/operate/proxies.md")?;
     let address = format!("127.0.0.1:{}", free_port()?);
     let mut config = String::new();
     for line in guide.lines().skip_while(|line| *line != "```haproxy").skip(1).take_while(|line| *line != "```") {

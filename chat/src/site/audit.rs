@@ -32,7 +32,7 @@ fn texts(act: &AuditAct) -> [&String; 7] {
     [&act.who, &act.role, &act.address, &act.node, &act.method, &act.route, &act.target]
 }
 
-/// SHA-256 of the hash before, in hexadecimal digits, and the texts of the entry. See docs/AUDIT.md.
+/// SHA-256 of the hash before, in hexadecimal digits, and the texts of the entry. See docs/operate/audit.md.
 pub fn audit_hash<'a>(before: &'a str, texts: impl IntoIterator<Item = &'a str>) -> AuditHash {
     Sha256::digest(netstrings(std::iter::once(before).chain(texts))).into()
 }

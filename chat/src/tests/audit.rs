@@ -38,7 +38,7 @@ fn page(world: &World, site: SiteId, after: u64) -> AuditPage {
     world.shard.audit(&world.rows, site, after, 1_000, usize::MAX).unwrap()
 }
 
-/// Follows docs/AUDIT.md literally, without any code of the product.
+/// Follows docs/operate/audit.md literally, without any code of the product.
 fn by_the_guide(before: &str, chain: &str, seq: u64, ts_ms: u64, act: &AuditAct) -> String {
     let (phase, begun, status) = match act.phase {
         AuditPhase::Begun => ("begun", 0, 0),

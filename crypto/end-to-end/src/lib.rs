@@ -1,4 +1,4 @@
-//! The cryptography of end-to-end encrypted conversations, for clients. `docs/END-TO-END.md` defines the formats.
+//! The cryptography of end-to-end encrypted conversations, for clients. `docs/reference/end-to-end.md` defines the formats.
 //! Invariant: a key from a node is used only after its signature was verified. This crate does no I/O.
 
 mod keys;

@@ -45,7 +45,7 @@ ingress:
   className: ""
   host: chat.example.com
   tlsSecret: ""
-  # These ingress-nginx annotations allow long-lived WebSockets and inbound emails of 36 MiB. For other proxies, see docs/PROXIES.md.
+  # These ingress-nginx annotations allow long-lived WebSockets and inbound emails of 36 MiB. For other proxies, see docs/operate/proxies.md.
   annotations:
     nginx.ingress.kubernetes.io/proxy-read-timeout: "3600"
     nginx.ingress.kubernetes.io/proxy-send-timeout: "3600"

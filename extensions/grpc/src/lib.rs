@@ -1,4 +1,4 @@
-//! The messages, client and server of the configuration service, generated from `config.proto`. See docs/GRPC.md.
+//! The messages, client and server of the configuration service, generated from `config.proto`. See docs/reference/grpc.md.
 
 tonic::include_proto!("everdesk.config.v1");
 

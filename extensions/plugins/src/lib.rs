@@ -1,4 +1,4 @@
-//! Runs WebAssembly plug-ins: functions that take JSON and return JSON. See docs/PLUGINS.md.
+//! Runs WebAssembly plug-ins: functions that take JSON and return JSON. See docs/reference/plugins.md.
 //! Invariant: a module imports nothing, so it affects the world only through the output that this crate has checked.
 
 mod abi;

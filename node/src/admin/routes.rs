@@ -1,4 +1,4 @@
-//! The table of all routes. The guard, the OpenAPI document, the commands, the test of every role and the table in docs/ROUTES.md are made from it.
+//! The table of all routes. The guard, the OpenAPI document, the commands, the test of every role and the table in docs/reference/routes.md are made from it.
 //! Invariant: a route that is not in the table does not exist.
 
 use super::{

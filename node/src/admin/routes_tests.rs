@@ -20,7 +20,9 @@ fn no_two_forms_of_the_document_have_one_name() {
 
 #[test]
 fn the_guide_holds_the_table_of_routes() {
-    assert_routes_documented("ROUTES.md", &table(), |route| format!("{} | `{}`", role_name(route.access), route.words));
+    assert_routes_documented("reference/routes.md", &table(), |route| {
+        format!("{} | `{}`", role_name(route.access), route.words)
+    });
 }
 
 #[test]

@@ -26,7 +26,7 @@ pub struct ReportView {
     pub rows: Vec<RowView>,
 }
 
-/// The metrics for one period. See docs/REPORTS.md for their definitions.
+/// The metrics for one period. See docs/reference/reports.md for their definitions.
 #[derive(Debug, Serialize, ToSchema)]
 pub struct RowView {
     /// Start of the period, in milliseconds since 1970.

@@ -84,7 +84,7 @@ pub enum ArchiveError {
     /// Check the directory or the store: objects were written before, but the marker is missing.
     #[error("the marker {MARKER} is missing: check that --archive points to the right location")]
     WrongLocation,
-    /// Create the marker file; see docs/ARCHIVE.md.
+    /// Create the marker file; see docs/operate/archive.md.
     #[error("the directory has no {MARKER} file: if it is the right archive directory, create that file in it")]
     Unmarked,
 }
@@ -239,7 +239,7 @@ impl Archive {
         if !self.is_store {
             return Err(ArchiveError::Unmarked);
         }
-        let text = b"Events of conversations. See docs/ARCHIVE.md of Everdesk.\n".to_vec();
+        let text = b"Events of conversations. See docs/operate/archive.md of Everdesk.\n".to_vec();
         Ok(self.place()?.put(MARKER, text).await?)
     }
 

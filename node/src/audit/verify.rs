@@ -1,5 +1,5 @@
 //! Checks an audit chain entry by entry, using only what the entries contain.
-//! Invariant: no given hash is trusted. Each is computed again from the texts, as docs/AUDIT.md describes.
+//! Invariant: no given hash is trusted. Each is computed again from the texts, as docs/operate/audit.md describes.
 
 use chat::audit_hash;
 use serde::{Deserialize, Serialize};

@@ -303,12 +303,12 @@ mod tests {
 
     #[test]
     fn the_commands_for_a_new_identity_key_are_those_of_the_guide() {
-        let guide = include_str!("../../../docs/BACKUP.md");
+        let guide = include_str!("../../../docs/operate/backup.md");
         let text = new_identity_key("shop");
         let commands: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix("  curl ")).collect();
         assert_eq!(commands.len(), 2, "{text}");
         for command in commands {
-            assert!(guide.contains(command), "docs/BACKUP.md lacks: {command}");
+            assert!(guide.contains(command), "docs/operate/backup.md lacks: {command}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Encryption at rest in a node: loading master keys, unlocking the data directory, rotating and rewriting (docs/ENCRYPTION.md).
+//! Encryption at rest in a node: loading master keys, unlocking the data directory, rotating and rewriting (docs/operate/encryption.md).
 //! Invariant: a missing or wrong key stops the start before any file changes.
 
 mod maintenance;

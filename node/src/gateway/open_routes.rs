@@ -162,7 +162,7 @@ mod tests {
 
     #[test]
     fn the_guide_holds_the_table_of_open_routes() {
-        assert_routes_documented("ROUTES.md", &open_routes(), |route| {
+        assert_routes_documented("reference/routes.md", &open_routes(), |route| {
             format!("{} | {}", route.about, route.access.who())
         });
     }

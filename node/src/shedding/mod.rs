@@ -1,4 +1,4 @@
-//! Load shedding: an overloaded node skips optional work, in three levels. See docs/OVERLOAD.md.
+//! Load shedding: an overloaded node skips optional work, in three levels. See docs/operate/overload.md.
 //! Invariant: messages, acks, handoffs and inbound channel messages are never shed.
 
 mod level;

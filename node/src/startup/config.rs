@@ -130,7 +130,7 @@ pub struct Config {
     #[arg(long, env = "EVERDESK_GEO_FILE", help_heading = "Data", value_name = "FILE")]
     pub geo_file: Option<PathBuf>,
     /// Archive location for old conversations: a directory shared by all nodes, or s3://BUCKET/PREFIX with the standard AWS_ variables. Use the same
-    /// location on every node. By default, old conversations stay on the nodes. See docs/ARCHIVE.md.
+    /// location on every node. By default, old conversations stay on the nodes. See docs/operate/archive.md.
     #[arg(long, env = "EVERDESK_ARCHIVE", help_heading = "Data", value_name = "PLACE")]
     pub archive: Option<String>,
     /// Length of a day for retention and the archive, in seconds. For tests.

@@ -327,7 +327,7 @@ mod tests {
 
     #[test]
     fn the_guide_shows_a_body_as_it_is_sent() {
-        let guide = include_str!("../../../docs/WEBHOOKS.md");
+        let guide = include_str!("../../../docs/reference/webhooks.md");
         let (_, request) = guide.split_once("```http").unwrap();
         let (_, body) = request.split("```").next().unwrap().split_once("\n\n").unwrap();
         let shown: serde_json::Value = serde_json::from_str(body).unwrap();

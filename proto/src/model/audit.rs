@@ -1,5 +1,5 @@
 //! Entries of audit chains, and the texts that their hashes cover. The hashing itself is in `chat`.
-//! Invariant: enums grow only at their end, structs never change; the texts of an entry are frozen with its hash (docs/AUDIT.md).
+//! Invariant: enums grow only at their end, structs never change; the texts of an entry are frozen with its hash (docs/operate/audit.md).
 
 use crate::ids::SiteId;
 use bincode::{Decode, Encode};

@@ -1,4 +1,4 @@
-//! End-to-end encrypted messages, and the keys that nodes store for clients. See `docs/END-TO-END.md`. Since version 4.
+//! End-to-end encrypted messages, and the keys that nodes store for clients. See `docs/reference/end-to-end.md`. Since version 4.
 //! Invariant: nothing here lets a node decrypt. Enums grow only at their end, structs never change.
 
 use crate::client::limits::MENTIONS_MAX;

@@ -1,4 +1,4 @@
-//! The table of all routes of a site's API. The guard, the OpenAPI document, the tests of roles and sites, and the table in docs/ROUTES.md are made
+//! The table of all routes of a site's API. The guard, the OpenAPI document, the tests of roles and sites, and the table in docs/reference/routes.md are made
 //! from it.
 //! Invariant: a route that is not in the table does not exist.
 
@@ -386,7 +386,7 @@ mod tests {
 
     #[test]
     fn the_guide_holds_the_table_of_routes() {
-        assert_routes_documented("ROUTES.md", &table(), |route| {
+        assert_routes_documented("reference/routes.md", &table(), |route| {
             let scope = route.access.scope.name().map_or("-".to_owned(), |name| format!("`{name}`"));
             format!("{} | {} | {scope}", route.about, route.access.role_text())
         });

@@ -293,7 +293,7 @@ fn body_of(answer: &Answer) -> anyhow::Result<Value> {
     answer.text().split_terminator("\n\n").map(event).collect()
 }
 
-/// Checks a file's name by the rules of docs/ATTACHMENTS.md.
+/// Checks a file's name by the rules of docs/reference/attachments.md.
 fn is_name_of_a_file(name: &str) -> anyhow::Result<()> {
     let is_hidden =
         |c: char| c.is_control() || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{feff}');
