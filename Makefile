@@ -37,12 +37,19 @@ compare deb dist: PGO = 1
 ARGS ?=
 N ?= 1
 
+# `make help` lists these first.
+EVERYDAY := run run3 test unit verify fix
+
 .PHONY: help
 help: ## list the targets
 	@echo 'usage: make TARGET [ARGS="..."]'
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## /\1\t/' | while IFS=$$'\t' read -r name text; do printf '  %-12s %s\n' "$$name" "$$text"; done
+	@awk -F ':.*## ' -v everyday='$(EVERYDAY)' ' \
+	  /^##@ / { rest = rest "\n" substr($$0, 5) ":\n" } \
+	  /^[a-z0-9-]+:.*## / && $$1 != "help" { line = sprintf("  %-20s %s\n", $$1, $$2); \
+	    if (index(" " everyday " ", " " $$1 " ")) first = first line; else rest = rest line } \
+	  END { printf "\nEveryday:\n%s%s", first, rest }' $(MAKEFILE_LIST)
 
-##@ run
+##@ Build and run
 
 .PHONY: env
 env: ## print what cargo by hand needs, so that it uses the same build cache: eval "$$(make env)"
@@ -96,7 +103,7 @@ node: build-server ## bring node N of run3 back: make node N=2
 clean-data: ## delete ./data, the data of run and run3
 	rm -rf ./data
 
-##@ check
+##@ Test
 
 # Tests and simulation share one build. It can simulate sockets, time and crashes, so its binaries are kept apart from those
 # that `run` starts and packages ship. See docs/adr/0031-one-build-for-tests-and-simulation.md.
@@ -109,6 +116,7 @@ NEXTEST = EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' $(CARGO) nextest run $(TEST_FL
 build-tests: setup
 	@$(CARGO) build $(TEST_FLAGS) --bins --tests
 	$(call keep_binaries,$(TEST_BIN_DIR),everdesk-sim)
+	@scripts/source-times.sh save
 	@$(SYNC_BINARIES)
 
 # `make test` prints the time of each stage.
@@ -162,11 +170,14 @@ test-long: build-tests ## run what takes too long for every change: the lab's te
 verify: setup ## check format, lints, licences and tidiness; writes nothing in the checkout; CI is this and `make test`
 	cargo fmt --all --check
 	python3 scripts/tidy.py
+	scripts/lint-scripts.sh
+	python3 -B scripts/test_source_times.py
 	cargo deny --locked --log-level error check -D unmatched-skip -D unnecessary-skip -D license-exception-not-encountered licenses bans sources
 	$(CARGO) clippy $(CARGO_FLAGS) --features in-process/sim,bench/search --all-targets --test lab --test upgrade -- -D warnings
 	$(CARGO) check $(CARGO_FLAGS) --bins
 	cd web && npx biome ci --error-on-warnings . && npx tsc --noEmit && node scripts/build.mjs --check
 	scripts/plugin-samples.sh --check
+	@scripts/source-times.sh save
 
 .PHONY: web
 web: setup ## build the web pages into web/dist, which is committed and compiled into the binary
@@ -274,7 +285,7 @@ upgrade-release-test: setup ## upgrade a cluster of the commit RELEASE to this b
 	  $(MAKE) build-tests; \
 	  EVERDESK_RELEASE_BIN=$$released $(NEXTEST) --test upgrade --run-ignored only --no-capture $(ARGS)
 
-##@ measure
+##@ Measure
 
 .PHONY: bench
 bench: build ## measure three nodes end to end over WebSockets (ARGS goes to everdesk-bench)
@@ -341,7 +352,7 @@ docs: setup-build ## build the API documentation of the crates and check the lin
 	python3 scripts/tidy.py --only links
 	@echo 'open $(CARGO_TARGET_DIR)/doc/everdesk/index.html, or start with docs/ARCHITECTURE.md'
 
-##@ packages
+##@ Package
 
 deb dist dist-test docker-test: COMPILE_ROCKSDB := yes
 

@@ -3,8 +3,8 @@
 # Does nothing, quickly, when all is there. Writes nothing into the checkout but web/node_modules, which git ignores.
 #
 #   setup.sh build   what `make run` needs: system packages and the pinned toolchain
-#   setup.sh tools   that, and what `make verify` and `make test` need: cargo-nextest, cargo-deny, Node with the packages
-#                    of web/, and a browser
+#   setup.sh tools   that, and what `make verify` and `make test` need: cargo-nextest, cargo-deny, linters, Node with the
+#                    packages of web/, and a browser
 #   setup.sh packages   what `make test-packages` needs, all from PyPI: Helm as a library, and Kubernetes' schemas
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -17,6 +17,8 @@ tools_dir=$cache/tools
 nextest_version=0.9.148
 deny_version=0.20.2
 node_version=24.19.0
+ruff_version=0.17.8
+mypy_version=2.5.0
 helm_version=0.2.2
 schemas_version=1.37.0
 
@@ -40,6 +42,7 @@ nftables simulates network partitions in chaos tests
 iptables routes packets through a delay queue in chaos tests
 xfsprogs creates the file systems for power-loss tests
 libfaketime simulates clock skew in chaos tests
+shellcheck lints the shell scripts
 chromium runs the browser tests
 openssl creates a certificate for the browser tests
 fonts-noto-cjk provides Chinese fonts for the browser tests
@@ -116,6 +119,16 @@ install_prebuilt() {
   ln -sfn "$venv/bin/$name" "$tools_dir/bin/$name"
 }
 
+install_python_tool() {
+  local name=$1 version=$2 venv=$tools_dir/venv
+  if [ -x "$tools_dir/bin/$name" ]; then return 0; fi
+  say "installing $name $version in the cache directory"
+  mkdir -p "$tools_dir/bin"
+  [ -x "$venv/bin/pip" ] || python3 -m venv "$venv" >&2
+  "$venv/bin/pip" install --quiet --disable-pip-version-check "$name==$version" >&2
+  ln -sfn "$venv/bin/$name" "$tools_dir/bin/$name"
+}
+
 # The oldest Node that Vite runs on.
 has_node() {
   node -e 'const [major, minor] = process.versions.node.split(".").map(Number)
@@ -180,6 +193,8 @@ renew_sources
 if [ "$want" = tools ]; then
   install_tool cargo-nextest "$nextest_version"
   install_tool cargo-deny "$deny_version"
+  install_python_tool ruff "$ruff_version"
+  install_python_tool mypy "$mypy_version"
   install_node
   install_web_packages
 fi

@@ -13,7 +13,7 @@ use super::client::Server;
 use super::{Authority, LISTEN_FLAGS, SOON, https_address, start_node, wait_for_warning};
 
 pub fn fixture(name: &str) -> String {
-    format!("{}/../crypto/sm-tls/testdata/{name}", env!("CARGO_MANIFEST_DIR"))
+    format!("{}/../crypto/sm-tls/testdata/{name}", std::env::current_dir().unwrap().display())
 }
 
 /// Starts a node with both certificates. The returned client has only the standard ciphers.

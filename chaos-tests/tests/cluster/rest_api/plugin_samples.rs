@@ -115,7 +115,7 @@ async fn install(shop: &Shop, name: &str, settings: Value) -> anyhow::Result<()>
 }
 
 pub(super) async fn upload_sample(addr: &str, token: &str, name: &str) -> anyhow::Result<()> {
-    let module = std::fs::read(format!("{}/../extensions/plugins/samples/{name}.wasm", env!("CARGO_MANIFEST_DIR")))?;
+    let module = std::fs::read(format!("../extensions/plugins/samples/{name}.wasm"))?;
     let (path, bearer) = (format!("/v1/plugins/{name}/module"), format!("Bearer {token}"));
     let headers = [("Authorization", bearer.as_str()), ("Content-Type", "application/wasm")];
     let uploaded = Connection::open(addr).await?.request("PUT", &path, &headers, &module).await?;

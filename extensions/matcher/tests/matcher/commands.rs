@@ -1,7 +1,7 @@
 //! The `train` and `try` commands.
 
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use matcher::Model;
 use matcher::cli::{self, TrainArgs, TryArgs};
@@ -9,7 +9,7 @@ use matcher::cli::{self, TrainArgs, TryArgs};
 use crate::shop;
 
 fn shop_file(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/matcher/shop").join(name)
+    std::env::current_dir().unwrap().join("tests/matcher/shop").join(name)
 }
 
 fn try_args(model: PathBuf) -> TryArgs {

@@ -46,7 +46,7 @@ fn browser_and_node_rank_entries_alike() {
         let found = found.map(|it| (&classes[it.class].phrasings[it.phrasing], (f64::from(it.score) * 1e6) as u32));
         lines += &format!("{}\n", json!([text, found.collect::<Vec<_>>()]));
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/matcher/shop/suggestions.jsonl");
+    let path = "tests/matcher/shop/suggestions.jsonl";
     if std::env::var("EVERDESK_GOLDEN").is_ok_and(|mode| mode == "new") {
         std::fs::write(path, &lines).unwrap();
     }
