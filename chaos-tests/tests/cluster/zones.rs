@@ -10,9 +10,10 @@ use chaos_tests::history::EventKind as Stored;
 use chaos_tests::person::{Person, SOON};
 use chaos_tests::workload::{PASSWORD, Shape, Visitor, Workload};
 use chaos_tests::{http as plain, oracle, wait};
-use everdesk_client::{Config, http};
-use proto::client::{EventKind, Party};
-use proto::ids::SiteId;
+use everdesk_client::{Config, ResumePoint, http};
+use proto::client::http::LoggedIn;
+use proto::client::{Event, EventKind, Party};
+use proto::ids::{SessionId, SiteId};
 use proto::log::command::Target;
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -73,6 +74,60 @@ async fn nodes_stay_ready_and_admit_visitors_while_a_shard_is_down() -> anyhow::
                 .with_context(|| format!("site {site} at node {number}, without {victims:?} and shards {stopped:?}"))?;
         }
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_agent_connects_while_one_of_their_conversations_is_down() -> anyhow::Result<()> {
+    let mut cluster = start().await?;
+    let status = cluster.overview().await?;
+    let shard_of = |target: Target| u64::from(target.shard(status.data_shards().count() as u32).0);
+    let ann = add_agent(&cluster, 1, &cluster.node(1).client, "shop").await?;
+    let stranger = add_agent(&cluster, 1, &cluster.node(1).client, "other").await?;
+    let stopped_by = |victims: &[u64]| -> Vec<u64> {
+        let lost = |shard: &ShardStatus| shard.replicas.iter().filter(|one| victims.contains(&one.node)).count();
+        status.data_shards().filter(|shard| lost(shard) > 1).map(|shard| shard.shard).collect()
+    };
+    let agents_shards = [&ann, &stranger].map(|login| shard_of(Target::Agent(login.agent)));
+    let mut pairs = (2..=7).flat_map(|a| (a + 1..=7).map(move |b| [a, b])).map(|pair| (pair, stopped_by(&pair)));
+    let spares_agents = |stopped: &[u64]| !stopped.is_empty() && !agents_shards.iter().any(|one| stopped.contains(one));
+    let (victims, stopped) = pairs.find(|(_, stopped)| spares_agents(stopped)).context("no such pair of nodes")?;
+
+    let addr = cluster.node(1).client.clone();
+    let connect = |login: &LoggedIn, resume: &[ResumePoint]| {
+        let config = Config::new(vec![addr.clone()], login.token.clone(), Party::Agent(login.agent));
+        Person::start(Config { resume: resume.to_vec(), ..config })
+    };
+    let (before, mut visitors, mut resume) = (connect(&ann, &[]), Vec::new(), Vec::new());
+    while visitors.len() < 2 {
+        let new = http::create_visitor(&addr, "shop").await?;
+        if stopped.contains(&shard_of(Target::Session(new.session))) != visitors.is_empty() {
+            continue;
+        }
+        let visitor = Person::start(Config::new(vec![addr.clone()], new.token, Party::Visitor(new.visitor)));
+        visitor.client.send(new.session, QUESTION).await?;
+        before.wait("the assignment", |told| told.holder(new.session)).await?;
+        let seq = before.client.send(new.session, ANSWER).await?.seq;
+        resume.push(ResumePoint { session: new.session, seq, last_n: 0 });
+        visitors.push((new.session, visitor));
+    }
+    drop(before);
+    kill(&mut cluster, &victims);
+
+    let [resuming, fresh, stranger] = [connect(&ann, &resume), connect(&ann, &[]), connect(&stranger, &resume)];
+    stranger.wait("the welcome", |told| told.seat.as_ref().map(drop)).await?;
+    let both_receive = async |(session, visitor): &(SessionId, Person)| {
+        let seq = timeout(SOON, visitor.client.send(*session, QUESTION)).await??.seq;
+        for agent in [&resuming, &fresh] {
+            let is_sent = |event: &Event<'_>| (event.session, event.seq) == (*session, seq);
+            agent.wait("the message", |told| told.events.iter().any(is_sent).then_some(())).await?;
+        }
+        anyhow::Ok(())
+    };
+    both_receive(&visitors[1]).await.context("in a shard that works")?;
+    cluster.restart(&victims).await?;
+    both_receive(&visitors[0]).await.context("in the shard that is back")?;
+    ensure!(stranger.told.lock().events.is_empty(), "an agent of another site received events");
     Ok(())
 }
 
@@ -167,10 +222,7 @@ fn kill(cluster: &mut Cluster, victims: &[u64]) -> Vec<u64> {
 
 /// Creates a site and an agent through the admin port of a node. Then the agent answers a new visitor through `addr`.
 async fn chat_on_new_site(cluster: &Cluster, number: u64, addr: &str, site: &str) -> anyhow::Result<Visitor> {
-    add_site(cluster, number, site).await?;
-    let ann = json!({ "site": site, "name": "ann", "password": PASSWORD });
-    admin_post(cluster, number, "/admin/v1/agents", &ann).await?;
-    let login = http::login(addr, site, "ann", PASSWORD).await?;
+    let login = add_agent(cluster, number, addr, site).await?;
     let agent = Person::start(Config::new(vec![addr.to_owned()], login.token, Party::Agent(login.agent)));
     let (visitor, person) = new_visitor_asks(addr, site, SOON).await?;
     agent.wait("the assignment", |told| told.holder(visitor.session)).await?;
@@ -178,6 +230,14 @@ async fn chat_on_new_site(cluster: &Cluster, number: u64, addr: &str, site: &str
     let is_answer = |kind: &EventKind<'_>| matches!(kind, EventKind::Message { text, .. } if text == ANSWER);
     person.wait("the answer", |told| told.events.iter().any(|event| is_answer(&event.kind)).then_some(())).await?;
     Ok(visitor)
+}
+
+/// Creates a site with an agent through the admin port of a node, and signs the agent in at `addr`.
+async fn add_agent(cluster: &Cluster, number: u64, addr: &str, site: &str) -> anyhow::Result<LoggedIn> {
+    add_site(cluster, number, site).await?;
+    let ann = json!({ "site": site, "name": "ann", "password": PASSWORD });
+    admin_post(cluster, number, "/admin/v1/agents", &ann).await?;
+    Ok(http::login(addr, site, "ann", PASSWORD).await?)
 }
 
 /// Creates an anonymous visitor without a retry, and sends their first message. Each step may take `within`.

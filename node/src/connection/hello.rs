@@ -3,7 +3,6 @@
 
 use super::socket::{Socket, Who, error_of};
 use crate::auth::visitor_login::{self, LoginStatus};
-use crate::connection::delivery::Subscription;
 use crate::connection::watch;
 use crate::push::Hub;
 use crate::util::secrets::{Bearer, IdentityKey};
@@ -67,7 +66,13 @@ pub async fn hello(hub: Arc<Hub>, socket: Arc<Socket>, ask: HelloRequest) {
     }
 }
 
-type Authenticated = Vec<(SessionId, SessionState)>;
+/// The sessions that a welcome lists.
+#[derive(Default)]
+struct Sessions {
+    attached: Vec<SessionHead>,
+    /// Resumed sessions whose shard has no quorum, each with the client's own seq.
+    deferred: Vec<SessionHead>,
+}
 
 fn refused(reply: &ShardReply) -> ErrorInfo<'static> {
     match reply {
@@ -83,7 +88,7 @@ async fn visitor(
     socket: &Arc<Socket>,
     (session, proven_by): (SessionId, Option<IdentityKey>),
     ask: &HelloRequest,
-) -> Result<Authenticated, ErrorInfo<'static>> {
+) -> Result<Sessions, ErrorInfo<'static>> {
     if proven_by.is_some() {
         let Some(node) = hub.node() else { return Err(error_of(&ShardReply::Unknown)) };
         match visitor_login::login_status(&node, proven_by).await {
@@ -114,7 +119,7 @@ async fn visitor(
     let (visitor, site, is_identified, token) = (found.visitor, found.site, found.is_identified, ask.token);
     let who = Who::Visitor { session, visitor, site, is_identified, token };
     socket.with(|state| (state.who, state.proven_by) = (Some(who), proven_by));
-    Ok(vec![(session, found)])
+    Ok(Sessions { attached: vec![SessionHead { session, head: found.head }], deferred: Vec::new() })
 }
 
 async fn agent(
@@ -122,7 +127,7 @@ async fn agent(
     socket: &Arc<Socket>,
     (agent, generation): (AgentId, u32),
     ask: &HelloRequest,
-) -> Result<Authenticated, ErrorInfo<'static>> {
+) -> Result<Sessions, ErrorInfo<'static>> {
     let (Some(router), Some(node)) = (hub.router(), hub.node()) else { return Err(error_of(&ShardReply::Unknown)) };
     let look = || node.with_meta(|state| state.logged_in(agent, generation).map(|row| row.role)).flatten();
     if look().is_none() {
@@ -148,33 +153,26 @@ async fn agent(
     let ShardReply::AgentAttached(state) = reply else { return Err(refused(&reply)) };
     let site = state.site;
     socket.with(|state| state.who = Some(Who::Agent { agent, site }));
-    if let Some(node) = hub.node() {
-        let (_, hold) = hub.labels.hold(&node, site).await;
-        socket.with(|state| state.site_list = hold);
-    }
+    let (_, hold) = hub.labels.hold(&node, site).await;
+    socket.with(|state| state.site_list = hold);
     let mut sessions: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
     sessions.extend(ask.resume.keys());
     hub.agent_changed(agent, state);
     let may_watch = watch::may(hub, agent);
     let watches = |session: SessionId| may_watch && ask.resume.get(&session).is_some_and(|(_, watch)| *watch);
+    // A shard without a quorum must not keep the agent from the conversations in other shards.
+    let is_stopped = |session: &SessionId| !node.missing_for(router.shard_of(Target::Session(*session))).is_empty();
+    let (stopped, sessions): (Vec<SessionId>, Vec<SessionId>) = sessions.into_iter().partition(is_stopped);
     let attaches = sessions.into_iter().map(|session| async move {
         let after = ask.resume.get(&session).map(|(seq, _)| *seq);
         let found = hub.attach_session(socket, session, None, after, watches(session)).await;
         (session, found)
     });
-    let mut found = Vec::new();
+    let mut found = Sessions::default();
     for (session, attached) in futures_util::future::join_all(attaches).await {
         match attached {
-            Ok(state) if state.agent == Some(agent) => found.push((session, state)),
-            // A supervisor who watches gets everything, whoever has the conversation.
-            Ok(state) if state.site == site && watches(session) => found.push((session, state)),
-            Ok(state) if state.site == site && ask.resume.contains_key(&session) => {
-                // The agent no longer has this conversation, and gets only what they missed until somebody else took it.
-                // A conversation without an agent may come back to them, e.g. after a snooze: then the subscription continues.
-                if state.agent.is_some() {
-                    socket.with(|socket| socket.subscription(session).into_iter().for_each(Subscription::end_at_head));
-                }
-                found.push((session, state));
+            Ok(state) if may_follow(socket, session, &state, ask.resume.contains_key(&session)) => {
+                found.attached.push(SessionHead { session, head: state.head });
             }
             // It was closed or given to another agent since the agent's row was read, or it belongs to another site.
             Ok(_) => hub.detach(socket, session),
@@ -182,17 +180,47 @@ async fn agent(
             Err(reply) => return Err(refused(&reply)),
         }
     }
+    // `follow_open` attaches those that the client does not resume.
+    for session in stopped {
+        if let Some(&(head, _)) = ask.resume.get(&session)
+            && hub.reserve(socket, session, watches(session))
+        {
+            found.deferred.push(SessionHead { session, head });
+        }
+    }
     Ok(found)
 }
 
-fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Authenticated) {
+/// Whether an agent may follow an attached session. It also ends the subscription early if they may see only what they missed.
+fn may_follow(socket: &Socket, session: SessionId, found: &SessionState, is_resumed: bool) -> bool {
+    socket.with(|state| {
+        let (Some(Who::Agent { agent, site }), Some(sub)) = (state.who, state.subscription(session)) else {
+            return false;
+        };
+        // A supervisor who watches gets everything, whoever has the conversation.
+        if found.agent == Some(agent) || found.site == site && sub.watching {
+            return true;
+        }
+        // The agent no longer has this conversation, and gets only what they missed until somebody else took it.
+        // A conversation without an agent may come back to them, e.g. after a snooze: then the subscription continues.
+        if found.agent.is_some() {
+            sub.end_at_head();
+        }
+        found.site == site && is_resumed
+    })
+}
+
+fn welcome(hub: &Arc<Hub>, socket: &Arc<Socket>, id: u64, found: Sessions) {
     let node = hub.node().map(|node| node.me.to_string()).unwrap_or_default();
-    let sessions = found.iter().map(|(session, state)| SessionHead { session: *session, head: state.head }).collect();
+    let sessions = [found.attached.as_slice(), &found.deferred].concat();
     let welcome = Welcome { node: node.into(), ping_s: PING_EVERY.as_secs(), sessions };
     socket.write(&ServerFrame { id: Some(id), body: Reply::Welcome(welcome) });
     metrics::counter!("chat_connections_opened_total").increment(1);
     socket.with(|state| state.welcomed = true);
-    for (session, _) in found {
+    for SessionHead { session, .. } in found.attached {
         hub.settle(socket, session);
+    }
+    for SessionHead { session, head } in found.deferred {
+        hub.attach_later(socket, session, head, move |socket, found| may_follow(socket, session, found, true));
     }
 }

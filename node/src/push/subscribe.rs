@@ -98,7 +98,14 @@ impl Hub {
         after: Option<u64>,
         watching: bool,
     ) -> Result<SessionState, ShardReply> {
-        let Some(router) = self.router() else { return Err(ShardReply::Unknown) };
+        if !self.reserve(socket, session, watching) {
+            return Err(ShardReply::Done);
+        }
+        self.attach_reserved(socket, session, token, after).await.inspect_err(|_| self.detach(socket, session))
+    }
+
+    /// Adds a subscription that delivers nothing yet. Returns false if the socket already has one or is closed.
+    pub fn reserve(&self, socket: &Arc<Socket>, session: SessionId, watching: bool) -> bool {
         let fresh = socket.with(|state| {
             let fresh = state.subscription(session).is_none() && !state.closed;
             if fresh {
@@ -108,35 +115,59 @@ impl Hub {
             }
             fresh
         });
-        if !fresh {
-            return Err(ShardReply::Done);
+        if fresh {
+            self.add_session(socket, session);
         }
-        self.add_session(socket, session);
-        let shard = router.shard_of(Target::Session(session));
-        match router.call(shard, ShardCall::Attach { session, token, after }).await {
-            ShardReply::Attached(found) => {
-                let after = after.unwrap_or(found.open_from - 1).min(found.head);
-                socket.with(|state| {
-                    if let Some(sub) = state.subscription(session) {
-                        sub.visitor = Some(found.visitor);
-                        sub.set_initial_state(found.head, found.open_from, found.agent);
-                        sub.head = sub.head.max(found.head);
-                        sub.start_after(after);
-                    }
-                });
-                socket.update_cursors(session, &found);
-                for event in &found.events {
-                    socket.deliver(session, event);
+        fresh
+    }
+
+    /// Attaches a reserved session once its shard works again, and settles it if `may_follow` agrees.
+    pub fn attach_later(
+        self: &Arc<Self>,
+        socket: &Arc<Socket>,
+        session: SessionId,
+        after: u64,
+        may_follow: impl Fn(&Socket, &SessionState) -> bool + Send + 'static,
+    ) {
+        let (hub, socket) = (self.clone(), socket.clone());
+        self.spawn(async move {
+            while socket.with(|state| !state.closed && state.subscription(session).is_some()) {
+                match hub.attach_reserved(&socket, session, None, Some(after)).await {
+                    Ok(found) if may_follow(&socket, &found) => return hub.settle(&socket, session),
+                    Ok(_) | Err(ShardReply::Refused(_)) => return hub.detach(&socket, session),
+                    Err(_) => tokio::time::sleep(RETRY_AFTER).await,
                 }
-                self.watch_position(socket, session);
-                self.unfollow_if_left(session);
-                Ok(found)
             }
-            other => {
-                self.detach(socket, session);
-                Err(other)
+        });
+    }
+
+    async fn attach_reserved(
+        self: &Arc<Self>,
+        socket: &Arc<Socket>,
+        session: SessionId,
+        token: Option<proto::log::command::TokenHash>,
+        after: Option<u64>,
+    ) -> Result<SessionState, ShardReply> {
+        let Some(router) = self.router() else { return Err(ShardReply::Unknown) };
+        let shard = router.shard_of(Target::Session(session));
+        let reply = router.call(shard, ShardCall::Attach { session, token, after }).await;
+        let ShardReply::Attached(found) = reply else { return Err(reply) };
+        let after = after.unwrap_or(found.open_from - 1).min(found.head);
+        socket.with(|state| {
+            if let Some(sub) = state.subscription(session) {
+                sub.visitor = Some(found.visitor);
+                sub.set_initial_state(found.head, found.open_from, found.agent);
+                sub.head = sub.head.max(found.head);
+                sub.start_after(after);
             }
+        });
+        socket.update_cursors(session, &found);
+        for event in &found.events {
+            socket.deliver(session, event);
         }
+        self.watch_position(socket, session);
+        self.unfollow_if_left(session);
+        Ok(found)
     }
 
     /// Starts the flow of a session's events to the socket, and reads the events that the attach did not bring.
