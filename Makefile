@@ -250,7 +250,7 @@ protobuf-test: build-tests ## chat with a node from a Python client that protoc 
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/protobuf-python.sh
 
 .PHONY: decrypt-test
-decrypt-test: build-tests ## decrypt a node's files, archive and backup with a Python script that follows docs/SECURITY.md (installs Python packages)
+decrypt-test: build-tests ## decrypt a node's files, archive and backup with a Python script that follows docs/internals/encrypted-files.md (installs Python packages)
 	@EVERDESK_BIN='$(TEST_BIN_DIR)/everdesk' scripts/decrypt-test.sh
 
 .PHONY: hpke-test

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks that decrypt.py, which follows docs/SECURITY.md, opens every kind of file that a node encrypts.
+# Checks that decrypt.py, which follows docs/internals/encrypted-files.md, opens every kind of file that a node encrypts.
 # Needs the binary in EVERDESK_BIN. The Python packages are installed in the build cache.
 set -euo pipefail
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Decrypts a stopped node's data directory, an archive or a backup location.
 
-Follows the format in docs/SECURITY.md, and needs the package `cryptography`.
+Follows the format in docs/internals/encrypted-files.md, and needs the package `cryptography`.
 Plain files are skipped. Exits with status 1 if a file cannot be decrypted.
 """
 
