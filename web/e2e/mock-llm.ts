@@ -17,6 +17,11 @@ export class LlmCall {
     this.#response = response.writeHead(200, { 'Content-Type': 'text/event-stream' })
   }
 
+  /** The node has hung up, for example because it no longer leads the conversation. */
+  get isAbandoned(): boolean {
+    return this.#response.destroyed
+  }
+
   write(content: string): void {
     this.#send({ delta: { content } })
   }
@@ -46,7 +51,10 @@ export class MockLlm {
   }
 
   nextCall(): Promise<LlmCall> {
-    return until('a node calls the LLM', CALL_WITHIN_MS, () => this.#calls.shift())
+    return until('a node calls the LLM', CALL_WITHIN_MS, () => {
+      this.#calls = this.#calls.filter(call => !call.isAbandoned)
+      return this.#calls.shift()
+    })
   }
 
   stop(): void {

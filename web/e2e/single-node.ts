@@ -51,13 +51,21 @@ export class SingleNode {
     }
   }
 
-  /** Calls the site's API as the owner. */
+  /** Calls the site's API as the owner. Like a client, it repeats a read that gets 503 during a change of leader. */
   async api<T>(method: string, path: string, body?: unknown): Promise<T> {
-    const answer = await fetch(`${this.base}v1/${path}`, {
-      method,
-      headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.token}` },
-      ...(body !== undefined && { body: JSON.stringify(body) }),
-    })
+    const send = () =>
+      fetch(`${this.base}v1/${path}`, {
+        method,
+        headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.token}` },
+        ...(body !== undefined && { body: JSON.stringify(body) }),
+      })
+    let answer = await send()
+    if (method === 'GET' && answer.status === 503) {
+      answer = await until(`${path} is available`, WITHIN_MS, async () => {
+        const again = await send()
+        return again.status === 503 ? undefined : again
+      })
+    }
     if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
     return (answer.status === 204 ? undefined : await answer.json()) as T
   }

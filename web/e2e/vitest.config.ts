@@ -11,8 +11,11 @@ export default defineConfig({
     setupFiles: ['e2e/on-failure.ts'],
     // One file per core of a small machine. Measurements need the machine for themselves.
     maxWorkers: process.env.MEASURE || process.env.DAY ? 1 : 2,
-    // A busy test machine must not switch features off.
-    env: { EVERDESK_LOAD_SHEDDING: '0' },
+    // A busy test machine must not switch features off, or depose a leader that waits for the CPU.
+    env: {
+      EVERDESK_LOAD_SHEDDING: '0',
+      ...(!process.env.MEASURE && { EVERDESK_ELECTION_MIN_MS: '1000', EVERDESK_ELECTION_MAX_MS: '1500' }),
+    },
     expect: { poll: { timeout: 15_000 } },
     testTimeout: 240_000,
     hookTimeout: 120_000,
