@@ -2,12 +2,13 @@
 
 use super::test_cluster::{SHARD, TestCluster};
 use super::test_node::until;
-use crate::raft::{CopyProgress, Disk, Group};
+use crate::raft::{CopyProgress, Disk, Group, LAG_MAX};
 use crate::transport::{Lane, MessageKind};
 use proto::codec;
 use proto::ids::NodeId;
 use proto::log::command::MetaCommand;
 use proto::peer::SnapshotReply;
+use std::sync::Arc;
 use std::time::Duration;
 
 fn purged(group: &Group) -> u64 {
@@ -103,6 +104,46 @@ async fn a_node_that_lost_its_database_is_not_ready_during_the_copy() {
     assert!(!cluster.node(3).has_caught_up());
     cluster.nodes().for_each(|node| node.set_copy_rate(1 << 30));
     until("node 3 is ready", || cluster.node(3).has_caught_up().then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_that_starts_cut_off_has_not_caught_up() {
+    let mut cluster = TestCluster::start(3).await;
+    for number in 1..=3 {
+        cluster.stop(number).await;
+    }
+    cluster.run(3).await.unwrap();
+    let is_silent = || (cluster.group(3)?.core.catch_up.silent_for() > LAG_MAX + Duration::from_secs(1)).then_some(());
+    until("node 3 has heard no leader for a while", is_silent).await;
+    assert!(!cluster.node(3).has_caught_up());
+    cluster.run(1).await.unwrap();
+    until("node 3 is ready", || cluster.node(3).has_caught_up().then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn followers_keep_their_logs_when_reports_are_missed() {
+    let mut cluster = TestCluster::start(3).await;
+    cluster.write(100).await;
+    move_to_new_node(&mut cluster, 0).await;
+    until("the copy is refused", || copy_to(&cluster, 4)).await;
+    let needed = cluster.group(1).unwrap().core.applied_index();
+    let write = async |cluster: &mut TestCluster, entries: u64| {
+        let has_flushed = |group: Arc<Group>| group.flushed_index() > Some(needed + entries);
+        cluster.write_until("the logs are flushed", |all| (1..=3).filter_map(|n| all.group(n)).all(has_flushed)).await;
+    };
+    write(&mut cluster, 100).await;
+    cluster.hooks.nodes.lock().clear();
+    write(&mut cluster, 300).await;
+    assert!((1..=3).all(|number| purged(&cluster.group(number).unwrap()) <= needed));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_node_without_reports_is_not_chosen_over_the_preferred_leader() {
+    let cluster = TestCluster::start(3).await;
+    cluster.hooks.nodes.lock().clear();
+    cluster.hooks.rebuilding.lock().insert(NodeId(1));
+    let replicas = [1, 2, 3].map(|number| u64::from(cluster.group(number).unwrap().replica.0));
+    assert_eq!(cluster.node(1).best_leader(&cluster.group(1).unwrap(), replicas.to_vec()).await, Some(replicas[0]));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -88,7 +88,9 @@ impl ClusterNode {
         for replica in candidates.iter().filter(|_| group.shard != META_SHARD) {
             let is_rebuilding = match members.get(replica) {
                 Some(node) if *node != self.me => {
-                    self.hooks.replica_report(*node, group.shard).await.is_some_and(|of| of.is_index_rebuilding)
+                    // An older build sends no report, and would return the shard to the first candidate.
+                    let report = self.hooks.replica_report(*node, group.shard).await;
+                    report.map_or(*replica != candidates[0], |of| of.is_index_rebuilding)
                 }
                 _ => self.is_index_rebuilding(group.shard),
             };

@@ -16,6 +16,8 @@ use tokio::time::Instant;
 const HOLD_MAX: Duration = Duration::from_secs(24 * 3_600);
 /// All held logs together may take this share of the disk, or of the free space once the disk is almost full.
 const DISK_SHARE: u64 = 10;
+/// A follower relies on its leader's last report for this long when no new one comes.
+const REPORT_VALID_FOR: Duration = Duration::from_secs(60);
 /// How often deleted rows are checked for disk space to reclaim.
 const RECLAIM_EVERY: Duration = Duration::from_secs(5);
 
@@ -29,6 +31,8 @@ struct Hold {
     since: Option<Instant>,
     /// A limit was reached. Members that are down hold nothing until all are back.
     is_released: bool,
+    /// The index after which the leader last needed the log, and when that was.
+    reported: Option<(u64, Instant)>,
 }
 
 /// Another member of a group.
@@ -97,10 +101,15 @@ impl ClusterNode {
             Some((_, node)) => self.hooks.replica_report(node, group.shard).await.and_then(|of| of.log_needed_after),
             None => None,
         };
-        reported.unwrap_or_else(|| {
-            let (members, is_released) = self.other_members(group);
-            if is_released || members.iter().all(|member| member.is_up) { u64::MAX } else { 0 }
-        })
+        let (members, is_released) = self.other_members(group);
+        let mut holds = self.holds.0.lock();
+        let last = &mut holds.entry(group.replica).or_default().reported;
+        match reported {
+            Some(index) => last.insert((index, Instant::now())).0,
+            None if !is_released && members.iter().any(|member| !member.is_up) => 0,
+            // A report is missed during a change of leader, or when the leader is busy.
+            None => last.filter(|(_, at)| at.elapsed() < REPORT_VALID_FOR).map_or(u64::MAX, |(index, _)| index),
+        }
     }
 
     pub(super) async fn purge_loop(self: Arc<Self>) {
@@ -150,7 +159,7 @@ impl ClusterNode {
             held_bytes -= bytes;
             let (shard, held_s) = (group.shard, since.elapsed().as_secs());
             tracing::warn!(%shard, bytes, held_s, "cannot keep the log any longer: a replica that is behind will need a full copy");
-            self.holds.0.lock().insert(group.replica, Hold { since: None, is_released: true });
+            self.holds.0.lock().insert(group.replica, Hold { is_released: true, ..Hold::default() });
             // An error means that raft has stopped.
             let _ = group.raft.trigger().purge_log(upto).await;
         }

@@ -111,9 +111,10 @@ pub struct ClusterNode {
     creating_meta: tokio::sync::Mutex<()>,
     snapshot_limits: Arc<SnapshotLimits>,
     holds: log_retention::Holds,
-    started_at: Instant,
     /// See [`ClusterNode::has_caught_up`].
     caught_up: AtomicBool,
+    /// Since when this node has reached the leader of some shard, while it is catching up.
+    connected_since: Mutex<Option<tokio::time::Instant>>,
     pub(crate) tasks: TaskTracker,
     /// The loops that write checkpoints and flush. [`ClusterNode::stop`] waits for them.
     maintenance: TaskTracker,

@@ -8,6 +8,8 @@ use crate::raft::LAG_MAX;
 use proto::ids::{META_SHARD, ReplicaId, ShardId};
 use proto::log::command::MetaCommand;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::Instant;
 
 impl ClusterNode {
     /// Whether this node can reach the leaders of the meta group and of every data shard, and each has a quorum.
@@ -30,8 +32,11 @@ impl ClusterNode {
         if self.caught_up.load(Ordering::Acquire) {
             return true;
         }
+        // A node that is cut off sees every group without a leader, and must not conclude that it has nothing to wait for.
+        let is_connected = self.connected_for() > LAG_MAX;
         // Nothing is compared before the meta replica is current, because an old meta state lists other replicas.
-        let Some(meta) = self.meta_group().filter(|meta| self.is_done(Some(meta.replica), META_SHARD)) else {
+        let Some(meta) = self.meta_group().filter(|meta| self.is_done(Some(meta.replica), META_SHARD, is_connected))
+        else {
             return false;
         };
         let own = self.with_meta(|state| {
@@ -46,16 +51,25 @@ impl ClusterNode {
         let lost = self.lost_replicas();
         let is_here = |id: ReplicaId| self.writer.watermarks().contains(id) && lost.iter().all(|(lost, _)| *lost != id);
         let can_wait = |replica: Option<ReplicaId>| replica.is_some_and(is_here) || meta.core.catch_up.was_current();
-        let is_done = |(replica, shard): &(_, _)| !can_wait(*replica) || self.is_done(*replica, *shard);
+        let is_done = |(replica, shard): &(_, _)| !can_wait(*replica) || self.is_done(*replica, *shard, is_connected);
         let has_caught_up = own.flatten().is_some_and(|own| own.iter().all(is_done));
         self.caught_up.fetch_or(has_caught_up, Ordering::AcqRel) || has_caught_up
     }
 
+    /// For how long this node has reached the leader of some shard.
+    fn connected_for(&self) -> Duration {
+        let is_connected = self.reaches_any_shard();
+        let mut since = self.connected_since.lock();
+        *since = is_connected.then(|| since.unwrap_or_else(Instant::now));
+        since.map_or(Duration::ZERO, |since| since.elapsed())
+    }
+
     /// Whether a replica has caught up, or cannot because its group has had no leader for a while.
-    fn is_done(&self, replica: Option<ReplicaId>, shard: ShardId) -> bool {
+    fn is_done(&self, replica: Option<ReplicaId>, shard: ShardId, is_connected: bool) -> bool {
         let group = replica.and_then(|id| self.group_of(id));
         let progress = group.as_ref().map(|group| &group.core.catch_up);
-        let silent_for = progress.map_or_else(|| self.started_at.elapsed(), |progress| progress.silent_for());
-        progress.is_some_and(|progress| progress.was_current()) || silent_for > LAG_MAX && !self.is_available(shard)
+        let is_silent = progress.is_none_or(|progress| progress.silent_for() > LAG_MAX);
+        progress.is_some_and(|progress| progress.was_current())
+            || is_connected && is_silent && !self.is_available(shard)
     }
 }

@@ -22,7 +22,7 @@ use proto::version::{VERSION_FIRST, Versions};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use storage::{Engine, LogWriter, RocksEngine, RocksOptions, StorageError, Watermarks, WriterOptions};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
@@ -358,8 +358,8 @@ fn assemble(
             creating_meta: Default::default(),
             snapshot_limits: Arc::default(),
             holds: Default::default(),
-            started_at: Instant::now(),
             caught_up: AtomicBool::new(false),
+            connected_since: Mutex::new(None),
             tasks: TaskTracker::new(),
             maintenance: TaskTracker::new(),
             stop,

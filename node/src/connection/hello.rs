@@ -155,8 +155,8 @@ async fn agent(
     socket.with(|state| state.who = Some(Who::Agent { agent, site }));
     let (_, hold) = hub.labels.hold(&node, site).await;
     socket.with(|state| state.site_list = hold);
-    let mut sessions: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
-    sessions.extend(ask.resume.keys());
+    let own: BTreeSet<SessionId> = state.open.iter().map(|(session, _)| *session).collect();
+    let sessions: BTreeSet<SessionId> = own.iter().chain(ask.resume.keys()).copied().collect();
     hub.agent_changed(agent, state);
     let may_watch = watch::may(hub, agent);
     let watches = |session: SessionId| may_watch && ask.resume.get(&session).is_some_and(|(_, watch)| *watch);
@@ -185,6 +185,10 @@ async fn agent(
         if let Some(&(head, _)) = ask.resume.get(&session)
             && hub.reserve(socket, session, watches(session))
         {
+            if own.contains(&session) {
+                // The subscription then outlasts the end of a watch.
+                socket.with(|state| state.subscription(session).into_iter().for_each(|sub| sub.agent = Some(agent)));
+            }
             found.deferred.push(SessionHead { session, head });
         }
     }
