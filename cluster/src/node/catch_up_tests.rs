@@ -124,8 +124,9 @@ async fn a_node_that_starts_cut_off_has_not_caught_up() {
 async fn followers_keep_their_logs_when_reports_are_missed() {
     let mut cluster = TestCluster::start(3).await;
     cluster.write(100).await;
-    move_to_new_node(&mut cluster, 0).await;
-    until("the copy is refused", || copy_to(&cluster, 4)).await;
+    cluster.nodes().for_each(|node| node.set_copy_rate(1));
+    move_to_new_node(&mut cluster, 1 << 40).await;
+    cluster.write_until("the copy runs", |cluster| copy_to(cluster, 4).is_some_and(|copy| copy.total_bytes > 0)).await;
     let needed = cluster.group(1).unwrap().core.applied_index();
     let write = async |cluster: &mut TestCluster, entries: u64| {
         let has_flushed = |group: Arc<Group>| group.flushed_index() > Some(needed + entries);

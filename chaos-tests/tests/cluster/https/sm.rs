@@ -13,7 +13,10 @@ use super::client::Server;
 use super::{Authority, LISTEN_FLAGS, SOON, https_address, start_node, wait_for_warning};
 
 pub fn fixture(name: &str) -> String {
-    format!("{}/../crypto/sm-tls/testdata/{name}", std::env::current_dir().unwrap().display())
+    format!(
+        "{}/../crypto/sm-tls/testdata/{name}",
+        std::env::current_dir().expect("the package directory exists").display()
+    )
 }
 
 /// Starts a node with both certificates. The returned client has only the standard ciphers.

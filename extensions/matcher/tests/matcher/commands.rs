@@ -9,7 +9,7 @@ use matcher::cli::{self, TrainArgs, TryArgs};
 use crate::shop;
 
 fn shop_file(name: &str) -> PathBuf {
-    std::env::current_dir().unwrap().join("tests/matcher/shop").join(name)
+    std::env::current_dir().expect("the package directory exists").join("tests/matcher/shop").join(name)
 }
 
 fn try_args(model: PathBuf) -> TryArgs {
