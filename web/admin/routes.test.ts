@@ -116,7 +116,10 @@ const NO_PAGE: Record<string, readonly string[]> = {
   'colleagues choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
 }
 
-const table = readFileSync(resolve(import.meta.dirname, '../../docs/reference/routes.md'), 'utf8').replace(/## Admin API.*/s, '')
+const table = readFileSync(resolve(import.meta.dirname, '../../docs/reference/routes.md'), 'utf8').replace(
+  /## Admin API.*/s,
+  '',
+)
 const routes = Array.from(table.matchAll(/^\| ([A-Z]+) \| `([^`]+)`/gm), ([, method, path]) => `${method} ${path}`)
 
 const fits = (route: string, pattern: string) => {
