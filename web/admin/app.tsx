@@ -26,12 +26,12 @@ interface AppProps {
   locale: string
 }
 
-/** The login, or the administration for who may use it. It shares the login with the console. */
+/** Shows the sign-in form, or the admin pages if the role allows them. The login is shared with the console. */
 export function App({ nodes, locale }: AppProps) {
-  const [say, setSpoken] = useState<AdminTranslator | null>(null)
+  const [say, setLoadedTranslator] = useState<AdminTranslator | null>(null)
   const [site, setSite] = useState<Site | null>(null)
   const [problem, setProblem] = useState<Problem | null>(null)
-  const [startLink, setStartLink] = useState(setupLinkFromUrl)
+  const [setupLink, setSetupLink] = useState(setupLinkFromUrl)
   const [wasSignedOut, setSignedOut] = useState(false)
   useTheme()
   const open = (account: Account) => {
@@ -49,21 +49,21 @@ export function App({ nodes, locale }: AppProps) {
     )
   }
   /** Setup continues with the name and look that visitors see. */
-  const begin = (account: Account) => {
+  const beginSetup = (account: Account) => {
     history.replaceState(null, '', '#appearance')
     startOnboarding()
-    setStartLink(null)
+    setSetupLink(null)
     open(account)
   }
   useEffect(() => {
     const account = loadAccount()
-    if (account && !startLink) open(account)
+    if (account && !setupLink) open(account)
   }, [])
   useEffect(() => {
     void loadAdminTranslator(locale).then(next => {
       document.documentElement.lang = next.language
       document.documentElement.dir = next.direction
-      setSpoken(() => next)
+      setLoadedTranslator(() => next)
     })
   }, [locale])
   useEffect(() => {
@@ -71,7 +71,7 @@ export function App({ nodes, locale }: AppProps) {
   }, [say])
   if (!say) return null
   setTranslator(say)
-  if (startLink) return <SetupPage nodes={nodes} link={startLink} onLogin={begin} />
+  if (setupLink) return <SetupPage nodes={nodes} link={setupLink} onLogin={beginSetup} />
   const account = loadAccount()
   if (problem && account) return <LoadError problem={problem} onRetry={() => open(account)} />
   if (!site) return account ? null : <AgentLogin nodes={nodes} wasSignedOut={wasSignedOut} onLogin={open} />

@@ -1,4 +1,4 @@
-// Lines on a square of 20, one path each, that only the administration has.
+// Icons that only the admin pages use. Each is one stroked SVG path on a 20 by 20 grid.
 
 export const chart = 'M3.4 16.6V9.8M8 16.6V4M12.6 16.6v-5M17 16.6V7'
 export const copy =

@@ -14,36 +14,36 @@ import { useSite } from './site/use-site.ts'
 import { useHashRoute } from './use-hash-route.ts'
 import { useWords } from './words.ts'
 
-/** Where one can go, and the section that is open. */
+/** The navigation and the open section. */
 export function Layout() {
   const say = useWords()
   const pages = pagesFor(useSite().role)
   const shown = useHashRoute()
-  const [hasMenu, setMenu] = useState(false)
+  const [isMenuOpen, setMenuOpen] = useState(false)
   const main = useRef<HTMLElement>(null)
   const section = sections.find(({ id }) => id === shown)
   const page = pages.find(each => each.sections.some(({ id }) => id === shown))
   useEffect(() => {
-    setMenu(false)
+    setMenuOpen(false)
     main.current?.scrollTo(0, 0)
   }, [shown])
   useEffect(() => {
-    const leave = (event: KeyboardEvent) => event.key === 'Escape' && setMenu(false)
-    addEventListener('keydown', leave)
-    return () => removeEventListener('keydown', leave)
+    const closeOnEscape = (event: KeyboardEvent) => event.key === 'Escape' && setMenuOpen(false)
+    addEventListener('keydown', closeOnEscape)
+    return () => removeEventListener('keydown', closeOnEscape)
   }, [])
   if (!page) return null
   return (
-    <div class={`admin ${hasMenu ? 'has-menu' : ''}`}>
+    <div class={`admin ${isMenuOpen ? 'has-menu' : ''}`}>
       <header class="top">
         <button
           type="button"
           class="ib"
-          aria-label={say(hasMenu ? 'close' : 'adm.menu')}
-          aria-expanded={hasMenu}
-          onClick={() => setMenu(!hasMenu)}
+          aria-label={say(isMenuOpen ? 'close' : 'adm.menu')}
+          aria-expanded={isMenuOpen}
+          onClick={() => setMenuOpen(!isMenuOpen)}
         >
-          <Icon path={hasMenu ? close : menu} />
+          <Icon path={isMenuOpen ? close : menu} />
         </button>
         <span class="cut">{say(page.name)}</span>
       </header>

@@ -1,16 +1,16 @@
 // Chrome 94 and Safari 15.4 have no `with` or `toSpliced` on arrays.
 
 /** Returns a copy with another item at `at`. An index one past the end appends the item. */
-export const replaceAt = <T>(list: readonly T[], at: number, item: T): T[] => [
-  ...list.slice(0, at),
+export const replaceAt = <T>(list: readonly T[], index: number, item: T): T[] => [
+  ...list.slice(0, index),
   item,
-  ...list.slice(at + 1),
+  ...list.slice(index + 1),
 ]
 
-export const insertAt = <T>(list: readonly T[], at: number, ...items: readonly T[]): T[] => [
-  ...list.slice(0, at),
+export const insertAt = <T>(list: readonly T[], index: number, ...items: readonly T[]): T[] => [
+  ...list.slice(0, index),
   ...items,
-  ...list.slice(at),
+  ...list.slice(index),
 ]
 
-export const removeAt = <T>(list: readonly T[], at: number): T[] => list.filter((_, each) => each !== at)
+export const removeAt = <T>(list: readonly T[], index: number): T[] => list.filter((_, each) => each !== index)

@@ -1,4 +1,4 @@
-// The administration of a site, at `/admin/` of any node.
+// The entry point of a site's admin pages, which every node serves at `/admin/`.
 import { render } from 'preact'
 import { ownNode } from '../protocol/nodes.ts'
 import { preferredLocale } from '../ui/language.ts'

@@ -2,11 +2,11 @@ import { useState } from 'preact/hooks'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
-/** Kept until the set-up is done or the window is closed. */
-const KEPT = 'everdesk.set-up'
-export const startOnboarding = () => sessionStorage.setItem(KEPT, '1')
+/** The key is stored until setup is finished or the tab is closed. */
+const STORAGE_KEY = 'everdesk.set-up'
+export const startOnboarding = () => sessionStorage.setItem(STORAGE_KEY, '1')
 
-/** What stands in the address on each step. Whoever comes here has named the site and chosen a login. */
+/** Each step's name and section ID. The first step, naming the site and choosing a login, is already done. */
 const STEPS = [
   ['you', null],
   ['site', 'appearance'],
@@ -14,36 +14,36 @@ const STEPS = [
   ['people', 'people'],
 ] as const
 
-/** After the first start: what there is to do, and the way to the next step. */
+/** The setup steps of a new site, with a link to the next one. */
 export function Onboarding({ section }: { section: string }) {
   const say = useWords()
   const site = useSite()
-  const [isOn, setOn] = useState(() => sessionStorage.getItem(KEPT) !== null)
-  const at = STEPS.findIndex(([, place]) => place === section)
-  const step = STEPS[at]
+  const [isOn, setOn] = useState(() => sessionStorage.getItem(STORAGE_KEY) !== null)
+  const current = STEPS.findIndex(([, sectionId]) => sectionId === section)
+  const step = STEPS[current]
   if (!isOn || !step?.[1]) return null
-  const next = STEPS[at + 1]
+  const next = STEPS[current + 1]
   const end = () => {
-    sessionStorage.removeItem(KEPT)
+    sessionStorage.removeItem(STORAGE_KEY)
     setOn(false)
   }
-  const saveAndOpen = async (event: Event, place: string) => {
+  const saveAndOpen = async (event: Event, sectionId: string) => {
     if (!site.saveOpenForm) return
     event.preventDefault()
     if (!(await site.saveOpenForm())) return
     site.unsaved.clear()
-    location.hash = place
+    location.hash = sectionId
   }
   return (
     <section class="set-up" aria-label={say('setup.title')}>
       <ol>
-        {STEPS.map(([name, place], index) => (
+        {STEPS.map(([name, sectionId], index) => (
           <li
             key={name}
-            class={index === at ? 'on' : index < at ? 'done' : ''}
-            aria-current={index === at ? 'step' : undefined}
+            class={index === current ? 'on' : index < current ? 'done' : ''}
+            aria-current={index === current ? 'step' : undefined}
           >
-            {place ? <a href={`#${place}`}>{say(`setup.${name}`)}</a> : say(`setup.${name}`)}
+            {sectionId ? <a href={`#${sectionId}`}>{say(`setup.${name}`)}</a> : say(`setup.${name}`)}
           </li>
         ))}
       </ol>

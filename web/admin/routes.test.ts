@@ -1,10 +1,11 @@
-// Where every route of a site's API has its page, or why it has none. A new route fails here until somebody has said so.
+// Maps every site API route to its admin page, or to the reason why it has none. A new route fails this test until it
+// is listed here.
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { expect, it } from 'vitest'
 import { sections } from './sections.ts'
 
-/** By section of the administration. */
+/** The routes that each admin section uses. */
 const PAGES: Record<string, readonly string[]> = {
   appearance: ['GET /v1/appearance', 'PUT /v1/appearance', 'PUT /v1/appearance/logo'],
   install: ['GET /v1/appearance/pages'],
@@ -55,7 +56,7 @@ const PAGES: Record<string, readonly string[]> = {
   ],
   'api-keys': ['GET /v1/keys', 'POST /v1/keys', 'DELETE /v1/keys/{name}'],
   identity: ['PUT /v1/identity-keys/{name}', 'DELETE /v1/identity-keys/{name}'],
-  // All of them, to read and to try.
+  // The API reference can call every route.
   api: [],
   mail: [
     ...['GET /v1/mail', 'PUT /v1/mail', 'POST /v1/mail/test', 'GET /v1/mail/queue'],
@@ -78,22 +79,22 @@ const PAGES: Record<string, readonly string[]> = {
   ],
 }
 
-/** By the reason why the administration has no page for them. `*`: whatever follows. */
+/** The routes without an admin page, grouped by reason. `*` is a wildcard. */
 const NO_PAGE: Record<string, readonly string[]> = {
   'agents do this in the console': [
     ...['* /v1/conversations*', '* /v1/inbox/*', '* /v1/me*', '* /v1/views*', 'GET /v1/search', 'GET /v1/queue'],
     ...['GET /v1/visitors/online', 'GET /v1/assist', '* /v1/customers*', '* /v1/mailboxes*'],
   ],
   'custom bots send their answers': ['POST /v1/conversations/{session}/answers'],
-  'other systems follow what happens': ['GET /v1/events'],
-  'the page erases one visitor after another, so that nobody erases many by a slip': ['POST /v1/visitors/erase'],
-  'erasing a visitor logs them out, too; to log them out alone is for systems': [
+  'other systems read the event stream': ['GET /v1/events'],
+  'the page erases one visitor at a time, to prevent accidental bulk erasure': ['POST /v1/visitors/erase'],
+  'erasing a visitor also signs them out, and only integrations sign them out separately': [
     'DELETE /v1/visitors/{visitor}/logins',
   ],
-  'the list of people has it already': ['GET /v1/agents/{agent}/profile'],
+  'the list of people already includes the profile': ['GET /v1/agents/{agent}/profile'],
   'messaging platforms call them': ['* /v1/channels/*'],
-  'mail servers pass on answers': ['POST /v1/mail/inbound/mime'],
-  'the page before the login asks them': [
+  'mail servers forward replies': ['POST /v1/mail/inbound/mime'],
+  'the sign-in and setup pages call them': [
     'POST /v1/agents/login*',
     'POST /v1/agents/password*',
     'POST /v1/setup',
@@ -101,7 +102,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     'GET /v1/sites/{site}/sign-in',
     '* /v1/sites/{site}/sso*',
   ],
-  "visitors' pages ask them": [
+  "visitors' pages call them": [
     ...[
       'POST /v1/sites/{site}/visitors',
       'GET /v1/sites/{site}/widget',
@@ -113,7 +114,7 @@ const NO_PAGE: Record<string, readonly string[]> = {
     ...['POST /v1/visitors/logout', 'GET /v1/sites/{site}/logo/{picture}'],
     ...['POST /v1/visitors/experiments', 'POST /v1/visitors/conversions', 'GET /v1/sites/{site}/suggestions'],
   ],
-  'colleagues choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
+  'teammates choose their own picture in the console': ['PUT /v1/agents/{agent}/picture'],
 }
 
 const table = readFileSync(resolve(import.meta.dirname, '../../docs/reference/routes.md'), 'utf8').replace(
@@ -122,19 +123,19 @@ const table = readFileSync(resolve(import.meta.dirname, '../../docs/reference/ro
 )
 const routes = Array.from(table.matchAll(/^\| ([A-Z]+) \| `([^`]+)`/gm), ([, method, path]) => `${method} ${path}`)
 
-const fits = (route: string, pattern: string) => {
+const matches = (route: string, pattern: string) => {
   const [method = '', path = ''] = pattern.split(' ')
-  const [asked = '', where = ''] = route.split(' ')
+  const [routeMethod = '', routePath = ''] = route.split(' ')
   return (
-    (method === '*' || method === asked) && (path.endsWith('*') ? where.startsWith(path.slice(0, -1)) : where === path)
+    (method === '*' || method === routeMethod) && (path.endsWith('*') ? routePath.startsWith(path.slice(0, -1)) : routePath === path)
   )
 }
 
 it('every route has a page, or a reason why it has none', () => {
-  const known = [...Object.values(PAGES), ...Object.values(NO_PAGE)].flat()
+  const patterns = [...Object.values(PAGES), ...Object.values(NO_PAGE)].flat()
   expect(routes.length).toBeGreaterThan(80)
-  expect(routes.filter(route => !known.some(pattern => fits(route, pattern)))).toEqual([])
-  expect(known.filter(pattern => !routes.some(route => fits(route, pattern)))).toEqual([])
+  expect(routes.filter(route => !patterns.some(pattern => matches(route, pattern)))).toEqual([])
+  expect(patterns.filter(pattern => !routes.some(route => matches(route, pattern)))).toEqual([])
 })
 
 it('every section has its routes', () => {

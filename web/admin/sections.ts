@@ -1,4 +1,4 @@
-// Every page of the administration. Each section has an address of its own, and its code comes when it is opened.
+// All admin pages. Each section has its own URL, and its code is loaded when it is opened.
 
 import type { Role } from '../api/types.ts'
 import { bubble, clock, mail } from '../ui/action-icons.ts'
@@ -9,7 +9,7 @@ import { chart, link, palette, robot, route } from './icons.ts'
 import type { AdminKey } from './words.ts'
 
 export interface Section {
-  /** In the address, after `#`. It can be followed by a slash and the name of an item. */
+  /** The URL fragment. It can be followed by a slash and the name of an item. */
   id: string
   name: AdminKey
   /** The roles that can open the section. */
@@ -165,7 +165,7 @@ export const pagesFor = (role: Role): Page[] =>
     return first ? [{ ...page, sections: [first, ...others] }] : []
   })
 
-/** The section that an address selects. If there is none, or the role may not use it, the role's start page. */
+/** Returns the section for a URL fragment, or the role's start page if there is none that the role may use. */
 export function sectionAt(hash: string, role: Role): string {
   // The last match is the longest, because "bots/knowledge" is listed after "bots".
   const found = findLast(sections, ({ id }) => `${hash}/`.startsWith(`#${id}/`))

@@ -10,11 +10,11 @@ import { settingsIn } from './settings-index.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
-/** A section's code and figures may have to come first. */
-const SHOWN_WITHIN_MS = 3000
+/** How long to wait for a setting to appear, because its section may have to load code and data first. */
+const REVEAL_TIMEOUT_MS = 3000
 const SETTINGS_MAX = 12
 
-/** The way to every section and setting by its name. */
+/** Finds any section or setting by name. */
 export function SettingSearch() {
   const say = useWords()
   const [isOpen, setOpen] = useState(false)
@@ -43,7 +43,7 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
   const say = useWords()
   const pages = pagesFor(useSite().role)
   const [query, setQuery] = useState('')
-  const places: Option[] = pages.flatMap(page =>
+  const sectionOptions: Option[] = pages.flatMap(page =>
     page.sections.map(({ id, name }) => ({
       key: id,
       text: say(name),
@@ -69,14 +69,14 @@ function SearchDialog({ onClose }: { onClose: () => void }) {
       }),
     ),
   )
-  const fitting = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
+  const matching = (options: readonly Option[]) => options.filter(({ text }) => matchesQuery(text, query))
   const groups: Group[] = [
-    { title: say('adm.sections'), options: fitting(places) },
-    { title: say('adm.settings'), options: query.trim() ? fitting(settings).slice(0, SETTINGS_MAX) : [] },
+    { title: say('adm.sections'), options: matching(sectionOptions) },
+    { title: say('adm.settings'), options: query.trim() ? matching(settings).slice(0, SETTINGS_MAX) : [] },
   ]
   const pick = (option: Option) => {
     onClose()
-    // The closing dialog gives the focus back first.
+    // The closing dialog must restore the focus first.
     setTimeout(option.pick)
   }
   return (
@@ -98,13 +98,13 @@ function navigate(section: string) {
   location.hash = section
 }
 
-/** Scrolls to what has this label, once it is there, and gives it the focus. */
+/** Waits for the element with this label to appear, then scrolls to it and focuses it. */
 function revealSetting(label: string) {
-  const deadline = Date.now() + SHOWN_WITHIN_MS
-  const look = () => {
+  const deadline = Date.now() + REVEAL_TIMEOUT_MS
+  const tryReveal = () => {
     const found = findByLabel(label)
     if (!found) {
-      if (Date.now() < deadline) requestAnimationFrame(look)
+      if (Date.now() < deadline) requestAnimationFrame(tryReveal)
       return
     }
     found.scrollIntoView({ block: 'center' })
@@ -114,10 +114,10 @@ function revealSetting(label: string) {
       ?.querySelector<HTMLElement>('input, button, select, textarea')
     ;(field ?? nearby ?? found).focus()
   }
-  look()
+  tryReveal()
 }
 
-/** What has this text in the open section, without the hint that may follow it. */
+/** Finds the element with this text in the open section, ignoring any hint that follows the text. */
 function findByLabel(text: string): HTMLElement | null {
   const texts = document.createTreeWalker(document.querySelector('main') ?? document.body, NodeFilter.SHOW_TEXT)
   while (texts.nextNode()) {

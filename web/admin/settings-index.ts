@@ -1,10 +1,10 @@
-// What the sections let one set, by the labels that stand there. So a setting is found without knowing its section.
+// The labels of the settings in each section, so that users can search for a setting without knowing its section.
 import type { AdminKey } from './words.ts'
 
-/** What is found, and the label that is shown for it when it stands in a dialog of its own. */
+/** A label. A setting inside a dialog is a pair: the label to search for, and the label on the page to scroll to. */
 type Setting = AdminKey | readonly [AdminKey, AdminKey]
 
-/** The settings of each section, by its id. Sections that are not here are found by their name. */
+/** The settings of each section, by section ID. Other sections can be found only by their name. */
 export const settingsIn: Readonly<Record<string, readonly Setting[]>> = {
   appearance: [
     'look.name',

@@ -10,9 +10,9 @@ interface Props {
   onLogin: (account: Account) => void
 }
 
-/** What begins the address behind the link that the first start of a cluster prints. */
+/** Matches the URL fragment of the setup link that a cluster prints when it first starts. */
 const LINK = /^#start=(.+)$/
-/** The link by which this page was opened, if it was. */
+/** Returns the token of the setup link that opened this page, or null. */
 export const setupLinkFromUrl = () => LINK.exec(location.hash)?.[1] ?? null
 
 /** The setup page of a new cluster: it creates the first site and its owner. */

@@ -3,42 +3,42 @@ import { sectionAt } from './sections.ts'
 import { useSite } from './site/use-site.ts'
 import { useWords } from './words.ts'
 
-/** The section that is open. With changes that are not saved, another address waits until somebody has said what becomes of them. */
+/** Returns the open section. If there are unsaved changes, navigation waits until the user confirms discarding them. */
 export function useHashRoute(): string {
   const site = useSite()
   const say = useWords()
   const read = () => sectionAt(location.hash, site.role)
-  const [shown, show] = useState(read)
-  const now = useRef(shown)
+  const [section, setSection] = useState(read)
+  const currentId = useRef(section)
   useEffect(() => {
     const open = (id: string) => {
-      now.current = id
-      show(id)
+      currentId.current = id
+      setSection(id)
     }
-    const follow = async () => {
+    const onHashChange = async () => {
       const next = read()
-      if (next === now.current) return
+      if (next === currentId.current) return
       if (site.unsaved.size === 0) return open(next)
-      history.replaceState(null, '', `#${now.current}`)
+      history.replaceState(null, '', `#${currentId.current}`)
       const isLeaving = await site.confirm({
         title: say('ask.leave'),
         text: say('ask.leave_why'),
-        go: say('ask.drop'),
-        stay: say('ask.stay'),
+        confirmLabel: say('ask.drop'),
+        cancelLabel: say('ask.stay'),
       })
       if (!isLeaving) return
       history.replaceState(null, '', `#${next}`)
       open(next)
     }
-    const stay = (event: BeforeUnloadEvent) => {
+    const onBeforeUnload = (event: BeforeUnloadEvent) => {
       if (site.unsaved.size > 0) event.preventDefault()
     }
-    addEventListener('hashchange', follow)
-    addEventListener('beforeunload', stay)
+    addEventListener('hashchange', onHashChange)
+    addEventListener('beforeunload', onBeforeUnload)
     return () => {
-      removeEventListener('hashchange', follow)
-      removeEventListener('beforeunload', stay)
+      removeEventListener('hashchange', onHashChange)
+      removeEventListener('beforeunload', onBeforeUnload)
     }
   }, [site, say])
-  return shown
+  return section
 }

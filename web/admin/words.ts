@@ -18,7 +18,7 @@ export type AdminTranslator = Translator<AdminKey>
 
 type AdminWords = Readonly<Record<AdminKey, Word>>
 
-/** The words of widget and console are there, too: the login and the preview say them. */
+/** These include the widget's and the console's texts, because the sign-in form and the preview use them. */
 const loaders: Record<Language, () => Promise<AdminWords>> = {
   en: async () => ({
     ...(await import('../ui/words/en.ts')).en,
@@ -47,5 +47,8 @@ export async function loadAdminTranslator(locale: string): Promise<AdminTranslat
   return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-/** The words of the reader's language. The page has called `setTranslator` with what `loadAdminTranslator` gave. */
+/**
+ * Returns the translator for the user's language. The page must first pass the result of `loadAdminTranslator` to
+ * `setTranslator`.
+ */
 export const useWords = () => useTranslator() as AdminTranslator

@@ -18,17 +18,17 @@ import { type AppearanceSettings, hasValidPrivacyUrl, withoutEmptyTexts } from '
 
 const PATH = 'appearance'
 
-/** How the widget looks. Visitors see it once it is published. */
+/** The editor for the widget's appearance. Visitors see changes after they are published. */
 export function Appearance() {
-  const known = useResource<AppearanceSettings>(PATH)
+  const resource = useResource<AppearanceSettings>(PATH)
   return (
-    <AsyncContent path={PATH} known={known}>
-      {published => <Editor published={published} tag={known.tag} />}
+    <AsyncContent path={PATH} resource={resource}>
+      {published => <Editor published={published} etag={resource.etag} />}
     </AsyncContent>
   )
 }
 
-function Editor({ published, tag }: { published: AppearanceSettings; tag: string | null }) {
+function Editor({ published, etag }: { published: AppearanceSettings; etag: string | null }) {
   const say = useWords()
   const site = useSite()
   const [draft, setDraft] = useState<AppearanceSettings | null>(null)
@@ -50,7 +50,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
   }
   const save = async () => {
     if (logo) await slowRequest(site, 'PUT', `${PATH}/logo`, logo.file)
-    await site.write('PUT', PATH, withoutEmptyTexts(settings), { tag })
+    await site.write('PUT', PATH, withoutEmptyTexts(settings), { etag })
     discard()
   }
   const publish = async () => {
@@ -77,7 +77,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
     <div class="edit">
       <div class="edit-form" ref={form}>
         <div class="edit-head">
-          <SectionTitle of={say('nav.appearance')}>
+          <SectionTitle text={say('nav.appearance')}>
             {!isChanged && <SaveIndicator state={state} />}
             <button
               type="button"
@@ -136,7 +136,7 @@ function Editor({ published, tag }: { published: AppearanceSettings; tag: string
           )}
           <TextField
             label={say('look.privacy')}
-            fault={wasSubmitted && !hasValidPrivacyUrl(settings) ? say('look.bad_privacy') : undefined}
+            error={wasSubmitted && !hasValidPrivacyUrl(settings) ? say('look.bad_privacy') : undefined}
             type="url"
             maxBytes={1024}
             placeholder="https://"

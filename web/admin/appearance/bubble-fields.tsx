@@ -37,7 +37,7 @@ export function BubbleFields({ settings, language, change }: EditorProps) {
             <TextField
               key={name}
               label={say(`look.${name}`)}
-              fault={isValid ? undefined : say('say.range', { min: 0, max: OFFSET_MAX })}
+              error={isValid ? undefined : say('say.range', { min: 0, max: OFFSET_MAX })}
               type="number"
               min={0}
               max={OFFSET_MAX}

@@ -21,7 +21,7 @@ const QR_OPTIONS = { ecc: 'M', border: 4 } as const
 const MODULE_PX = 24
 const LOOPBACK = /^(localhost|127\..*|\[::1\])$/
 
-/** The link to the chat as a page of its own, and its QR code. */
+/** The link to the standalone chat page, and its QR code. */
 export function ChatLink() {
   const say = useWords()
   const site = useSite()
@@ -31,7 +31,7 @@ export function ChatLink() {
   const link = chatLink(site.api.nodes[0] ?? '', site.account.site, { locale, team, fingerprint: useFingerprint() })
   return (
     <>
-      <SectionTitle of={say('tab.link')} />
+      <SectionTitle text={say('tab.link')} />
       <p class="about">{say('link.about')}</p>
       <div class="plain-form two">
         <SelectField
@@ -60,7 +60,7 @@ export function ChatLink() {
         </a>
       </p>
       {LOOPBACK.test(location.hostname) && <Warning>{say('link.local')}</Warning>}
-      <SectionTitle of={say('link.qr')} level={2} />
+      <SectionTitle text={say('link.qr')} level={2} />
       <QrCode text={link} fileName={`${site.account.site}-chat`} />
     </>
   )

@@ -2,24 +2,24 @@ import { useId } from 'preact/hooks'
 import { contrast, luminance } from '../../ui/brand.ts'
 import { useWords } from '../words.ts'
 
-const OFFERED = ['#0f6b4f', '#1f5c9e', '#a8431f', '#5b3f8c', '#1b2420']
+const PRESET_COLORS = ['#0f6b4f', '#1f5c9e', '#a8431f', '#5b3f8c', '#1b2420']
 const isColor = (text: string) => /^#[0-9a-f]{6}$/i.test(text)
 
-/** The site's colour. White or black text always reads on it; which one, and how well, stands below. */
+/** The brand color. White or black text is always readable on it, and the hint shows which one and its contrast. */
 export function ColorField({ color, onPick }: { color: string; onPick: (color: string) => void }) {
   const say = useWords()
   const hint = useId()
-  const ratio = isColor(color) ? luminance(color) : null
-  const white = ratio === null ? 0 : contrast(ratio, 1)
-  const black = ratio === null ? 0 : contrast(ratio, 0)
-  const isWhite = ratio !== null && white >= 4.5
-  const told =
-    ratio === null ? '' : say(isWhite ? 'look.white' : 'look.black', { n: Math.floor(isWhite ? white : black) })
+  const brightness = isColor(color) ? luminance(color) : null
+  const white = brightness === null ? 0 : contrast(brightness, 1)
+  const black = brightness === null ? 0 : contrast(brightness, 0)
+  const isWhite = brightness !== null && white >= 4.5
+  const contrastHint =
+    brightness === null ? '' : say(isWhite ? 'look.white' : 'look.black', { n: Math.floor(isWhite ? white : black) })
   return (
     <fieldset class="field">
       <legend class="label">{say('look.color')}</legend>
       <div class="swatches">
-        {OFFERED.map(each => (
+        {PRESET_COLORS.map(each => (
           <button
             type="button"
             key={each}
@@ -34,7 +34,7 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
           class="in"
           aria-label={say('look.other_color')}
           aria-describedby={hint}
-          aria-invalid={color !== '' && ratio === null}
+          aria-invalid={color !== '' && brightness === null}
           placeholder="#0f6b4f"
           maxLength={7}
           pattern="#[0-9a-fA-F]{6}"
@@ -43,8 +43,8 @@ export function ColorField({ color, onPick }: { color: string; onPick: (color: s
           onInput={event => onPick(event.currentTarget.value.trim())}
         />
       </div>
-      <p class={`hint ${color && ratio === null ? 'bad' : ''}`} id={hint}>
-        {color && ratio === null ? say('look.bad_color') : told}
+      <p class={`hint ${color && brightness === null ? 'bad' : ''}`} id={hint}>
+        {color && brightness === null ? say('look.bad_color') : contrastHint}
       </p>
     </fieldset>
   )

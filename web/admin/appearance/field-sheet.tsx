@@ -22,7 +22,7 @@ interface Props {
 /** Edits a custom field of the pre-chat form. The change is saved when the appearance is published. */
 export function FieldSheet({ field, language, takenNames, onDone, onClose }: Props) {
   const say = useWords()
-  const [before] = useState(() => ({
+  const [initial] = useState(() => ({
     /** Null until the user enters one. */
     name: field?.name ?? null,
     label: field?.label?.[language] ?? '',
@@ -31,7 +31,7 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
     options: (field?.options ?? []).map(({ value }) => value).join('\n'),
     translations: new Map(field?.options?.map(({ value, label }) => [value, label?.[language] ?? ''])),
   }))
-  const [draft, setDraft] = useState(before)
+  const [draft, setDraft] = useState(initial)
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
   const { label, type, required, translations } = draft
   // The customer list takes phone numbers from the field with this name.
@@ -42,8 +42,8 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
   const inLanguage = { language: languageName(language, say.locale) }
   const save = async () => {
     const options = values.map(value => {
-      const known = field?.options?.find(option => option.value === value)?.label
-      return { value, label: filledTexts({ ...known, [language]: translations.get(value) ?? '' }) }
+      const savedLabels = field?.options?.find(option => option.value === value)?.label
+      return { value, label: filledTexts({ ...savedLabels, [language]: translations.get(value) ?? '' }) }
     })
     const labels = filledTexts({ ...field?.label, [language]: label })
     onDone({ name: name.trim(), label: labels, type, required, ...(type === 'select' && { options }) })
@@ -51,9 +51,9 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
   return (
     <Sheet
       title={say(field ? 'field.edit' : 'field.add')}
-      go={say('do.done')}
+      submitLabel={say('do.done')}
       save={save}
-      isChanged={draft !== before}
+      isChanged={draft !== initial}
       onClose={onClose}
     >
       <TextField
@@ -74,8 +74,8 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
       {type === 'select' && (
         <TextField
           label={say('attr.options')}
-          fault={hasValidOptions ? undefined : say('field.bad_options', { n: OPTIONS_MAX })}
-          isLong
+          error={hasValidOptions ? undefined : say('field.bad_options', { n: OPTIONS_MAX })}
+          isMultiline
           required
           value={draft.options}
           onText={options => change({ options })}
@@ -84,7 +84,7 @@ export function FieldSheet({ field, language, takenNames, onDone, onClose }: Pro
       <TextField
         label={say('fact.other_name')}
         hint={say('field.name_why')}
-        fault={isTaken ? say('say.taken') : undefined}
+        error={isTaken ? say('say.taken') : undefined}
         required
         maxBytes={64}
         value={name}

@@ -16,17 +16,17 @@ const FIELDS_MAX = 8
 const BUILT_IN = ['name', 'email'] as const
 const CUSTOM_MAX = FIELDS_MAX - BUILT_IN.length
 
-/** What visitors fill in before their first message: name and email first, then the custom fields. */
+/** Edits the pre-chat form: name and email first, then the custom fields. */
 export function FormFields({ settings, language, change }: EditorProps) {
   const say = useWords()
-  const [editedAt, edit] = useState<number | null>(null)
+  const [editedIndex, edit] = useState<number | null>(null)
   const fields = settings.fields ?? []
   const builtIn = (name: string) => fields.filter(field => field.name === name)
   const custom = fields.filter(({ name }) => !BUILT_IN.some(each => each === name))
   const setCustom = (next: readonly FormField[]) => change({ fields: [...BUILT_IN.flatMap(builtIn), ...next] })
-  const ask = (name: string, isAsked: boolean) => {
-    const asked = BUILT_IN.flatMap(each => (each !== name ? builtIn(each) : isAsked ? [{ name, required: true }] : []))
-    change({ fields: [...asked, ...custom] })
+  const setIncluded = (name: string, isIncluded: boolean) => {
+    const included = BUILT_IN.flatMap(each => (each !== name ? builtIn(each) : isIncluded ? [{ name, required: true }] : []))
+    change({ fields: [...included, ...custom] })
   }
   return (
     <>
@@ -35,14 +35,14 @@ export function FormFields({ settings, language, change }: EditorProps) {
           key={name}
           label={say(`look.ask_${name}`)}
           isOn={builtIn(name).length > 0}
-          onSwitch={isOn => ask(name, isOn)}
+          onSwitch={isOn => setIncluded(name, isOn)}
         />
       ))}
       {custom.length > 0 && (
         <ul class="rows">
-          {custom.map((field, at) => {
+          {custom.map((field, index) => {
             const name = localized(field.label, language) ?? field.name
-            const move = (to: number) => setCustom(insertAt(removeAt(custom, at), to, field))
+            const move = (to: number) => setCustom(insertAt(removeAt(custom, index), to, field))
             return (
               <li key={field.name}>
                 <div>
@@ -57,24 +57,24 @@ export function FormFields({ settings, language, change }: EditorProps) {
                     type="button"
                     class="ib small"
                     aria-label={say('do.edit_one', { name })}
-                    onClick={() => edit(at)}
+                    onClick={() => edit(index)}
                   >
                     <Icon path={pen} size={16} />
                   </button>
                   <MenuButton icon={more} label={say('do.more_of', { name })} buttonClass="ib small">
                     {() => (
                       <>
-                        {at > 0 && (
-                          <MenuItem icon={arrowUp} onPick={() => move(at - 1)}>
+                        {index > 0 && (
+                          <MenuItem icon={arrowUp} onPick={() => move(index - 1)}>
                             {say('do.up')}
                           </MenuItem>
                         )}
-                        {at < custom.length - 1 && (
-                          <MenuItem icon={arrowDown} onPick={() => move(at + 1)}>
+                        {index < custom.length - 1 && (
+                          <MenuItem icon={arrowDown} onPick={() => move(index + 1)}>
                             {say('do.down')}
                           </MenuItem>
                         )}
-                        <MenuItem icon={close} onPick={() => setCustom(removeAt(custom, at))}>
+                        <MenuItem icon={close} onPick={() => setCustom(removeAt(custom, index))}>
                           {say('do.remove')}
                         </MenuItem>
                       </>
@@ -92,12 +92,12 @@ export function FormFields({ settings, language, change }: EditorProps) {
           {say('field.add')}
         </button>
       )}
-      {editedAt !== null && (
+      {editedIndex !== null && (
         <FieldSheet
-          field={custom[editedAt] ?? null}
+          field={custom[editedIndex] ?? null}
           language={language}
-          takenNames={[...BUILT_IN, ...removeAt(custom, editedAt).map(({ name }) => name)]}
-          onDone={field => setCustom(replaceAt(custom, editedAt, field))}
+          takenNames={[...BUILT_IN, ...removeAt(custom, editedIndex).map(({ name }) => name)]}
+          onDone={field => setCustom(replaceAt(custom, editedIndex, field))}
           onClose={() => edit(null)}
         />
       )}

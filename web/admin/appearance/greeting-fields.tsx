@@ -7,7 +7,7 @@ import { useWords } from '../words.ts'
 import { type EditorProps, languageOptions } from './settings.ts'
 
 const TOPICS_MAX = 4
-/** Of the server's 500 bytes, a character takes at most three. */
+/** The server's limit is 500 bytes, and a character takes at most three. */
 const TOPIC_LENGTH_MAX = 160
 
 /** The greeting and the common questions in one language, and the choice of that language. */
@@ -29,7 +29,7 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
       />
       <TextField
         label={say('look.greeting')}
-        isLong
+        isMultiline
         rows={2}
         maxBytes={500}
         lang={language}
@@ -38,22 +38,22 @@ export function GreetingFields(props: EditorProps & { onLanguage: (language: str
       />
       <fieldset class="topics">
         <legend class="label">{say('look.topics')}</legend>
-        {topics.map((topic, at) => (
-          <div key={at}>
+        {topics.map((topic, index) => (
+          <div key={index}>
             <input
               class="in"
               lang={language}
               dir="auto"
               maxLength={TOPIC_LENGTH_MAX}
-              aria-label={say('look.topic', { n: at + 1 })}
+              aria-label={say('look.topic', { n: index + 1 })}
               value={topic}
-              onInput={event => setTopics(replaceAt(topics, at, event.currentTarget.value))}
+              onInput={event => setTopics(replaceAt(topics, index, event.currentTarget.value))}
             />
             <button
               type="button"
               class="ib"
-              aria-label={say('do.remove_one', { name: topic || say('look.topic', { n: at + 1 }) })}
-              onClick={() => setTopics(removeAt(topics, at))}
+              aria-label={say('do.remove_one', { name: topic || say('look.topic', { n: index + 1 }) })}
+              onClick={() => setTopics(removeAt(topics, index))}
             >
               <Icon path={close} size={16} />
             </button>

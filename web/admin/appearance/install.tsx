@@ -14,21 +14,21 @@ import './appearance.css'
 import type { AppearanceSettings } from './settings.ts'
 import { chatLink, SNIPPETS } from './snippets.ts'
 
-const LOOK_EVERY_MS = 2000
+const POLL_MS = 2000
 const PATH = 'appearance'
 
-/** What to copy into one's page; it says by itself once a page has the widget. */
+/** Shows the install code, and detects when a page has loaded the widget. */
 export function Install() {
   const say = useWords()
   const site = useSite()
   const [kind, setKind] = useState<keyof typeof SNIPPETS>('html')
-  const known = useResource<AppearanceSettings>(PATH)
+  const resource = useResource<AppearanceSettings>(PATH)
   const node = site.api.nodes[0] ?? ''
   const snippet = SNIPPETS[kind](node, site.account.site, useFingerprint())
   const body = encodeURIComponent(`${say('put.why')}\n\n${snippet}`)
   return (
     <>
-      <SectionTitle of={say('put.title')} />
+      <SectionTitle text={say('put.title')} />
       <p class="about">{say('put.why')}</p>
       <SegmentedControl
         label={say('put.kind')}
@@ -48,8 +48,8 @@ export function Install() {
         </a>
       </p>
       <LastSeenPage />
-      <AsyncContent path={PATH} known={known}>
-        {settings => <Origins key={settings.origins?.join()} settings={settings} tag={known.tag} />}
+      <AsyncContent path={PATH} resource={resource}>
+        {settings => <Origins key={settings.origins?.join()} settings={settings} etag={resource.etag} />}
       </AsyncContent>
     </>
   )
@@ -62,7 +62,7 @@ function LastSeenPage() {
   const path = `${PATH}/pages`
   const { value } = useResource<SiteResponse<'EmbeddingPagesView'>>(path)
   useEffect(() => {
-    const timer = setInterval(() => document.hidden || void site.load(path), LOOK_EVERY_MS)
+    const timer = setInterval(() => document.hidden || void site.load(path), POLL_MS)
     return () => clearInterval(timer)
   }, [site])
   const newest = value?.pages[0]
@@ -89,17 +89,17 @@ function LastSeenPage() {
   )
 }
 
-function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string | null }) {
+function Origins({ settings, etag }: { settings: AppearanceSettings; etag: string | null }) {
   const say = useWords()
   const site = useSite()
-  const before = (settings.origins ?? []).join('\n')
-  const [text, setText] = useState(before)
+  const initial = (settings.origins ?? []).join('\n')
+  const [text, setText] = useState(initial)
   const { act, problem, state, clear } = useAction()
   const isInvalid = problem?.detail.startsWith('origins:')
-  useUnsavedWarning(text !== before)
+  useUnsavedWarning(text !== initial)
   const save = () => {
     const origins = text.split(/[\s,，]+/).filter(Boolean)
-    return act(() => site.write('PUT', PATH, { ...settings, origins }, { tag }))
+    return act(() => site.write('PUT', PATH, { ...settings, origins }, { etag }))
   }
   return (
     <form
@@ -112,8 +112,8 @@ function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string 
       <TextField
         label={say('put.origins')}
         hint={say('put.origins_why')}
-        fault={isInvalid ? say('put.bad_origin') : undefined}
-        isLong
+        error={isInvalid ? say('put.bad_origin') : undefined}
+        isMultiline
         placeholder="https://shop.example"
         value={text}
         onText={next => {
@@ -123,10 +123,10 @@ function Origins({ settings, tag }: { settings: AppearanceSettings; tag: string 
       />
       <ErrorMessage problem={isInvalid ? null : problem} />
       <p class="save-row">
-        <button type="submit" class="btn" aria-disabled={text === before}>
+        <button type="submit" class="btn" aria-disabled={text === initial}>
           {say('do.save')}
         </button>
-        {text === before && <SaveIndicator state={state} />}
+        {text === initial && <SaveIndicator state={state} />}
       </p>
     </form>
   )

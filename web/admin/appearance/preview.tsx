@@ -23,9 +23,9 @@ interface Props {
 }
 
 type PublicAgents = SiteResponse<'Agents'>
-const FACES_MAX = 3
+const AVATARS_MAX = 3
 
-/** The real widget, with what is being edited. */
+/** Renders the real widget with the unpublished settings. */
 export function Preview({ settings, locale, screen, onScreen }: Props) {
   const say = useWords()
   const frame = useRef<HTMLIFrameElement>(null)
@@ -35,19 +35,19 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
   const people = useResource<PublicAgents>('agents').value?.agents ?? []
   const agents = people
     .filter(({ display_name, suspended }) => display_name && !suspended)
-    .slice(0, FACES_MAX)
+    .slice(0, AVATARS_MAX)
     .map(({ agent, display_name = null, picture = null }) => ({
       agent,
       name: display_name,
       picture: picture && new URL(`..${picture}`, location.href).href,
     }))
   useEffect(() => {
-    const hear = ({ source }: MessageEvent) => source === frame.current?.contentWindow && setReady(true)
-    addEventListener('message', hear)
-    return () => removeEventListener('message', hear)
+    const onMessage = ({ source }: MessageEvent) => source === frame.current?.contentWindow && setReady(true)
+    addEventListener('message', onMessage)
+    return () => removeEventListener('message', onMessage)
   }, [])
   const appearance = withoutEmptyTexts(settings)
-  const told: PreviewOptions = {
+  const options: PreviewOptions = {
     kind: 'preview',
     screen: screen === 'bubble' ? 'home' : screen,
     theme,
@@ -58,7 +58,7 @@ export function Preview({ settings, locale, screen, onScreen }: Props) {
     agents,
     said: [say('look.visitor_says'), say('look.agent_says')],
   }
-  const text = JSON.stringify(told)
+  const text = JSON.stringify(options)
   useEffect(() => {
     if (isReady) frame.current?.contentWindow?.postMessage(JSON.parse(text), location.origin)
   }, [isReady, text])

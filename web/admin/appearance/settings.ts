@@ -7,7 +7,7 @@ export type AppearanceSettings = SiteSchema<'Appearance'>
 export type FormField = SiteSchema<'AppearanceField'>
 type Texts = Readonly<Record<string, string>>
 
-/** What each part of the editor receives. `language` is the one whose texts are being edited. */
+/** The props of each part of the editor. `language` is the one whose texts are being edited. */
 export interface EditorProps {
   settings: AppearanceSettings
   language: string
@@ -28,9 +28,9 @@ export function withoutEmptyTexts(settings: AppearanceSettings): AppearanceSetti
   const topics = Object.entries(settings.topics ?? {})
     .map(([language, texts]) => [language, texts.map(text => text.trim()).filter(Boolean)] as const)
     .filter(([, texts]) => texts.length > 0)
-  const known = Object.entries(settings).filter(([, value]) => value !== null && String(value).trim() !== '')
+  const filled = Object.entries(settings).filter(([, value]) => value !== null && String(value).trim() !== '')
   return {
-    ...Object.fromEntries(known),
+    ...Object.fromEntries(filled),
     greeting: filledTexts(settings.greeting),
     label: filledTexts(settings.label),
     topics: Object.fromEntries(topics),

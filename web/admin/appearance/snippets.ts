@@ -11,7 +11,7 @@ export const SNIPPETS = {
     `npm install @everdesk/widget\n\nimport { boot } from '@everdesk/widget'\n\nboot('${node}', ${bootOptions(site, fingerprint)})`,
 }
 
-/** The URL of the widget as a page of its own. Empty `options` are left out. */
+/** The URL of the standalone chat page. Empty `options` are omitted. */
 export function chatLink(
   node: string,
   site: string,

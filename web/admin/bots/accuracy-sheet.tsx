@@ -114,8 +114,8 @@ function ConfusedEntries({ pairs }: { pairs: Evaluation['confused'] }) {
           <li key={`${expected}/${got}`}>
             <div>
               <Sentence
-                of="accuracy.mistaken"
-                places={{ expected: <EntryLink name={expected} />, got: <EntryLink name={got} /> }}
+                textKey="accuracy.mistaken"
+                values={{ expected: <EntryLink name={expected} />, got: <EntryLink name={got} /> }}
               />
               <span class="cut" dir="auto">
                 {say('accuracy.example', { text: example })}

@@ -39,14 +39,14 @@ export function BotSheet({ bot, taken, onClose }: Props) {
   const say = useWords()
   const site = useSite()
   const teams = useResource<Desk>('desk').value?.teams ?? []
-  const [before] = useState(() =>
+  const [initial] = useState(() =>
     draftOf(
       bot
         ? { ...settingsOf(bot), display_name: titleOf(bot) }
         : { ...DEFAULT_SETTINGS, display_name: say('bots.default_name') },
     ),
   )
-  const [draft, setDraft] = useState(before)
+  const [draft, setDraft] = useState(initial)
   const [typedName, setTypedName] = useState<string | null>(null)
   const change = (part: Partial<BotDraft>) => setDraft({ ...draft, ...part })
   const name = bot?.name ?? typedName ?? suggestName(draft.display_name, taken)
@@ -55,7 +55,7 @@ export function BotSheet({ bot, taken, onClose }: Props) {
       title={bot ? titleOf(bot) : say('bots.one')}
       isWide
       onClose={onClose}
-      isChanged={draft !== before || typedName !== null}
+      isChanged={draft !== initial || typedName !== null}
       save={() => site.write('PUT', botPath(name), settingsFrom(draft))}
     >
       <TextField
@@ -86,7 +86,7 @@ export function BotSheet({ bot, taken, onClose }: Props) {
       <Foldout title={say('bots.answering')}>
         <AnswerFields draft={draft} change={change} />
       </Foldout>
-      <Foldout title={say('test.step_llm')} isOpen={before.llm !== null}>
+      <Foldout title={say('test.step_llm')} isOpen={initial.llm !== null}>
         <LlmFields draft={draft} change={change} />
       </Foldout>
       <Foldout title={say('bots.details')}>
@@ -97,7 +97,7 @@ export function BotSheet({ bot, taken, onClose }: Props) {
         <TextField
           label={say('bots.api_name')}
           hint={say('say.plain_name')}
-          fault={!bot && typedName !== null && isTaken(name, taken) ? say('say.taken') : undefined}
+          error={!bot && typedName !== null && isTaken(name, taken) ? say('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -147,15 +147,15 @@ function AnswerFields({ draft, change }: DraftProps) {
 function EntityFields({ draft, change }: DraftProps) {
   const say = useWords()
   const { patterns } = draft
-  const edit = (at: number, part: Partial<BotDraft['patterns'][number]>) =>
-    change({ patterns: patterns.map((pattern, each) => (each === at ? { ...pattern, ...part } : pattern)) })
+  const edit = (index: number, part: Partial<BotDraft['patterns'][number]>) =>
+    change({ patterns: patterns.map((pattern, each) => (each === index ? { ...pattern, ...part } : pattern)) })
   return (
     <>
       <StepSwitch step="entities" draft={draft} change={change} />
       <fieldset class="steps">
         <legend class="label">{say('bots.patterns')}</legend>
-        {patterns.map((pattern, at) => (
-          <div key={at}>
+        {patterns.map((pattern, index) => (
+          <div key={index}>
             {(['attribute', 'regex'] as const).map(field => (
               <input
                 key={field}
@@ -165,14 +165,14 @@ function EntityFields({ draft, change }: DraftProps) {
                 aria-label={say(`bots.pattern_${field}`)}
                 placeholder={say(`bots.pattern_${field}`)}
                 value={pattern[field]}
-                onInput={event => edit(at, { [field]: event.currentTarget.value })}
+                onInput={event => edit(index, { [field]: event.currentTarget.value })}
               />
             ))}
             <button
               type="button"
               class="ib"
               aria-label={say('do.remove_one', { name: pattern.attribute || say('bots.pattern_regex') })}
-              onClick={() => change({ patterns: removeAt(patterns, at) })}
+              onClick={() => change({ patterns: removeAt(patterns, index) })}
             >
               <Icon path={close} size={16} />
             </button>

@@ -38,15 +38,15 @@ export function Bots() {
       <EditableList<BotList, Bot>
         title="nav.bots"
         about="bots.about"
-        one="bots.one"
+        addLabel="bots.one"
         path="bots"
         rows={list => byPriority(list.bots)}
         nameOf={bot => (bots.filter(each => titleOf(each) === titleOf(bot)).length > 1 ? bot.name : titleOf(bot))}
-        textOf={({ name }) => name}
+        searchTextOf={({ name }) => name}
         pathOf={({ name }) => botPath(name)}
-        removing="bots.remove_why"
+        removeWarning="bots.remove_why"
         empty={add => <FirstSteps onCreate={add} />}
-        draw={bot => <BotRow bot={bot} />}
+        renderRow={bot => <BotRow bot={bot} />}
         actions={bot =>
           !bot.webhook && (
             <>
@@ -79,18 +79,18 @@ function BotRow({ bot }: { bot: Bot }) {
   const say = useWords()
   const site = useSite()
   const { act, problem } = useAction()
-  const turn = (on: boolean) => act(() => site.write('PUT', botPath(bot.name), { on }))
+  const setEnabled = (on: boolean) => act(() => site.write('PUT', botPath(bot.name), { on }))
   const hours = say(`bots.when_${bot.hours}`)
   return (
     <div class="trigger">
-      <RowSwitch label={titleOf(bot)} isOn={bot.on} onSwitch={on => void turn(on)} />
+      <RowSwitch label={titleOf(bot)} isOn={bot.on} onSwitch={on => void setEnabled(on)} />
       <div class="bot-row">
         <p>
           <b dir="auto">{titleOf(bot)}</b> <ModelState bot={bot} />
         </p>
         <p>
           {bot.when.length > 0 ? (
-            <Sentence of="bots.answers_if" places={{ hours, conditions: <Conditions when={bot.when} /> }} />
+            <Sentence textKey="bots.answers_if" values={{ hours, conditions: <Conditions when={bot.when} /> }} />
           ) : (
             say('bots.answers_all', { hours })
           )}

@@ -31,14 +31,14 @@ export function EntryActions({
           <option key={label} value={label} />
         ))}
       </datalist>
-      {rows.map(({ kind, text }, at) => (
-        <div key={at}>
+      {rows.map(({ kind, text }, index) => (
+        <div key={index}>
           <SelectField
             isBare
             label={say('kb.action')}
             value={kind}
             options={ACTION_KINDS.map(each => [each, say(NAMES[each])] as const)}
-            onPick={next => onChange(replaceAt(rows, at, { kind: next, text: '' }))}
+            onPick={next => onChange(replaceAt(rows, index, { kind: next, text: '' }))}
           />
           {kind === 'handoff' ? (
             <SelectField
@@ -46,7 +46,7 @@ export function EntryActions({
               label={say('bots.team')}
               value={text}
               options={[['', say('kb.team_usual')], ...teams.map(({ team, name }) => [team, name] as const)]}
-              onPick={team => onChange(replaceAt(rows, at, { kind, text: team }))}
+              onPick={team => onChange(replaceAt(rows, index, { kind, text: team }))}
             />
           ) : (
             <input
@@ -58,14 +58,14 @@ export function EntryActions({
               aria-label={say(FIELDS[kind])}
               placeholder={say(FIELDS[kind])}
               value={text}
-              onInput={event => onChange(replaceAt(rows, at, { kind, text: event.currentTarget.value }))}
+              onInput={event => onChange(replaceAt(rows, index, { kind, text: event.currentTarget.value }))}
             />
           )}
           <button
             type="button"
             class="ib"
             aria-label={say('do.remove_one', { name: say(NAMES[kind]) })}
-            onClick={() => onChange(removeAt(rows, at))}
+            onClick={() => onChange(removeAt(rows, index))}
           >
             <Icon path={close} size={16} />
           </button>

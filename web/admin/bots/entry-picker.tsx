@@ -16,12 +16,12 @@ interface Props {
 
 export function EntryPicker({ closest, onPick, onClose }: Props) {
   const say = useWords()
-  const { text, setText, known } = useEntrySearch(OPTIONS_MAX)
+  const { text, setText, resource } = useEntrySearch(OPTIONS_MAX)
   const first = closest === null || text.trim() ? [] : [closest]
-  const found = (known.value?.page.entries ?? []).map(({ name }) => name).filter(name => !first.includes(name))
+  const found = (resource.value?.page.entries ?? []).map(({ name }) => name).filter(name => !first.includes(name))
   // The key becomes an element ID, in which all Chinese titles would look alike.
   const options = (names: string[], group: string) =>
-    names.map((name, at) => ({ key: `${group}-${at}`, text: name, icon: bubble, pick: () => onPick(name) }))
+    names.map((name, index) => ({ key: `${group}-${index}`, text: name, icon: bubble, pick: () => onPick(name) }))
   return (
     <Picker
       label={say('review.find')}
@@ -38,8 +38,8 @@ export function EntryPicker({ closest, onPick, onClose }: Props) {
       }}
       onClose={onClose}
     >
-      {known.value && first.length + found.length === 0 && <p class="below-options quiet">{say('empty.found')}</p>}
-      <ErrorMessage problem={known.problem} />
+      {resource.value && first.length + found.length === 0 && <p class="below-options quiet">{say('empty.found')}</p>}
+      <ErrorMessage problem={resource.problem} />
     </Picker>
   )
 }

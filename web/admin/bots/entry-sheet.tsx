@@ -10,7 +10,7 @@ import {
   actionOf,
   actionRowOf,
   isTooLarge,
-  nameFault,
+  nameError,
   PHRASINGS_MAX,
   uniquePhrasings,
 } from './entry.ts'
@@ -33,12 +33,12 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
   const say = useWords()
   const site = useSite()
   const bots = useResource<Bots>('bots').value?.bots ?? []
-  const [before] = useState(() => ({
+  const [initial] = useState(() => ({
     ...entry,
     questions: entry.questions.join('\n'),
     actions: entry.actions.map(actionRowOf) as readonly ActionRow[],
   }))
-  const [draft, setDraft] = useState(before)
+  const [draft, setDraft] = useState(initial)
   const [takenName, setTakenName] = useState<string | null>(null)
   const change = (part: Partial<typeof draft>) => setDraft({ ...draft, ...part })
   const name = draft.name.trim()
@@ -50,17 +50,17 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
     else setTakenName(name)
     return saved !== null
   }
-  const titleFault = name === takenName ? 'say.taken' : nameFault(name)
+  const titleError = name === takenName ? 'say.taken' : nameError(name)
   // Removed bots stay in the list, so that the entry can be detached from them.
   const botNames = [...new Set([...bots.map(bot => bot.name), ...entry.bots])]
   const botTitle = (botName: string) => bots.filter(bot => bot.name === botName).map(titleOf)[0] ?? botName
   return (
-    <Sheet title={isNew ? say('kb.one') : entry.name} isWide onClose={onClose} save={save} isChanged={draft !== before}>
+    <Sheet title={isNew ? say('kb.one') : entry.name} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
       {note && <p class="notice">{note}</p>}
       <TextField
         label={say('kb.title')}
         hint={say('kb.title_why')}
-        fault={titleFault ? say(titleFault) : undefined}
+        error={titleError ? say(titleError) : undefined}
         required
         pattern=".*\S.*"
         value={draft.name}
@@ -69,9 +69,9 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
       <TextField
         label={say('kb.phrasings')}
         hint={questions.length > 0 ? say('kb.phrasings_why', { n: questions.length }) : say('kb.phrasings_none')}
-        fault={questions.length > PHRASINGS_MAX ? say('kb.phrasings_many', { n: PHRASINGS_MAX }) : undefined}
+        error={questions.length > PHRASINGS_MAX ? say('kb.phrasings_many', { n: PHRASINGS_MAX }) : undefined}
         placeholder={say('kb.phrasings_example')}
-        isLong
+        isMultiline
         rows={6}
         value={draft.questions}
         onText={next => change({ questions: next })}
@@ -80,8 +80,8 @@ export function EntrySheet({ entry, isNew, note, onSaved, onClose }: Props) {
         <TextField
           label={say('kb.answer')}
           hint={say('kb.answer_why')}
-          fault={isTooLarge({ name, ...body }) ? say('kb.too_large') : undefined}
-          isLong
+          error={isTooLarge({ name, ...body }) ? say('kb.too_large') : undefined}
+          isMultiline
           rows={6}
           required
           value={draft.answer}

@@ -6,7 +6,7 @@ import {
   exportEntries,
   isTooLarge,
   NEW_ENTRY,
-  nameFault,
+  nameError,
   plainText,
   uniquePhrasings,
 } from './entry.ts'
@@ -19,9 +19,9 @@ it('drops empty and repeated phrasings, and keeps commas', () => {
 })
 
 it('rejects titles that the API cannot store or a URL cannot hold', () => {
-  expect(['A/B', '.', '..'].map(nameFault)).toEqual(Array(3).fill('kb.bad_title'))
-  expect(nameFault('退'.repeat(34))).toBe('kb.long_title')
-  expect(['退'.repeat(33), 'Why? 100% #1...', ''].map(nameFault)).toEqual([null, null, null])
+  expect(['A/B', '.', '..'].map(nameError)).toEqual(Array(3).fill('kb.bad_title'))
+  expect(nameError('退'.repeat(34))).toBe('kb.long_title')
+  expect(['退'.repeat(33), 'Why? 100% #1...', ''].map(nameError)).toEqual([null, null, null])
 })
 
 it('measures an entry in bytes', () => {
@@ -40,7 +40,7 @@ it('keeps every action through the editor', () => {
 })
 
 it('exports all pages, without the counts', async () => {
-  const all = Array.from({ length: 450 }, (_, at) => ({ ...NEW_ENTRY, name: `Q&A #${1000 + at}`, answer: 'a\n"b"' }))
+  const all = Array.from({ length: 450 }, (_, index) => ({ ...NEW_ENTRY, name: `Q&A #${1000 + index}`, answer: 'a\n"b"' }))
   const counted = all.map(entry => ({ ...entry, answered: 3, handed_off: 1 }))
   const get = async <Page>(path: string) => entryPage(counted, new URL(path, 'http://node/').searchParams) as Page
   expect(JSON.parse(await exportEntries({ get }))).toEqual({ entries: all })

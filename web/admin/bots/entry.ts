@@ -18,7 +18,7 @@ export function pagePath(limit: number, query = '', after: string | null = null)
   return `knowledge?${new URLSearchParams({ limit: String(limit), ...(query && { q: query }), ...(after && { after }) })}`
 }
 
-/** Drops the figures that lists add to an entry. */
+/** Drops the counts that lists add to an entry. */
 export const entryOf = ({ name, questions, answer, actions, bots, on }: Entry): Entry => ({
   name,
   questions,
@@ -38,7 +38,7 @@ export function uniquePhrasings(phrasings: readonly string[]): string[] {
   return [...unique.values()]
 }
 
-export function nameFault(name: string): AdminKey | null {
+export function nameError(name: string): AdminKey | null {
   // A browser would resolve "." and ".." in the entry's URL.
   if (name.includes('/') || /^\.+$/.test(name)) return 'kb.bad_title'
   return byteLength(name) > NAME_BYTES_MAX ? 'kb.long_title' : null

@@ -41,7 +41,7 @@ export function FirstSteps({ onCreate }: { onCreate: () => void }) {
   )
 }
 
-/** For an admin who created the bot first. */
+/** Reminds an admin who created the bot first to add entries. */
 export function MissingEntries() {
   const say = useWords()
   if (useEntryCount() !== 0) return null

@@ -72,7 +72,7 @@ export function KnowledgeImport({ onClose }: { onClose: () => void }) {
       isChanged={stage === 'importing'}
       staysOpen
       {...(file && result?.entries && stage !== 'done'
-        ? { save: () => run(file), go: say('kb.import_go', { n: result.entries }) }
+        ? { save: () => run(file), submitLabel: say('kb.import_go', { n: result.entries }) }
         : {})}
     >
       {stage === 'preview' && (
@@ -113,8 +113,8 @@ function Warnings({ warnings }: { warnings: readonly string[] }) {
   const say = useWords()
   const list = (some: readonly string[]) => (
     <ul class="import-warnings" lang="en">
-      {some.map((warning, at) => (
-        <li key={at}>{warning}</li>
+      {some.map((warning, index) => (
+        <li key={index}>{warning}</li>
       ))}
     </ul>
   )

@@ -47,17 +47,17 @@ export function Knowledge() {
     const question = {
       title: say('ask.remove', { name }),
       text: say('kb.remove_why'),
-      go: say('do.remove'),
-      stay: say('cancel'),
+      confirmLabel: say('do.remove'),
+      cancelLabel: say('cancel'),
     }
     if ((await site.confirm(question)) && (await act(() => site.write('DELETE', entryPath(name))))) setSaved(null)
   }
   const save = async () => saveFile('knowledge-base.json', await exportEntries(site.api), 'application/json')
-  const shown = search.known.value
+  const shown = search.resource.value
   const isEmpty = shown?.page.total === 0 && !shown.query
   return (
     <>
-      <SectionTitle of={say('tab.knowledge')}>
+      <SectionTitle text={say('tab.knowledge')}>
         {!isEmpty && (
           <>
             <button type="button" class="btn small" onClick={() => setImporting(true)}>
@@ -89,7 +89,7 @@ export function Knowledge() {
           </a>
         </p>
       )}
-      <AsyncContent path={search.path} known={search.known}>
+      <AsyncContent path={search.path} resource={search.resource}>
         {({ page, offset }) =>
           isEmpty ? (
             <EmptyState title={say('kb.none')} text={say('kb.none_why')}>

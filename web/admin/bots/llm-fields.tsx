@@ -26,8 +26,8 @@ export function LlmFields({ draft, change }: DraftProps) {
           <TextField
             label={say('llm.instructions')}
             hint={say('llm.instructions_why')}
-            fault={byteLength(draft.instructions) > INSTRUCTIONS_BYTES_MAX ? say('bad.large') : undefined}
-            isLong
+            error={byteLength(draft.instructions) > INSTRUCTIONS_BYTES_MAX ? say('bad.large') : undefined}
+            isMultiline
             value={draft.instructions}
             onText={instructions => change({ instructions })}
           />

@@ -24,8 +24,8 @@ export function LlmSheet({
 }) {
   const say = useWords()
   const site = useSite()
-  const [before] = useState(() => connectorDraftOf(llm))
-  const [draft, setDraft] = useState(before)
+  const [initial] = useState(() => connectorDraftOf(llm))
+  const [draft, setDraft] = useState(initial)
   const change = (part: Partial<ConnectorDraft>) => setDraft({ ...draft, ...part })
   const keepsKey = llm?.has_key && !draft.removesKey
   return (
@@ -33,14 +33,14 @@ export function LlmSheet({
       title={llm?.name ?? say('llm.one')}
       isWide
       onClose={onClose}
-      isChanged={draft !== before}
+      isChanged={draft !== initial}
       save={() => site.write('PUT', connectorPath(draft.name), connectorBody(draft))}
     >
       <div class="two">
         <TextField
           label={say('say.name')}
           hint={say('say.plain_name')}
-          fault={!llm && isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          error={!llm && isTaken(draft.name, taken) ? say('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"

@@ -19,12 +19,12 @@ export function Llms() {
     <EditableList<Connectors, Connector>
       title="tab.llms"
       about="llm.about"
-      one="llm.one"
+      addLabel="llm.one"
       path="connectors"
       rows={llmsOf}
       nameOf={({ name }) => name}
       pathOf={({ name }) => connectorPath(name)}
-      removing="llm.remove_why"
+      removeWarning="llm.remove_why"
       empty={add => (
         <EmptyState title={say('llm.none')} text={say('llm.none_why')}>
           <button type="button" class="btn main" onClick={add}>
@@ -32,7 +32,7 @@ export function Llms() {
           </button>
         </EmptyState>
       )}
-      draw={llm => <LlmRow llm={llm} />}
+      renderRow={llm => <LlmRow llm={llm} />}
       edit={(llm, onClose, others) => <LlmSheet llm={llm} taken={others.map(({ name }) => name)} onClose={onClose} />}
     />
   )

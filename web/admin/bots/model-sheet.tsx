@@ -29,8 +29,8 @@ export function ModelSheet({ bot, onClose }: { bot: Bot; onClose: () => void }) 
     const question = {
       title: say('model.remove'),
       text: say('model.remove_why'),
-      go: say('do.remove'),
-      stay: say('cancel'),
+      confirmLabel: say('do.remove'),
+      cancelLabel: say('cancel'),
     }
     if (await site.confirm(question)) await removal.act(() => site.write('DELETE', path))
   }

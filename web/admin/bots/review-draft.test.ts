@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { NEW_ENTRY, nameFault } from './entry.ts'
+import { NEW_ENTRY, nameError } from './entry.ts'
 import { newEntryFrom, withPhrasings } from './review-draft.ts'
 
 const group = (...questions: (readonly [string, string?, number?])[]) => ({
@@ -29,7 +29,7 @@ it('prefills a new entry with all phrasings and the latest reply', () => {
 it('derives a valid title from any question', () => {
   for (const question of ['Open 24/7?', '我想问一下'.repeat(30), 'a long question '.repeat(30), '👩‍👩‍👧 '.repeat(30)]) {
     const { name } = newEntryFrom(group([question]))
-    expect(nameFault(name), question).toBeNull()
+    expect(nameError(name), question).toBeNull()
     expect(name).not.toBe('')
   }
 })

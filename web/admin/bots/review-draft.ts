@@ -16,11 +16,14 @@ export function newEntryFrom(group: ReviewGroup): Entry {
   return { ...NEW_ENTRY, name: titleFrom(questions[0] ?? ''), questions, answer: latestReply(group)?.reply ?? '' }
 }
 
-/** The new phrasings go near the top, where the admin sees them. The first one stays, because bots show it as a suggestion. */
+/**
+ * Inserts the new phrasings near the top, where the admin sees them. The first one stays, because bots show it as a
+ * suggestion.
+ */
 export function withPhrasings(entry: Entry, group: ReviewGroup): Entry {
-  const known = uniquePhrasings(entry.questions)
-  const added = uniquePhrasings([...known, ...phrasingsOf(group)]).slice(known.length)
-  return { ...entryOf(entry), questions: insertAt(known, 1, ...added) }
+  const existing = uniquePhrasings(entry.questions)
+  const added = uniquePhrasings([...existing, ...phrasingsOf(group)]).slice(existing.length)
+  return { ...entryOf(entry), questions: insertAt(existing, 1, ...added) }
 }
 
 function titleFrom(question: string): string {

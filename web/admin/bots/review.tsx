@@ -18,15 +18,15 @@ const PHRASINGS_SHOWN_MAX = 4
 /** Questions that bots could not answer, with the agents' replies. Bots learn only what an admin saves here. */
 export function Review() {
   const say = useWords()
-  const known = useResource<Reviews>('reviews')
+  const resource = useResource<Reviews>('reviews')
   const [saved, setSaved] = useState<SavedEntry | null>(null)
   const [limit, setLimit] = useState(GROUPS_PER_PAGE)
   return (
     <>
-      <SectionTitle of={say('tab.review')} />
+      <SectionTitle text={say('tab.review')} />
       <p class="about">{say('review.about')}</p>
       <SimilarEntries saved={saved} />
-      <AsyncContent path="reviews" known={known}>
+      <AsyncContent path="reviews" resource={resource}>
         {({ groups }) =>
           groups.length === 0 ? (
             <EmptyState title={say('review.none')} text={say('review.none_why')} />

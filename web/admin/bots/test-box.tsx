@@ -28,7 +28,7 @@ export function TestBox({ bots }: { bots: readonly Bot[] }) {
   }
   return (
     <section class="bot-test">
-      <SectionTitle of={say('test.title')} level={2} />
+      <SectionTitle text={say('test.title')} level={2} />
       <p class="about">{say('test.about')}</p>
       <form
         onSubmit={event => {

@@ -16,13 +16,13 @@ export function useEntrySearch(pageSize: number) {
     return () => clearTimeout(timer)
   }, [text, query])
   const path = pagePath(pageSize, query, cursors.at(-1))
-  const known = useResource<EntryPage>(path)
+  const resource = useResource<EntryPage>(path)
   const shown = useRef<{ page: EntryPage; query: string; offset: number } | null>(null)
-  if (known.value) shown.current = { page: known.value, query, offset: cursors.length * pageSize }
+  if (resource.value) shown.current = { page: resource.value, query, offset: cursors.length * pageSize }
   const previous = cursors.length > 0 ? () => setPosition({ query, cursors: cursors.slice(0, -1) }) : null
-  const cursor = known.value?.next
+  const cursor = resource.value?.next
   const next = cursor ? () => setPosition({ query, cursors: [...cursors, cursor] }) : null
   // The last entry of the last page was removed.
-  useEffect(() => void (known.value?.entries.length === 0 && previous?.()), [known.value])
-  return { text, setText, path, known: { ...known, value: shown.current }, previous, next }
+  useEffect(() => void (resource.value?.entries.length === 0 && previous?.()), [resource.value])
+  return { text, setText, path, resource: { ...resource, value: shown.current }, previous, next }
 }

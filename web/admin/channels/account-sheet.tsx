@@ -70,7 +70,7 @@ export function AccountSheet({ account, onClose }: { account: Account | null; on
           <TextField
             label={say('account.name')}
             hint={say('account.name_why')}
-            fault={isTaken ? say('account.taken') : undefined}
+            error={isTaken ? say('account.taken') : undefined}
             required
             maxLength={64}
             pattern="[A-Za-z0-9._\-]+"
@@ -148,7 +148,7 @@ function Options({ draft, change, hasProxy }: DraftProps & { hasProxy: boolean }
             key={kind}
             label={say(`account.${kind}`)}
             hint={say(`account.${kind}_why`)}
-            isLong
+            isMultiline
             rows={2}
             maxBytes={1024}
             value={draft[`${kind}_text`]}

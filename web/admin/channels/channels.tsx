@@ -14,13 +14,13 @@ export function Channels() {
     <EditableList<Accounts, Account>
       title="nav.channels"
       about="channels.about"
-      one="channels.one"
+      addLabel="channels.one"
       path={ACCOUNTS}
       rows={({ accounts }) => accounts}
       nameOf={({ name }) => name}
       pathOf={({ name }) => accountPath(name)}
-      removing="channels.remove_why"
-      draw={account => <AccountRow account={account} />}
+      removeWarning="channels.remove_why"
+      renderRow={account => <AccountRow account={account} />}
       edit={(account, onClose) => <AccountSheet account={account} onClose={onClose} />}
     />
   )

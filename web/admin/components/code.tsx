@@ -5,15 +5,15 @@ import { Icon } from '../../ui/icon.tsx'
 import { copy } from '../icons.ts'
 import { useWords } from '../words.ts'
 
-const SAID_FOR_MS = 3000
+const CONFIRMATION_MS = 3000
 
-/** A button that copies a text and says so. */
+/** A button that copies text and briefly shows a confirmation. */
 export function CopyButton({ text, label }: { text: string; label?: string }) {
   const say = useWords()
   const [isCopied, setCopied] = useState(false)
   useEffect(() => {
     if (!isCopied) return
-    const timer = setTimeout(() => setCopied(false), SAID_FOR_MS)
+    const timer = setTimeout(() => setCopied(false), CONFIRMATION_MS)
     return () => clearTimeout(timer)
   }, [isCopied])
   return (
@@ -24,7 +24,7 @@ export function CopyButton({ text, label }: { text: string; label?: string }) {
   )
 }
 
-/** Something to copy, in letters of one width. */
+/** A monospace block with a copy button. */
 export function Code({ text, label }: { text: string; label: string }) {
   return (
     <figure class="code" aria-label={label}>

@@ -3,35 +3,35 @@ import { Modal } from '../../ui/modal.tsx'
 import type { Confirmation } from '../site/site.ts'
 import { useSite } from '../site/use-site.ts'
 
-/** Asks before something is lost or removed. Escape leaves all as it is. */
+/** Asks for confirmation before something is discarded or removed. Escape cancels. */
 export function ConfirmDialog() {
   const site = useSite()
-  const [question, ask] = useState<Confirmation | null>(null)
-  const answer = useRef<(isYes: boolean) => void>(() => {})
+  const [question, setQuestion] = useState<Confirmation | null>(null)
+  const resolvePending = useRef<(isConfirmed: boolean) => void>(() => {})
   useEffect(() => {
     site.setConfirmHandler(next => {
-      answer.current(false)
-      ask(next)
+      resolvePending.current(false)
+      setQuestion(next)
       return new Promise(resolve => {
-        answer.current = resolve
+        resolvePending.current = resolve
       })
     })
   }, [site])
   if (!question) return null
-  const tell = (isYes: boolean) => {
-    ask(null)
-    answer.current(isYes)
+  const respond = (isConfirmed: boolean) => {
+    setQuestion(null)
+    resolvePending.current(isConfirmed)
   }
   return (
-    <Modal label={question.title} class="question" onClose={() => tell(false)}>
+    <Modal label={question.title} class="question" onClose={() => respond(false)}>
       <h2>{question.title}</h2>
       {question.text && <p>{question.text}</p>}
       <p class="form-do">
-        <button type="button" class="btn" data-first onClick={() => tell(false)}>
-          {question.stay}
+        <button type="button" class="btn" data-first onClick={() => respond(false)}>
+          {question.cancelLabel}
         </button>
-        <button type="button" class="btn danger" onClick={() => tell(true)}>
-          {question.go}
+        <button type="button" class="btn danger" onClick={() => respond(true)}>
+          {question.confirmLabel}
         </button>
       </p>
     </Modal>

@@ -11,27 +11,26 @@ import { ErrorMessage } from './feedback.tsx'
 import { TextField } from './form.tsx'
 import { AsyncContent, EmptyState, SectionTitle } from './section.tsx'
 
-/** From so many rows on there is a field to search in. */
-const SEARCH_FROM = 10
+/** Lists with at least this many rows get a search field. */
+const SEARCH_ROWS_MIN = 10
 
 interface EditableListProps<Value, Row> {
   title: AdminKey
-  /** What the list is for. */
+  /** The description below the title. */
   about: AdminKey
-  /** Of the button that adds one. */
-  one: AdminKey
+  addLabel: AdminKey
   path: string
   rows: (value: Value) => readonly Row[]
   nameOf: (row: Row) => string
-  /** What is told of a row beside its name. */
-  draw: (row: Row) => ComponentChildren
-  /** What else a search looks at. */
-  textOf?: (row: Row) => string
-  /** To remove a row. Left out: rows are removed elsewhere. */
+  /** Renders the content of a row. */
+  renderRow: (row: Row) => ComponentChildren
+  /** Text that the search matches in addition to the name. */
+  searchTextOf?: (row: Row) => string
+  /** The API path that deletes a row. Without it, rows have no remove button. */
   pathOf?: (row: Row) => string
-  /** What removing does, for the question. */
-  removing?: AdminKey
-  /** `others`: those that are there beside it, whose names are taken. */
+  /** Explains the effect of removing a row in the confirmation dialog. */
+  removeWarning?: AdminKey
+  /** Renders the form for a row, or for a new one if `row` is null. The names of `others` are taken. */
   edit: (row: Row | null, onClose: () => void, others: readonly Row[]) => ComponentChildren
   /** More buttons for a row, before those that edit and remove it. */
   actions?: (row: Row) => ComponentChildren
@@ -39,54 +38,54 @@ interface EditableListProps<Value, Row> {
   empty?: (add: () => void) => ComponentChildren
   /** Hides the buttons that add, edit and remove rows. */
   isReadOnly?: boolean
-  /** Beside the button that adds one. */
+  /** Shown next to the button that adds a row. */
   children?: ComponentChildren
 }
 
-/** A list of named things, each with a form to change it: canned replies, macros, labels and the like. */
+/** A list of named items, such as canned replies, macros or labels, with a form to edit each one. */
 export function EditableList<Value, Row>(props: EditableListProps<Value, Row>) {
-  const { title, about, one, path, rows, nameOf, draw, textOf, pathOf, removing, edit, actions, empty, children } =
+  const { title, about, addLabel, path, rows, nameOf, renderRow, searchTextOf, pathOf, removeWarning, edit, actions, empty, children } =
     props
   const say = useWords()
   const site = useSite()
-  const known = useResource<Value>(path)
+  const resource = useResource<Value>(path)
   const [opened, open] = useState<{ row: Row | null } | null>(null)
   const [query, setQuery] = useState('')
   const { act, problem } = useAction()
   const remove = async (row: Row) => {
     const title = say('ask.remove', { name: nameOf(row) })
-    const question = { title, ...(removing && { text: say(removing) }), go: say('do.remove'), stay: say('cancel') }
+    const question = { title, ...(removeWarning && { text: say(removeWarning) }), confirmLabel: say('do.remove'), cancelLabel: say('cancel') }
     if (pathOf && (await site.confirm(question))) await act(() => site.write('DELETE', pathOf(row)))
   }
-  const others = known.value ? rows(known.value).filter(row => row !== opened?.row) : []
-  const isIntroShown = empty && known.value && rows(known.value).length === 0
-  const isFound = (row: Row) => matchesQuery(`${nameOf(row)} ${textOf?.(row) ?? ''}`, query)
+  const others = resource.value ? rows(resource.value).filter(row => row !== opened?.row) : []
+  const isIntroShown = empty && resource.value && rows(resource.value).length === 0
+  const isMatch = (row: Row) => matchesQuery(`${nameOf(row)} ${searchTextOf?.(row) ?? ''}`, query)
   return (
     <>
-      <SectionTitle of={say(title)}>
+      <SectionTitle text={say(title)}>
         {children}
         {!isIntroShown && !props.isReadOnly && (
           <button type="button" class="btn main small" onClick={() => open({ row: null })}>
             <Icon path={plus} size={14} />
-            {say(one)}
+            {say(addLabel)}
           </button>
         )}
       </SectionTitle>
       <p class="about">{say(about)}</p>
       <ErrorMessage problem={problem} />
-      <AsyncContent path={path} known={known}>
+      <AsyncContent path={path} resource={resource}>
         {value => {
           const all = rows(value)
           if (isIntroShown) return empty(() => open({ row: null }))
-          const found = all.filter(isFound)
+          const found = all.filter(isMatch)
           return (
             <>
-              {all.length >= SEARCH_FROM && <TextField label={say('do.search')} value={query} onText={setQuery} />}
+              {all.length >= SEARCH_ROWS_MIN && <TextField label={say('do.search')} value={query} onText={setQuery} />}
               {found.length === 0 && <EmptyState title={say(all.length ? 'empty.found' : 'say.nothing')} />}
               <ul class="rows">
                 {found.map(row => (
                   <li key={nameOf(row)}>
-                    <div>{draw(row)}</div>
+                    <div>{renderRow(row)}</div>
                     <span class="acts">
                       {actions?.(row)}
                       {!props.isReadOnly && (

@@ -9,7 +9,7 @@ interface ErrorMessageProps {
   onNewer?: () => void
 }
 
-/** What went wrong, what to do next, and what the node said of it. */
+/** Shows an error, the suggested next step and the server's detail message. */
 export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
   const say = useWords()
   const isRejected = problem?.text === 'bad.wrong' || problem?.text === 'bad.taken'
@@ -24,7 +24,7 @@ export function ErrorMessage({ problem, text, onNewer }: ErrorMessageProps) {
   )
 }
 
-/** The whole page could not be loaded. */
+/** Replaces the whole page when it fails to load. */
 export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () => void }) {
   const say = useWords()
   return (
@@ -37,7 +37,7 @@ export function LoadError({ problem, onRetry }: { problem: Problem; onRetry: () 
   )
 }
 
-/** Beside what was changed: it is being saved, or it is saved. */
+/** Shows whether a change is being saved or has been saved. */
 export function SaveIndicator({ state }: { state: 'idle' | 'busy' | 'done' }) {
   const say = useWords()
   return (

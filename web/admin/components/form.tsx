@@ -7,11 +7,11 @@ export const byteLength = (text: string) => new TextEncoder().encode(text).lengt
 interface FieldProps {
   label: string
   hint?: ComponentChildren
-  /** What is wrong with it; it takes the hint's place. */
-  fault?: string | undefined
+  /** A validation error, shown instead of the hint. */
+  error?: string | undefined
 }
 
-/** What an input takes besides. */
+/** Other attributes of the input element. */
 interface Attributes {
   type?: 'text' | 'number' | 'email' | 'url' | 'date' | 'time' | 'password' | 'search'
   required?: boolean
@@ -20,10 +20,10 @@ interface Attributes {
   min?: number
   max?: number
   step?: number | 'any'
-  /** Of a field with several lines. Default: 3. */
+  /** The height of a multiline field, in lines. Default: 3. */
   rows?: number
   placeholder?: string
-  /** The id of what is offered. */
+  /** The ID of a `datalist` with suggestions. */
   list?: string
   lang?: string
   autocomplete?: 'new-password'
@@ -35,36 +35,35 @@ interface Attributes {
 type TextProps = FieldProps & {
   value: string
   onText: (text: string) => void
-  /** Several lines. */
-  isLong?: boolean
+  isMultiline?: boolean
   /** The server's limit, in bytes of UTF-8. */
   maxBytes?: number
 } & Attributes
 
-/** A field with its label, and what is to be known about it below. */
+/** A text input with a label, and a hint or an error below it. */
 export function TextField(props: TextProps) {
-  const { label, hint, fault: ownFault, value, onText, isLong, rows = 3, maxBytes, ...more } = props
+  const { label, hint, error: ownError, value, onText, isMultiline, rows = 3, maxBytes, ...attributes } = props
   const say = useWords()
-  const fault = ownFault ?? (maxBytes && byteLength(value) > maxBytes ? say('say.too_long') : undefined)
+  const error = ownError ?? (maxBytes && byteLength(value) > maxBytes ? say('say.too_long') : undefined)
   const id = useId()
   const field = useRef<HTMLInputElement & HTMLTextAreaElement>(null)
-  const about = fault || hint ? `${id}-hint` : undefined
-  // A form is not sent while a field has a fault.
-  useLayoutEffect(() => field.current?.setCustomValidity(fault ?? ''), [fault])
+  const hintId = error || hint ? `${id}-hint` : undefined
+  // The browser does not submit a form while a field has an error.
+  useLayoutEffect(() => field.current?.setCustomValidity(error ?? ''), [error])
   const shared = {
     ref: field,
     class: 'in',
     value,
     dir: 'auto' as const,
     autocomplete: 'off' as const,
-    'aria-describedby': about,
-    'aria-invalid': fault ? true : undefined,
-    ...more,
+    'aria-describedby': hintId,
+    'aria-invalid': error ? true : undefined,
+    ...attributes,
   }
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      {isLong ? (
+      {isMultiline ? (
         <textarea
           {...(shared as ComponentProps<'textarea'>)}
           id={id}
@@ -74,16 +73,16 @@ export function TextField(props: TextProps) {
       ) : (
         <input {...(shared as ComponentProps<'input'>)} id={id} onInput={event => onText(event.currentTarget.value)} />
       )}
-      <Hint id={about} hint={hint} fault={fault} />
+      <Hint id={hintId} hint={hint} error={error} />
     </div>
   )
 }
 
-function Hint({ id, hint, fault }: { id: string | undefined; hint: ComponentChildren; fault: string | undefined }) {
+function Hint({ id, hint, error }: { id: string | undefined; hint: ComponentChildren; error: string | undefined }) {
   if (!id) return null
   return (
-    <p class={`hint ${fault ? 'bad' : ''}`} id={id}>
-      {fault ?? hint}
+    <p class={`hint ${error ? 'bad' : ''}`} id={id}>
+      {error ?? hint}
     </p>
   )
 }
@@ -92,14 +91,14 @@ interface SelectProps<Value extends string> extends FieldProps {
   value: Value
   options: readonly (readonly [Value, string])[]
   onPick: (value: Value) => void
-  /** The label is for screen readers alone. */
+  /** Shows the label to screen readers only. */
   isBare?: boolean
 }
 
 export function SelectField<Value extends string>(props: SelectProps<Value>) {
-  const { label, hint, fault, value, options, onPick, isBare } = props
+  const { label, hint, error, value, options, onPick, isBare } = props
   const id = useId()
-  const about = fault || hint ? `${id}-hint` : undefined
+  const hintId = error || hint ? `${id}-hint` : undefined
   return (
     <div class={isBare ? 'bare-field' : 'field'}>
       <label for={id} class={isBare ? 'sr' : ''}>
@@ -109,7 +108,7 @@ export function SelectField<Value extends string>(props: SelectProps<Value>) {
         id={id}
         class="in"
         value={value}
-        aria-describedby={about}
+        aria-describedby={hintId}
         onChange={event => onPick(event.currentTarget.value as Value)}
       >
         {options.map(([key, text]) => (
@@ -118,7 +117,7 @@ export function SelectField<Value extends string>(props: SelectProps<Value>) {
           </option>
         ))}
       </select>
-      <Hint id={about} hint={hint} fault={fault} />
+      <Hint id={hintId} hint={hint} error={error} />
     </div>
   )
 }
@@ -184,7 +183,7 @@ interface SegmentedControlProps<Value extends string> {
   onPick: (value: Value) => void
 }
 
-/** A few things of which one holds, side by side. */
+/** A row of buttons, of which exactly one is selected. */
 export function SegmentedControl<Value extends string>({
   label,
   value,
@@ -217,7 +216,7 @@ interface CheckboxGroupProps {
   hint?: string
 }
 
-/** Any number of a few things. */
+/** A group of checkboxes, of which any number can be selected. */
 export function CheckboxGroup({ label, options, chosen, onChange, hint }: CheckboxGroupProps) {
   return (
     <fieldset class="checks">

@@ -5,7 +5,7 @@ import { ErrorMessage, SaveIndicator } from './feedback.tsx'
 
 type Draft = Pick<ReturnType<typeof useDraft>, 'isChanged' | 'problem' | 'state' | 'save'>
 
-/** A form on the page, with its button and how saving went. */
+/** An inline form with a save button and the result of saving. */
 export function SaveForm({ draft, children }: { draft: Draft; children: ComponentChildren }) {
   const say = useWords()
   return (

@@ -4,12 +4,12 @@ import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { ErrorMessage } from './feedback.tsx'
 
-/** The title of a section, with what can be done there. */
-export function SectionTitle({ children, of, level = 1 }: { of: string; level?: 1 | 2; children?: ComponentChildren }) {
+/** The title of a section. `children` are its action buttons. */
+export function SectionTitle({ children, text, level = 1 }: { text: string; level?: 1 | 2; children?: ComponentChildren }) {
   const Heading = level === 1 ? 'h1' : 'h2'
   return (
     <header class="title">
-      <Heading>{of}</Heading>
+      <Heading>{text}</Heading>
       <span class="gap" />
       {children}
     </header>
@@ -18,26 +18,26 @@ export function SectionTitle({ children, of, level = 1 }: { of: string; level?: 
 
 interface AsyncContentProps<Value> {
   path: string
-  known: Resource<Value>
+  resource: Resource<Value>
   children: (value: Value) => ComponentChildren
 }
 
-/** What was asked for; until it is there grey lines, and if it does not come what to do. */
-export function AsyncContent<Value>({ path, known, children }: AsyncContentProps<Value>) {
+/** Renders a resource, with a skeleton while it loads and a retry button if loading fails. */
+export function AsyncContent<Value>({ path, resource, children }: AsyncContentProps<Value>) {
   const say = useWords()
   const site = useSite()
   return (
     <>
-      {known.problem && (
+      {resource.problem && (
         <div class="retry">
-          <ErrorMessage problem={known.problem} />
+          <ErrorMessage problem={resource.problem} />
           <button type="button" class="btn" onClick={() => void site.load(path)}>
             {say('again')}
           </button>
         </div>
       )}
-      {known.value !== null && children(known.value)}
-      {known.value === null && !known.problem && (
+      {resource.value !== null && children(resource.value)}
+      {resource.value === null && !resource.problem && (
         <div class="ghosts comes-late" aria-hidden="true">
           {[0, 1, 2, 3, 4, 5].map(each => (
             <i key={each} />
@@ -48,7 +48,7 @@ export function AsyncContent<Value>({ path, known, children }: AsyncContentProps
   )
 }
 
-/** One sentence, and the next useful act. */
+/** A short message for an empty list. `children` offer the next step. */
 export function EmptyState({ title, text, children }: { title: string; text?: string; children?: ComponentChildren }) {
   return (
     <div class="nothing">

@@ -3,14 +3,14 @@ import { type AdminKey, useWords } from '../words.ts'
 
 const MARK = '\u0001'
 
-/** A sentence with something drawn in its places. */
-export function Sentence({ of, places }: { of: AdminKey; places: Readonly<Record<string, ComponentChildren>> }) {
+/** A translated sentence whose placeholders are filled with elements. */
+export function Sentence({ textKey, values }: { textKey: AdminKey; values: Readonly<Record<string, ComponentChildren>> }) {
   const say = useWords()
-  const marked = Object.fromEntries(Object.keys(places).map(name => [name, `${MARK}${name}${MARK}`]))
-  // Every second part is the name of a place.
-  return say(of, marked)
+  const marked = Object.fromEntries(Object.keys(values).map(name => [name, `${MARK}${name}${MARK}`]))
+  // Every second part is the name of a placeholder.
+  return say(textKey, marked)
     .split(MARK)
-    .map((part, at) => (at % 2 ? places[part] : part))
+    .map((part, index) => (index % 2 ? values[part] : part))
 }
 
 /** A value in a sentence. */

@@ -10,37 +10,36 @@ import { ErrorMessage } from './feedback.tsx'
 interface SheetProps {
   title: string
   onClose: () => void
-  /** Left out: there is nothing to save. It closes when this is done, unless that answers false. */
+  /** Omit it if there is nothing to save. The sheet closes after saving, unless this resolves to false. */
   save?: () => Promise<unknown>
-  /** Of the button that saves. */
-  go?: string
-  /** Saving shows what came of it, in the same sheet. */
+  submitLabel?: string
+  /** Keeps the sheet open after saving, so that it can show the result. */
   staysOpen?: boolean
-  /** Something was changed: closing asks first. */
+  /** If true, closing the sheet asks for confirmation. */
   isChanged?: boolean
   isWide?: boolean
   children: ComponentChildren
 }
 
-/** A form over the page, for one thing. */
-export function Sheet({ title, onClose, save, go, staysOpen, isChanged = false, isWide, children }: SheetProps) {
+/** A modal form that edits one item. */
+export function Sheet({ title, onClose, save, submitLabel, staysOpen, isChanged = false, isWide, children }: SheetProps) {
   const say = useWords()
   const site = useSite()
   const { act, problem, state } = useAction()
   const form = useRef<HTMLFormElement>(null)
   useUnsavedWarning(isChanged)
-  // Behind the dialog's own effect, which would choose the button that closes it.
+  // This runs after the dialog's own effect, which would focus the close button.
   useLayoutEffect(() => form.current?.querySelector<HTMLElement>('input, select, textarea, .btn')?.focus(), [])
-  const leave = async () => {
-    const question = { title: say('ask.leave'), text: say('ask.leave_why'), go: say('ask.drop'), stay: say('ask.stay') }
+  const requestClose = async () => {
+    const question = { title: say('ask.leave'), text: say('ask.leave_why'), confirmLabel: say('ask.drop'), cancelLabel: say('ask.stay') }
     if (!isChanged || (await site.confirm(question))) onClose()
   }
   return (
-    <Modal label={title} class={`sheet ${isWide ? 'wide-sheet' : 'admin-sheet'}`} onClose={() => void leave()}>
+    <Modal label={title} class={`sheet ${isWide ? 'wide-sheet' : 'admin-sheet'}`} onClose={() => void requestClose()}>
       <header class="bar">
         <h2>{title}</h2>
         <span class="gap" />
-        <button type="button" class="ib" aria-label={say('close')} onClick={() => void leave()}>
+        <button type="button" class="ib" aria-label={say('close')} onClick={() => void requestClose()}>
           <Icon path={close} />
         </button>
       </header>
@@ -57,12 +56,12 @@ export function Sheet({ title, onClose, save, go, staysOpen, isChanged = false, 
         <ErrorMessage problem={problem} />
         <p class="form-do">
           {save && (
-            <button type="button" class="btn" onClick={() => void leave()}>
+            <button type="button" class="btn" onClick={() => void requestClose()}>
               {say('cancel')}
             </button>
           )}
           <button type="submit" class="btn main" aria-disabled={state === 'busy'}>
-            {go ?? say(save ? 'do.save' : 'do.done')}
+            {submitLabel ?? say(save ? 'do.save' : 'do.done')}
           </button>
         </p>
       </form>

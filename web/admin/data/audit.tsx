@@ -5,8 +5,8 @@ import { useNames } from '../people/people-data.ts'
 import { useAction, useSite } from '../site/use-site.ts'
 import { type AdminKey, useWords } from '../words.ts'
 
-/** What an act is about, by the beginning of its path. */
-const ABOUT: Readonly<Record<string, AdminKey>> = {
+/** The topic of an audit entry, by the first segment of its path. */
+const TOPICS: Readonly<Record<string, AdminKey>> = {
   agents: 'tab.people',
   seats: 'tab.people',
   teams: 'tab.teams',
@@ -35,11 +35,11 @@ const SIGN_IN_METHODS = /^\/v1\/(me\/(sign-in|totp|passkeys|recovery-codes|sso)|
 
 function keyOf(target: string): AdminKey | undefined {
   if (target.startsWith('/v1/agents/login')) return 'in.title'
-  if (target.startsWith('/everdesk.config.')) return ABOUT.settings
-  return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : ABOUT[target.split('/')[2]?.split('?')[0] ?? '']
+  if (target.startsWith('/everdesk.config.')) return TOPICS.settings
+  return SIGN_IN_METHODS.test(target) ? 'tab.sign_in' : TOPICS[target.split('/')[2]?.split('?')[0] ?? '']
 }
 
-/** What administrators of the site did. */
+/** The audit log of the site's administrators. */
 export function Audit() {
   const say = useWords()
   const site = useSite()
@@ -55,7 +55,7 @@ export function Audit() {
   }
   return (
     <>
-      <SectionTitle of={say('tab.audit')} />
+      <SectionTitle text={say('tab.audit')} />
       <p class="about">{say('audit.about')}</p>
       <ErrorMessage problem={problem} />
       <AuditLog read={query => site.api.get<AuditPage>(`audit?${query}`)} act={act} nameOf={nameOf} aboutOf={aboutOf} />

@@ -12,20 +12,20 @@ type BlocklistEntry = Pick<SiteSchema<'BlockedView'>, 'name'> &
 
 const pathOf = ({ name }: Pick<BlocklistEntry, 'name'>) => `blocklist/${encodeURIComponent(name)}`
 
-/** Networks and words that are not let through. */
+/** The site's blocked networks and words. */
 export function Blocklist() {
   const say = useWords()
   return (
     <EditableList<{ blocked: readonly BlocklistEntry[] }, BlocklistEntry>
       title="tab.blocklist"
       about="block.about"
-      one="block.one"
+      addLabel="block.one"
       path="blocklist"
       rows={({ blocked }) => blocked}
       nameOf={({ name }) => name}
-      textOf={({ network, word }) => network ?? word ?? ''}
+      searchTextOf={({ network, word }) => network ?? word ?? ''}
       pathOf={pathOf}
-      draw={({ name, network, word }) => (
+      renderRow={({ name, network, word }) => (
         <>
           <b dir="auto">{network ?? word}</b> <span class="tag">{say(network ? 'block.network' : 'block.word')}</span>
           <span class="cut" dir="auto">
@@ -48,17 +48,17 @@ function BlockSheet({ blocked, others, onClose }: SheetProps) {
   const say = useWords()
   const site = useSite()
   const [kind, setKind] = useState<'word' | 'network'>(blocked?.network ? 'network' : 'word')
-  const before = { name: blocked?.name ?? '', text: blocked?.network ?? blocked?.word ?? '' }
-  const [draft, setDraft] = useState(before)
+  const initial = { name: blocked?.name ?? '', text: blocked?.network ?? blocked?.word ?? '' }
+  const [draft, setDraft] = useState(initial)
   const text = draft.text.trim()
-  // People care for what is blocked; a reason is there if they want one.
+  // The reason is optional, so the name defaults to the blocked text.
   const name = draft.name.trim() || text.replaceAll('/', ' ')
   return (
     <Sheet
       title={say('block.one')}
       onClose={onClose}
       save={() => site.write('PUT', pathOf({ name }), { [kind]: text })}
-      isChanged={draft.text !== before.text}
+      isChanged={draft.text !== initial.text}
     >
       <SelectField
         label={say('attr.type')}
@@ -78,7 +78,7 @@ function BlockSheet({ blocked, others, onClose }: SheetProps) {
       />
       <TextField
         label={say('block.reason')}
-        fault={others.some(each => each.name === name) ? say('say.taken') : undefined}
+        error={others.some(each => each.name === name) ? say('say.taken') : undefined}
         maxLength={100}
         disabled={blocked !== null}
         value={draft.name}

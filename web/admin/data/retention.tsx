@@ -21,15 +21,15 @@ const FIELDS: readonly (readonly [Days, AdminKey, AdminKey])[] = [
   ['login_max_days', 'keep.max', 'keep.never'],
 ]
 
-/** For how long conversations and logins are kept. */
+/** The retention periods of conversations and logins. */
 export function Retention() {
   const say = useWords()
-  const known = useResource<Settings>('settings')
+  const resource = useResource<Settings>('settings')
   return (
     <>
-      <SectionTitle of={say('tab.retention')} />
+      <SectionTitle text={say('tab.retention')} />
       <StorageUse />
-      <AsyncContent path="settings" known={known}>
+      <AsyncContent path="settings" resource={resource}>
         {settings => <Form settings={settings} />}
       </AsyncContent>
     </>
@@ -45,8 +45,8 @@ function Form({ settings }: { settings: Settings }) {
     const question = {
       title: say('keep.ask', { n: value.retention_days }),
       text: say('keep.ask_why'),
-      go: say('do.save'),
-      stay: say('cancel'),
+      confirmLabel: say('do.save'),
+      cancelLabel: say('cancel'),
     }
     if (isShorter && !(await site.confirm(question))) return false
     const { retention_days, archive_after_days, archive_files_after_hours, login_idle_days, login_max_days } = value

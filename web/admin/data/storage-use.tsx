@@ -6,7 +6,7 @@ type Storage = SiteResponse<'StorageView'>
 
 const MIB = 1 << 20
 
-/** How much of its storage quota the site uses. Nodes measure this only for sites with a quota. */
+/** Shows how much of its storage quota the site uses. Nodes measure this only for sites with a quota. */
 export function StorageUse() {
   const say = useWords()
   const { used_bytes: used = null, quota_bytes: quota } = useResource<Storage>('storage').value ?? {}

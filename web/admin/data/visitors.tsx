@@ -14,20 +14,20 @@ import { useWords } from '../words.ts'
 
 type ExportPage = SiteSchema<'Export'>
 
-const FOUND_MAX = 20
+const RESULTS_MAX = 20
 
-/** Everything that is kept of a visitor. It comes part by part, and is one file. */
+/** Fetches all stored data of a visitor page by page, and combines it into one JSON document. */
 async function fetchExport(site: Site, visitor: string): Promise<string> {
   const events: object[] = []
   for (let after = ''; ; ) {
-    const part: ExportPage = await site.api.get(`visitors/${visitor}/export${after && `?after=${after}`}`)
-    events.push(...part.events)
-    if (!part.next) return JSON.stringify({ session: part.session, earlier: part.earlier, events }, null, 2)
-    after = part.next
+    const page: ExportPage = await site.api.get(`visitors/${visitor}/export${after && `?after=${after}`}`)
+    events.push(...page.events)
+    if (!page.next) return JSON.stringify({ session: page.session, earlier: page.earlier, events }, null, 2)
+    after = page.next
   }
 }
 
-/** Gives out or erases what is known of a visitor. */
+/** Exports or erases a visitor's data. */
 export function Visitors() {
   const say = useWords()
   const site = useSite()
@@ -35,12 +35,12 @@ export function Visitors() {
   const [found, setFound] = useState<readonly LineView[] | null>(null)
   const { act, problem } = useAction()
   const search = async () => {
-    const asked = new URLSearchParams({
+    const params = new URLSearchParams({
       who: query.trim(),
       state: 'open,waiting,snoozed,closed',
-      limit: String(FOUND_MAX),
+      limit: String(RESULTS_MAX),
     })
-    const { lines } = await site.api.get<InboxPage>(`inbox?${asked}`)
+    const { lines } = await site.api.get<InboxPage>(`inbox?${params}`)
     setFound(lines)
   }
   const erase = async (line: LineView) => {
@@ -48,8 +48,8 @@ export function Visitors() {
     const question = {
       title: say('erase.ask', { name }),
       text: say('erase.why'),
-      go: say('erase.go'),
-      stay: say('cancel'),
+      confirmLabel: say('erase.go'),
+      cancelLabel: say('cancel'),
     }
     if (!(await site.confirm(question))) return
     const isErased = await act(() => site.write('DELETE', `visitors/${line.visitor}`))
@@ -59,7 +59,7 @@ export function Visitors() {
     act(async () => saveFile(`visitor-${line.visitor}.json`, await fetchExport(site, line.visitor), 'application/json'))
   return (
     <>
-      <SectionTitle of={say('tab.visitors')} />
+      <SectionTitle text={say('tab.visitors')} />
       <p class="about">{say('erase.about')}</p>
       <form
         class="plain-form"

@@ -24,12 +24,12 @@ export function DeviceList({ keys: { view, owner, devices } }: { keys: CheckedKe
   const [approving, setApproving] = useState<CheckedDevice | null>(null)
   const remove = async (device: CheckedDevice) => {
     const question = { title: say('ask.remove', { name: labelOf(device) }), text: say('crypt.remove_why') }
-    if (await site.confirm({ ...question, go: say('do.remove'), stay: say('cancel') }))
+    if (await site.confirm({ ...question, confirmLabel: say('do.remove'), cancelLabel: say('cancel') }))
       await act(() => site.write('DELETE', `${PATH}/devices/${device.device}`))
   }
   return (
     <>
-      <SectionTitle of={say('crypt.devices')} level={2}>
+      <SectionTitle text={say('crypt.devices')} level={2}>
         {owner && !devices.some(({ isOwn, isApproved }) => isOwn && isApproved) && (
           <button type="button" class="btn small" onClick={() => void act(() => approveThisBrowser(site, owner))}>
             {say('crypt.add_this')}
@@ -100,11 +100,11 @@ function ApprovalSheet({ name, fingerprint, approve, onClose }: ApprovalSheetPro
     return false
   }
   return (
-    <Sheet title={say('crypt.approve_one', { name })} go={say('crypt.approve')} save={save} onClose={onClose}>
+    <Sheet title={say('crypt.approve_one', { name })} submitLabel={say('crypt.approve')} save={save} onClose={onClose}>
       <p>{say('crypt.approve_why')}</p>
       <TextField
         label={say('crypt.device_fingerprint')}
-        fault={typed === rejected ? say('crypt.mismatch') : undefined}
+        error={typed === rejected ? say('crypt.mismatch') : undefined}
         required
         spellcheck={false}
         value={typed}

@@ -22,29 +22,29 @@ const POLL_MS = 5000
 export function Encryption() {
   const say = useEncryptionWords()
   const site = useSite()
-  const known = useResource<EndToEndView>(PATH)
+  const resource = useResource<EndToEndView>(PATH)
   useEffect(() => {
     const timer = setInterval(() => document.hidden || void site.load(PATH), POLL_MS)
     return () => clearInterval(timer)
   }, [site])
   return (
     <>
-      <SectionTitle of={say('crypt.title')} />
+      <SectionTitle text={say('crypt.title')} />
       <p class="about">{say('crypt.about')}</p>
-      <AsyncContent path={PATH} known={known}>
+      <AsyncContent path={PATH} resource={resource}>
         {view => {
           if (site.role !== 'owner') return <p class="about">{say('crypt.only_owners')}</p>
           if (!crypto.subtle || (view.suite ?? SUITE) !== SUITE) return <Warning>{say('crypt.unsupported')}</Warning>
           return view.signing_key ? <Settings view={view} /> : <SetUp view={view} />
         }}
       </AsyncContent>
-      <SectionTitle of={say('crypt.stops')} level={2} />
+      <SectionTitle text={say('crypt.stops')} level={2} />
       <ul class="about encryption-limits">
         {([1, 2, 3, 4, 5, 6] as const).map(n => (
           <li key={n}>{say(`crypt.stops_${n}`)}</li>
         ))}
       </ul>
-      <SectionTitle of={say('crypt.risks')} level={2} />
+      <SectionTitle text={say('crypt.risks')} level={2} />
       <ul class="about encryption-limits">
         {([1, 2, 3, 4, 5] as const).map(n => (
           <li key={n}>{say(`crypt.risks_${n}`)}</li>
@@ -71,8 +71,8 @@ function Settings({ view }: { view: EndToEndView }) {
     const question = {
       title: say('crypt.off_ask'),
       text: say('crypt.off_why'),
-      go: say('crypt.off'),
-      stay: say('cancel'),
+      confirmLabel: say('crypt.off'),
+      cancelLabel: say('cancel'),
     }
     if (enabled || (await site.confirm(question))) await act(() => site.write('PUT', PATH, { enabled }))
   }

@@ -18,7 +18,7 @@ export interface CheckedKeys {
   view: EndToEndView
   /** Null until the owner enters the recovery code. */
   owner: OwnerKey | null
-  /** This browser has a signing key, and the node names another. */
+  /** This browser has a signing key, but the node reports a different one. */
   hasChanged: boolean
   devices: readonly CheckedDevice[]
 }
@@ -82,7 +82,7 @@ export async function approveDevice(
     )
 }
 
-/** It needs no comparison of fingerprints, because the device key comes from this browser. */
+/** No fingerprint comparison is needed, because the device key comes from this browser. */
 export async function approveThisBrowser(site: Site, owner: OwnerKey): Promise<void> {
   const { agent, public_key } = await ensureDevice(store, site.account.agent, owner.signingKey)
   const view = await site.api.writeWithRetry<EndToEndView>('POST', `${PATH}/devices`, {

@@ -30,7 +30,7 @@ export function SetUp({ view }: { view: EndToEndView }) {
       {generated && (
         <Sheet
           title={say('crypt.code')}
-          go={say('crypt.create')}
+          submitLabel={say('crypt.create')}
           save={() => create(generated.owner)}
           onClose={() => setGenerated(null)}
         >
@@ -79,10 +79,10 @@ export function Unlock({ signingKey }: { signingKey: string }) {
         </button>
       </p>
       {code !== null && (
-        <Sheet title={say('crypt.unlock')} go={say('crypt.unlock_go')} save={unlock} onClose={() => setCode(null)}>
+        <Sheet title={say('crypt.unlock')} submitLabel={say('crypt.unlock_go')} save={unlock} onClose={() => setCode(null)}>
           <TextField
             label={say('crypt.code')}
-            fault={code === wrongCode ? say('crypt.code_wrong') : undefined}
+            error={code === wrongCode ? say('crypt.code_wrong') : undefined}
             required
             spellcheck={false}
             value={code}

@@ -21,13 +21,13 @@ export function SiteKeySection({ keys }: { keys: CheckedKeys }) {
   const [rotating, setRotating] = useState<CheckedKeys | null>(null)
   const forget = async (action: 'lock' | 'reset') => {
     const title = say(`crypt.${action}`)
-    if (!(await site.confirm({ title, text: say(`crypt.${action}_why`), go: title, stay: say('cancel') }))) return
+    if (!(await site.confirm({ title, text: say(`crypt.${action}_why`), confirmLabel: title, cancelLabel: say('cancel') }))) return
     if (action === 'reset') await site.api.write('DELETE', PATH)
     await saveOwnerKey(site, undefined)
   }
   return (
     <>
-      <SectionTitle of={say('crypt.key', { n: view.keys.length })} level={2} />
+      <SectionTitle text={say('crypt.key', { n: view.keys.length })} level={2} />
       {view.rotation_needed && <Warning>{say('crypt.rotate_needed')}</Warning>}
       <p class="about">{say('crypt.key_why')}</p>
       <p class="save-row">
@@ -65,7 +65,7 @@ function RotationSheet({ keys, owner, onClose }: { keys: CheckedKeys; owner: Own
     await site.load(PATH)
   }
   return (
-    <Sheet title={say('crypt.rotate')} go={say('do.create')} save={save} onClose={onClose}>
+    <Sheet title={say('crypt.rotate')} submitLabel={say('do.create')} save={save} onClose={onClose}>
       <CheckboxGroup
         label={say('crypt.rotate_why')}
         hint={say('crypt.rotate_hint')}

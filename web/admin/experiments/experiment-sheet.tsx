@@ -22,8 +22,8 @@ interface Props {
 export function ExperimentSheet({ experiment, others, onClose }: Props) {
   const say = useExperimentWords()
   const site = useSite()
-  const [before] = useState(() => draftOf(experiment))
-  const [draft, setDraft] = useState(before)
+  const [initial] = useState(() => draftOf(experiment))
+  const [draft, setDraft] = useState(initial)
   const [language, setLanguage] = useState(say.language)
   const [taken] = useState(others.map(({ name }) => name))
   const change = (part: Partial<ExperimentDraft>) => setDraft({ ...draft, ...part })
@@ -38,13 +38,13 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
       isWide
       onClose={onClose}
       save={save}
-      isChanged={draft !== before}
+      isChanged={draft !== initial}
     >
       <div class="two">
         <TextField
           label={say('say.name')}
           hint={say('experiment.name_why')}
-          fault={isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          error={isTaken(draft.name, taken) ? say('say.taken') : undefined}
           required
           maxLength={62}
           pattern="[\p{L}\p{N}._\-]+"
@@ -67,9 +67,9 @@ export function ExperimentSheet({ experiment, others, onClose }: Props) {
         options={languageOptions(translated, language, say)}
         onPick={setLanguage}
       />
-      {variants.map((variant, at) => (
+      {variants.map((variant, index) => (
         <VariantFields
-          key={at}
+          key={index}
           draft={draft}
           variant={variant}
           language={language}

@@ -9,7 +9,9 @@ export type ExperimentList = Override<SiteResponse<'ExperimentList'>, { experime
 export type Report = SiteResponse<'ExperimentReport'>
 export type MetricName = keyof Report['variants'][number]['metrics']
 
-/** The percentage is text while it is edited. A saved variant keeps its name, because its results are stored under it. */
+/**
+ * The percentage is text while it is edited. A saved variant keeps its name, because its results are stored under it.
+ */
 export type VariantDraft = Override<Experiment['variants'][number], { percent: string }> & { isSaved: boolean }
 
 export const experimentPath = (name: string) => `experiments/${encodeURIComponent(name)}`
@@ -38,7 +40,7 @@ export const draftOf = (experiment: Experiment | null) => ({
 
 export type ExperimentDraft = ReturnType<typeof draftOf>
 
-/** The control gets what the other variants leave, so a rollout needs only one number to change. */
+/** The control gets the remaining percentage, so a rollout needs only one number to change. */
 export const controlPercent = (variants: readonly VariantDraft[]) =>
   variants.slice(1).reduce((rest, { percent }) => rest - Number(percent), 100)
 
@@ -46,9 +48,9 @@ export const bodyOf = ({ on, goal, when, variants }: ExperimentDraft) => ({
   on,
   goal: goal.trim() || null,
   when: when.map(conditionOf),
-  variants: variants.map(({ isSaved: _, ...variant }, at) => ({
+  variants: variants.map(({ isSaved: _, ...variant }, index) => ({
     ...variant,
-    percent: at === 0 ? controlPercent(variants) : Number(variant.percent),
+    percent: index === 0 ? controlPercent(variants) : Number(variant.percent),
     greeting: filledTexts(variant.greeting),
   })),
 })

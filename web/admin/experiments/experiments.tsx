@@ -24,21 +24,21 @@ export function Experiments() {
       <EditableList<ExperimentList, Experiment>
         title="tab.experiments"
         about="experiments.about"
-        one="experiments.one"
+        addLabel="experiments.one"
         path="experiments"
         isReadOnly={isReadOnly}
         rows={({ experiments }) => experiments}
         nameOf={({ name }) => name}
         pathOf={({ name }) => experimentPath(name)}
-        removing="experiments.remove_why"
-        draw={experiment => <ExperimentRow experiment={experiment} isReadOnly={isReadOnly} />}
+        removeWarning="experiments.remove_why"
+        renderRow={experiment => <ExperimentRow experiment={experiment} isReadOnly={isReadOnly} />}
         edit={(experiment, onClose, others) => (
           <ExperimentSheet experiment={experiment} others={others} onClose={onClose} />
         )}
       />
       {shown && (
         <section class="experiment-report">
-          <SectionTitle of={say('experiment.report_title', { name: shown.name })} level={2}>
+          <SectionTitle text={say('experiment.report_title', { name: shown.name })} level={2}>
             {all.length > 1 && (
               <SelectField
                 isBare
@@ -64,10 +64,10 @@ function ExperimentRow({ experiment, isReadOnly }: { experiment: Experiment; isR
   const site = useSite()
   const { act, problem } = useAction()
   const { name, on, variants } = experiment
-  const turn = (on: boolean) => act(() => site.write('PUT', experimentPath(name), { on }))
+  const setEnabled = (on: boolean) => act(() => site.write('PUT', experimentPath(name), { on }))
   return (
     <div class="trigger">
-      {!isReadOnly && <RowSwitch label={name} isOn={on} onSwitch={on => void turn(on)} />}
+      {!isReadOnly && <RowSwitch label={name} isOn={on} onSwitch={on => void setEnabled(on)} />}
       <div class="experiment-row">
         <p>
           <b>{name}</b> <span class={`tag ${on ? 'ok' : ''}`}>{say(on ? 'experiment.on' : 'experiment.off')}</span>

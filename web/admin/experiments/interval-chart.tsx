@@ -16,8 +16,8 @@ export function IntervalChart({ metric, variants }: { metric: MetricName; varian
     <section class="intervals" aria-label={say(`experiment.${metric}`)}>
       <h3>{say(`experiment.${metric}`)}</h3>
       <ul>
-        {variants.map(({ name, metrics: { [metric]: estimate } }, at) => (
-          <li key={name} class={at === 0 ? 'is-control' : ''}>
+        {variants.map(({ name, metrics: { [metric]: estimate } }, index) => (
+          <li key={name} class={index === 0 ? 'is-control' : ''}>
             <span>{name}</span>
             {estimate ? (
               <>

@@ -18,9 +18,9 @@ const METRICS: readonly MetricName[] = [
 export function ExperimentReport({ name, hasGreeting }: { name: string; hasGreeting: boolean }) {
   const say = useExperimentWords()
   const path = `${experimentPath(name)}/report`
-  const known = useResource<Report>(path)
+  const resource = useResource<Report>(path)
   return (
-    <AsyncContent path={path} known={known}>
+    <AsyncContent path={path} resource={resource}>
       {({ verdict, partial, variants }) => {
         const measured = METRICS.filter(metric => variants.some(({ metrics }) => metrics[metric]))
         return (

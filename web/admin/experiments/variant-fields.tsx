@@ -21,18 +21,18 @@ interface Props {
 
 export function VariantFields({ draft: { name, variants }, variant, language, onChange }: Props) {
   const say = useExperimentWords()
-  const at = variants.indexOf(variant)
-  const isControl = at === 0
-  const change = (part: Partial<VariantDraft>) => onChange(replaceAt(variants, at, { ...variant, ...part }))
-  const taken = variants.slice(0, at).map(each => each.name)
+  const index = variants.indexOf(variant)
+  const isControl = index === 0
+  const change = (part: Partial<VariantDraft>) => onChange(replaceAt(variants, index, { ...variant, ...part }))
+  const taken = variants.slice(0, index).map(each => each.name)
   const rest = controlPercent(variants)
   return (
     <fieldset class="variant">
-      <legend class="label">{isControl ? say('experiment.control') : say('experiment.variant', { n: at })}</legend>
+      <legend class="label">{isControl ? say('experiment.control') : say('experiment.variant', { n: index })}</legend>
       <div class="two">
         <TextField
           label={say('say.name')}
-          fault={isTaken(variant.name, taken) ? say('say.taken') : undefined}
+          error={isTaken(variant.name, taken) ? say('say.taken') : undefined}
           required
           maxBytes={LABEL_BYTES_MAX - `${name}:`.length}
           disabled={variant.isSaved}
@@ -42,7 +42,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
         <TextField
           label={say('experiment.percent')}
           hint={isControl && say('experiment.rest')}
-          fault={!isControl && rest < 0 ? say('experiment.too_many') : undefined}
+          error={!isControl && rest < 0 ? say('experiment.too_many') : undefined}
           type="number"
           required
           min={0}
@@ -62,7 +62,7 @@ export function VariantFields({ draft: { name, variants }, variant, language, on
         onText={text => change({ greeting: { ...variant.greeting, [language]: text } })}
       />
       {!isControl && variants.length > 2 && (
-        <button type="button" class="btn bare small start" onClick={() => onChange(removeAt(variants, at))}>
+        <button type="button" class="btn bare small start" onClick={() => onChange(removeAt(variants, index))}>
           {say('do.remove_one', { name: variant.name })}
         </button>
       )}

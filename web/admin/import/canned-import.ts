@@ -1,4 +1,4 @@
-// Canned replies out of a table.
+// Parses canned replies from a table.
 
 import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
 import type { TeamSettings } from '../people/people-data.ts'
@@ -38,31 +38,31 @@ const TEXT_BYTES_MAX = 8192
 
 export async function readCanned(text: string, teams: readonly TeamSettings[]) {
   const table = await readTable(text, CANNED_COLUMNS)
-  const faults: ImportError[] = [...table.faults]
+  const errors: ImportError[] = [...table.faults]
   const seen = new Map<string, number>()
   const rows: CannedRow[] = []
   for (const { row, cells } of table.rows) {
     const shortcut = normalizeShortcut(cells.shortcut)
     const team = cells.team ? teamOf(cells.team, teams) : null
-    const place = `${shortcut} ${team}`
-    const earlier = seen.get(place)
-    const refuse = (fault: Omit<ImportError, 'row'>) => faults.push({ row, ...fault })
-    if (!shortcut) refuse({ text: 'csv.no_shortcut' })
-    else if (!isValidShortcut(shortcut)) refuse({ text: 'csv.bad_shortcut', places: { name: shortcut } })
-    else if (!cells.text) refuse({ text: 'csv.no_text', places: { name: shortcut } })
+    const key = `${shortcut} ${team}`
+    const earlier = seen.get(key)
+    const reject = (error: Omit<ImportError, 'row'>) => errors.push({ row, ...error })
+    if (!shortcut) reject({ text: 'csv.no_shortcut' })
+    else if (!isValidShortcut(shortcut)) reject({ text: 'csv.bad_shortcut', places: { name: shortcut } })
+    else if (!cells.text) reject({ text: 'csv.no_text', places: { name: shortcut } })
     else if (new TextEncoder().encode(cells.text).length > TEXT_BYTES_MAX)
-      refuse({ text: 'csv.long_text', places: { name: shortcut } })
-    else if (team === undefined) refuse({ text: 'csv.no_team', places: { name: cells.team } })
-    else if (earlier) refuse({ text: 'csv.twice', places: { name: shortcut, n: earlier } })
+      reject({ text: 'csv.long_text', places: { name: shortcut } })
+    else if (team === undefined) reject({ text: 'csv.no_team', places: { name: cells.team } })
+    else if (earlier) reject({ text: 'csv.twice', places: { name: shortcut, n: earlier } })
     else {
-      seen.set(place, row)
+      seen.set(key, row)
       rows.push({ row, shortcut, text: cells.text, team })
     }
   }
-  return { rows, faults }
+  return { rows, errors }
 }
 
-/** The id of a team by its name, in any letter case and width, or by its id; undefined: there is none. */
+/** Finds a team's ID by its name or ID, ignoring case and character width. Undefined if there is no such team. */
 export const teamOf = (name: string, teams: readonly TeamSettings[]) =>
   teams.find(team =>
     [team.name, team.team].some(each => toHalfWidth(each).toLowerCase() === toHalfWidth(name).toLowerCase()),

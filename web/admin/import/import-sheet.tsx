@@ -22,44 +22,44 @@ interface NumberedRow {
 export interface Importer<Row extends NumberedRow> {
   title: AdminKey
   about: AdminKey
-  read(text: string, teams: readonly TeamSettings[]): Promise<{ rows: readonly Row[]; faults: readonly ImportError[] }>
-  /** What is shown of a row before it is imported. */
-  draw(row: Row): readonly [string, string]
-  /** Answers what has to be kept of it: a link for a new colleague. */
+  read(text: string, teams: readonly TeamSettings[]): Promise<{ rows: readonly Row[]; errors: readonly ImportError[] }>
+  /** The two columns that the preview shows for a row. */
+  preview(row: Row): readonly [string, string]
+  /** Imports a row. Returns the password link of a new teammate, or null. */
   write(site: Site, row: Row): Promise<string | null>
-  /** Paths that are other ones afterwards. */
+  /** The API paths to reload after the import. */
   changes: readonly string[]
 }
 
 const SHOWN_MAX = 5
-const FAULTS_MAX = 50
+const ERRORS_MAX = 50
 
 interface RowError {
   row: number
   text: string
 }
 
-/** A file is chosen, looked at, and then imported row by row. */
+/** Lets the user choose a file, previews it, and then imports it row by row. */
 export function ImportSheet<Row extends NumberedRow>(props: {
-  kind: Importer<Row>
+  importer: Importer<Row>
   teams: readonly TeamSettings[]
   onClose: () => void
 }) {
-  const { kind, teams, onClose } = props
+  const { importer, teams, onClose } = props
   const say = useWords()
   const site = useSite()
   const [bytes, setBytes] = useState<Uint8Array | null>(null)
   const [encoding, setEncoding] = useState<Encoding>('utf-8')
-  const [found, setFound] = useState<Awaited<ReturnType<Importer<Row>['read']>> | null>(null)
+  const [parsed, setParsed] = useState<Awaited<ReturnType<Importer<Row>['read']>> | null>(null)
   const [done, setDone] = useState<number | null>(null)
   const [links, setLinks] = useState<readonly string[]>([])
-  const [refused, setRefused] = useState<readonly RowError[]>([])
+  const [rejected, setRejected] = useState<readonly RowError[]>([])
 
   useEffect(() => {
-    let isWanted = true
-    if (bytes) void kind.read(decode(bytes, encoding), teams).then(next => isWanted && setFound(next))
+    let isCurrent = true
+    if (bytes) void importer.read(decode(bytes, encoding), teams).then(next => isCurrent && setParsed(next))
     return () => {
-      isWanted = false
+      isCurrent = false
     }
   }, [bytes, encoding])
 
@@ -70,46 +70,46 @@ export function ImportSheet<Row extends NumberedRow>(props: {
       setBytes(next)
     } else {
       setBytes(null)
-      setFound({ rows: [], faults: [next] })
+      setParsed({ rows: [], errors: [next] })
     }
   }
   const run = async () => {
-    const rows = found?.rows ?? []
+    const rows = parsed?.rows ?? []
     setDone(0)
-    for (const [at, row] of rows.entries()) {
+    for (const [index, row] of rows.entries()) {
       try {
-        const link = await kind.write(site, row)
-        if (link) setLinks(all => [...all, `${kind.draw(row)[0]}: ${passwordLinkUrl(site, link)}`])
+        const link = await importer.write(site, row)
+        if (link) setLinks(all => [...all, `${importer.preview(row)[0]}: ${passwordLinkUrl(site, link)}`])
       } catch (error) {
         const { text, detail } = await toProblem(error)
-        setRefused(all => [...all, { row: row.row, text: [say(text), detail].filter(Boolean).join(' ') }])
+        setRejected(all => [...all, { row: row.row, text: [say(text), detail].filter(Boolean).join(' ') }])
       }
-      setDone(at + 1)
+      setDone(index + 1)
     }
-    await site.refresh(kind.changes)
+    await site.refresh(importer.changes)
   }
-  const rows = found?.rows ?? []
+  const rows = parsed?.rows ?? []
   const isRunning = done !== null && done < rows.length
   const isDone = done !== null && !isRunning
-  const faults: RowError[] = [
-    ...(found?.faults ?? []).map(({ row, text, places }) => ({ row: row ?? 0, text: say(text, places) })),
-    ...refused,
+  const errors: RowError[] = [
+    ...(parsed?.errors ?? []).map(({ row, text, places }) => ({ row: row ?? 0, text: say(text, places) })),
+    ...rejected,
   ]
   const canStart = rows.length > 0 && done === null
   return (
     <Sheet
-      title={say(kind.title)}
+      title={say(importer.title)}
       isWide
       onClose={onClose}
       isChanged={isRunning || links.length > 0}
       staysOpen
-      {...((canStart || isRunning) && { save: run, go: say('csv.go', { n: rows.length }) })}
+      {...((canStart || isRunning) && { save: run, submitLabel: say('csv.go', { n: rows.length }) })}
     >
-      <p>{say(kind.about)}</p>
+      <p>{say(importer.about)}</p>
       {done === null && (
         <FileDrop label={say('csv.choose')} accept={TABLE_FILE_TYPES} onFile={file => void choose(file)} />
       )}
-      {bytes && found && done === null && (
+      {bytes && parsed && done === null && (
         <>
           <SelectField
             label={say('csv.letters')}
@@ -123,10 +123,10 @@ export function ImportSheet<Row extends NumberedRow>(props: {
               {rows.slice(0, SHOWN_MAX).map(row => (
                 <div key={row.row}>
                   <dt class="cut" dir="auto">
-                    {kind.draw(row)[0]}
+                    {importer.preview(row)[0]}
                   </dt>
                   <dd class="cut" dir="auto">
-                    {kind.draw(row)[1]}
+                    {importer.preview(row)[1]}
                   </dd>
                 </div>
               ))}
@@ -135,19 +135,19 @@ export function ImportSheet<Row extends NumberedRow>(props: {
         </>
       )}
       <p role="status">
-        {found && done === null && rows.length > 0 && say('csv.found', { n: rows.length })}
+        {parsed && done === null && rows.length > 0 && say('csv.found', { n: rows.length })}
         {isRunning && say('csv.progress', { n: done, all: rows.length })}
-        {isDone && say('csv.done', { n: rows.length - refused.length })}
+        {isDone && say('csv.done', { n: rows.length - rejected.length })}
       </p>
       <div role="alert">
-        {faults.length > 0 && (
+        {errors.length > 0 && (
           <ul class="faults">
-            {faults.slice(0, FAULTS_MAX).map(({ row, text }) => (
+            {errors.slice(0, ERRORS_MAX).map(({ row, text }) => (
               <li key={`${row} ${text}`}>
                 {row > 0 && <b>{say('csv.row', { n: row })}</b>} {text}
               </li>
             ))}
-            {faults.length > FAULTS_MAX && <li>{say('csv.faults', { n: faults.length })}</li>}
+            {errors.length > ERRORS_MAX && <li>{say('csv.faults', { n: errors.length })}</li>}
           </ul>
         )}
       </div>

@@ -1,4 +1,4 @@
-// Colleagues out of a table.
+// Parses teammates from a table.
 import type { Role } from '../../api/types.ts'
 import { type Column, readTable, toHalfWidth } from '../../ui/import/table.ts'
 import { parseList, type TeamSettings } from '../people/people-data.ts'
@@ -7,10 +7,10 @@ import type { ImportError } from './import-sheet.tsx'
 
 export interface PersonRow {
   row: number
-  /** Of the login. */
+  /** The login name. */
   name: string
-  /** As visitors know them; empty: by the site's name. */
-  shown: string
+  /** The name that visitors see. If it is empty, they see the site's name. */
+  displayName: string
   /** Empty if the row has none. */
   email: string
   role: Role
@@ -19,7 +19,7 @@ export interface PersonRow {
   capacity: number | null
 }
 
-export const PEOPLE_COLUMNS: readonly Column<'name' | 'shown' | 'email' | 'role' | 'teams' | 'skills' | 'capacity'>[] =
+export const PEOPLE_COLUMNS: readonly Column<'name' | 'displayName' | 'email' | 'role' | 'teams' | 'skills' | 'capacity'>[] =
   [
     {
       key: 'name',
@@ -30,7 +30,7 @@ export const PEOPLE_COLUMNS: readonly Column<'name' | 'shown' | 'email' | 'role'
       ],
     },
     {
-      key: 'shown',
+      key: 'displayName',
       names: ['displayname', 'shownname', 'nickname', 'fullname', 'name', '显示名称', '显示名', '昵称', '姓名', '名称'],
     },
     { key: 'email', names: ['email', 'emailaddress', 'mail', '邮箱', '电子邮箱', '邮件'] },
@@ -50,11 +50,11 @@ const LOGIN = /^(?!\.+$)[A-Za-z0-9._@-]{1,64}$/
 
 export async function readPeople(text: string, teams: readonly TeamSettings[]) {
   const table = await readTable(text, PEOPLE_COLUMNS)
-  const faults: ImportError[] = [...table.faults]
+  const errors: ImportError[] = [...table.faults]
   const seen = new Map<string, number>()
   const rows: PersonRow[] = []
   for (const { row, cells } of table.rows) {
-    const { shown } = cells
+    const { displayName } = cells
     const name = toHalfWidth(cells.name)
     const email = toHalfWidth(cells.email) || (EMAIL.test(name) ? name : '')
     const role = ROLES[toHalfWidth(cells.role).toLowerCase()]
@@ -62,20 +62,20 @@ export async function readPeople(text: string, teams: readonly TeamSettings[]) {
     const unknown = named.find(({ team }) => !team)
     const earlier = seen.get(name.toLowerCase())
     const capacity = cells.capacity === '' ? null : Number(toHalfWidth(cells.capacity))
-    const refuse = (fault: Omit<ImportError, 'row'>) => faults.push({ row, ...fault })
-    if (!name) refuse({ text: 'csv.no_login' })
-    else if (!LOGIN.test(name)) refuse({ text: 'csv.bad_login', places: { name } })
-    else if (email && !EMAIL.test(email)) refuse({ text: 'csv.bad_email', places: { name: email } })
-    else if (!role) refuse({ text: 'csv.bad_role', places: { name: cells.role } })
-    else if (unknown) refuse({ text: 'csv.no_team', places: { name: unknown.each } })
+    const reject = (error: Omit<ImportError, 'row'>) => errors.push({ row, ...error })
+    if (!name) reject({ text: 'csv.no_login' })
+    else if (!LOGIN.test(name)) reject({ text: 'csv.bad_login', places: { name } })
+    else if (email && !EMAIL.test(email)) reject({ text: 'csv.bad_email', places: { name: email } })
+    else if (!role) reject({ text: 'csv.bad_role', places: { name: cells.role } })
+    else if (unknown) reject({ text: 'csv.no_team', places: { name: unknown.each } })
     else if (capacity !== null && !(Number.isInteger(capacity) && capacity >= 0 && capacity <= 10_000))
-      refuse({ text: 'csv.bad_capacity', places: { name: cells.capacity } })
-    else if (earlier) refuse({ text: 'csv.twice', places: { name, n: earlier } })
+      reject({ text: 'csv.bad_capacity', places: { name: cells.capacity } })
+    else if (earlier) reject({ text: 'csv.twice', places: { name, n: earlier } })
     else {
       seen.set(name.toLowerCase(), row)
       const ids = named.flatMap(({ team }) => team ?? [])
-      rows.push({ row, name, shown, email, role, teams: ids, skills: parseList(cells.skills), capacity })
+      rows.push({ row, name, displayName, email, role, teams: ids, skills: parseList(cells.skills), capacity })
     }
   }
-  return { rows, faults }
+  return { rows, errors }
 }

@@ -27,22 +27,22 @@ const SCOPES = [
 ]
 const DAY = 86_400
 
-/** Keys with which other systems ask the API. */
+/** The keys that other systems use to call the API. */
 export function ApiKeys() {
   const say = useWords()
   const site = useSite()
-  const known = useResource<SiteResponse<'Keys'>>('keys')
+  const resource = useResource<SiteResponse<'Keys'>>('keys')
   const [opened, open] = useState<'new' | { secret: string } | null>(null)
   const { act, problem } = useAction()
-  const date = (at: number) => new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium' }).format(at)
+  const date = (time_ms: number) => new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium' }).format(time_ms)
   const revoke = async (name: string) => {
     const question = { title: say('key.revoke_ask', { name }), text: say('key.revoke_why') }
-    if (await site.confirm({ ...question, go: say('key.revoke'), stay: say('cancel') }))
+    if (await site.confirm({ ...question, confirmLabel: say('key.revoke'), cancelLabel: say('cancel') }))
       await act(() => site.write('DELETE', `keys/${name}`))
   }
   return (
     <>
-      <SectionTitle of={say('tab.api_keys')}>
+      <SectionTitle text={say('tab.api_keys')}>
         <button type="button" class="btn main small" onClick={() => open('new')}>
           <Icon path={plus} size={14} />
           {say('key.one')}
@@ -50,7 +50,7 @@ export function ApiKeys() {
       </SectionTitle>
       <p class="about">{say('key.about')}</p>
       <ErrorMessage problem={problem} />
-      <AsyncContent path="keys" known={known}>
+      <AsyncContent path="keys" resource={resource}>
         {({ keys }) => (
           <>
             {keys.length === 0 && <EmptyState title={say('say.nothing')} />}
@@ -97,16 +97,16 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
   const [scopes, setScopes] = useState<readonly string[]>([])
   const [days, setDays] = useState('')
   const save = async () => {
-    const lasts = days ? { expires_in_s: Number(days) * DAY } : {}
-    const { key } = await site.write<SiteResponse<'MadeKey'>>('POST', 'keys', { name: name.trim(), scopes, ...lasts })
+    const expiry = days ? { expires_in_s: Number(days) * DAY } : {}
+    const { key } = await site.write<SiteResponse<'MadeKey'>>('POST', 'keys', { name: name.trim(), scopes, ...expiry })
     setTimeout(() => onKey(key))
   }
-  const length = (count: number) =>
+  const formatDays = (count: number) =>
     new Intl.NumberFormat(say.locale, { style: 'unit', unit: 'day', unitDisplay: 'long' }).format(count)
   return (
     <Sheet
       title={say('key.new')}
-      go={say('do.create')}
+      submitLabel={say('do.create')}
       onClose={onClose}
       save={save}
       isChanged={name !== '' || scopes.length > 0}
@@ -130,7 +130,7 @@ function NewKey({ onClose, onKey }: { onClose: () => void; onKey: (key: string) 
       <SelectField
         label={say('key.lasts')}
         value={days}
-        options={[['', say('key.for_ever')], ...[30, 90, 365].map(count => [String(count), length(count)] as const)]}
+        options={[['', say('key.for_ever')], ...[30, 90, 365].map(count => [String(count), formatDays(count)] as const)]}
         onPick={setDays}
       />
     </Sheet>

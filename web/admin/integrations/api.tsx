@@ -7,19 +7,19 @@ import { useWords } from '../words.ts'
 
 const PATH = 'openapi.json'
 
-/** The API of the site, to read and to try. */
+/** The interactive reference of the site API. */
 export function Api() {
   const say = useWords()
   const { api } = useSite()
-  const known = useResource<Document>(PATH)
+  const resource = useResource<Document>(PATH)
   const base = (api.nodes[0] ?? '').replace(/\/$/, '')
-  // Not by way of the site's own requests: those log out whoever is refused.
+  // This bypasses the site's API client, which signs the user out when a request is unauthorized.
   const send: Send = (address, init) =>
     fetch(base + address, { ...init, headers: { ...init.headers, Authorization: `Bearer ${api.token}` } })
   return (
     <>
-      <SectionTitle of={say('api.title')} />
-      <AsyncContent path={PATH} known={known}>
+      <SectionTitle text={say('api.title')} />
+      <AsyncContent path={PATH} resource={resource}>
         {document => <ApiReference document={document} base={base} source={`${base}/v1/${PATH}`} send={send} />}
       </AsyncContent>
     </>

@@ -11,7 +11,7 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
   const say = useWords()
   const site = useSite()
   const path = `${owner}/dead`
-  const known = useResource<SiteResponse<'DeadLetters'>>(path)
+  const resource = useResource<SiteResponse<'DeadLetters'>>(path)
   const { act, problem } = useAction()
   const changes = [path, owner]
   const replay = (letter?: string) =>
@@ -20,7 +20,7 @@ export function DeadLetters({ name, owner, onClose }: { name: string; owner: str
   return (
     <Sheet title={say('hook.dead_title', { name })} isWide onClose={onClose}>
       <ErrorMessage problem={problem} />
-      <AsyncContent path={path} known={known}>
+      <AsyncContent path={path} resource={resource}>
         {({ letters }) =>
           letters.length === 0 ? (
             <EmptyState title={say('hook.none_dead')} />

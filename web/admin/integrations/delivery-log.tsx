@@ -6,14 +6,14 @@ import { useResource } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { pathOf } from './webhooks.tsx'
 
-/** What was sent to a webhook lately, and how it was answered. */
+/** A webhook's recent deliveries and their results. */
 export function DeliveryLog({ name, onClose }: { name: string; onClose: () => void }) {
   const say = useWords()
   const path = `${pathOf(name)}/deliveries`
-  const known = useResource<SiteResponse<'Deliveries'>>(path)
+  const resource = useResource<SiteResponse<'Deliveries'>>(path)
   return (
     <Sheet title={say('hook.log_title', { name })} isWide onClose={onClose}>
-      <AsyncContent path={path} known={known}>
+      <AsyncContent path={path} resource={resource}>
         {({ deliveries }) =>
           deliveries.length === 0 ? (
             <EmptyState title={say('hook.none_sent')} />

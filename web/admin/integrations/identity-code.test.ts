@@ -2,7 +2,7 @@ import { createHmac } from 'node:crypto'
 import { expect, it } from 'vitest'
 import { serverCode } from './identity-code.ts'
 
-it('the code for Node.js signs a token that names the user and the site', async () => {
+it('the Node.js sample signs a token with the user and the site', async () => {
   const key = Buffer.from('a key of the site')
   process.env.EVERDESK_IDENTITY_KEY = key.toString('base64url')
   const code = `data:text/javascript,${encodeURIComponent(serverCode('node', 'pine "moss"', 'main'))}`

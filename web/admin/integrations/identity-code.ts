@@ -1,9 +1,9 @@
-// Code that signs who a visitor is, to be copied into a site's own server. None of it needs a library.
+// Sample code that signs a visitor's identity on the site's own server. It needs no libraries.
 
 export const SERVERS = ['node', 'python', 'php'] as const
 export type Server = (typeof SERVERS)[number]
 
-/** `site`: its name; `key`: the name of the identity key. */
+/** `site` is the name of the site, and `key` is the name of the identity key. */
 export function serverCode(server: Server, site: string, key: string): string {
   const [aud, kid] = [site, key].map(text => JSON.stringify(text))
   if (server === 'node')

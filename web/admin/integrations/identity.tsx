@@ -14,31 +14,31 @@ import { Secret } from './secret.tsx'
 
 type Settings = SiteResponse<'SettingsView', 'identity' | 'identity_keys' | 'keep_logins_of_removed_keys'>
 
-/** Two, so that one takes the other's place without a gap. */
+/** Two keys allow rotation without downtime. */
 const KEYS_MAX = 2
 const TITLES: Record<Server, string> = { node: 'Node.js', python: 'Python', php: 'PHP' }
 
-/** Keys with which a site's own server says who its visitors are. */
+/** The keys that a site's own server uses to sign the identity of its visitors. */
 export function Identity() {
   const say = useWords()
   const site = useSite()
-  const known = useResource<Settings>('settings')
+  const resource = useResource<Settings>('settings')
   const [opened, open] = useState<'new' | { secret: string } | null>(null)
   const [server, setServer] = useState<Server>('node')
   const { act, problem } = useAction()
   const set = (part: Partial<Settings>) => void act(() => site.write('PUT', 'settings', part))
   const remove = async (name: string) => {
     const question = { title: say('ask.remove', { name }), text: say('id.remove_why') }
-    if (await site.confirm({ ...question, go: say('do.remove'), stay: say('cancel') }))
+    if (await site.confirm({ ...question, confirmLabel: say('do.remove'), cancelLabel: say('cancel') }))
       await act(() => site.write('DELETE', `identity-keys/${name}`, undefined, { changes: ['settings'] }))
   }
   return (
-    <AsyncContent path="settings" known={known}>
+    <AsyncContent path="settings" resource={resource}>
       {settings => {
         const keys = settings.identity_keys
         return (
           <>
-            <SectionTitle of={say('tab.identity')}>
+            <SectionTitle text={say('tab.identity')}>
               {keys.length < KEYS_MAX && (
                 <button type="button" class="btn main small" onClick={() => open('new')}>
                   <Icon path={plus} size={14} />
@@ -77,7 +77,7 @@ export function Identity() {
               isOn={settings.keep_logins_of_removed_keys}
               onSwitch={isOn => set({ keep_logins_of_removed_keys: isOn })}
             />
-            <SectionTitle of={say('id.server')} level={2}>
+            <SectionTitle text={say('id.server')} level={2}>
               <SegmentedControl
                 label={say('id.server')}
                 value={server}
@@ -86,7 +86,7 @@ export function Identity() {
               />
             </SectionTitle>
             <Code text={serverCode(server, site.account.site, keys[0] ?? 'main')} label={say('id.server')} />
-            <SectionTitle of={say('id.page')} level={2} />
+            <SectionTitle text={say('id.page')} level={2} />
             <Code text={PAGE_CODE} label={say('id.page')} />
             {opened === 'new' && <NewKey taken={keys} onClose={() => open(null)} onKey={secret => open({ secret })} />}
             {opened && opened !== 'new' && (
@@ -100,7 +100,7 @@ export function Identity() {
 }
 
 interface NewKeyProps {
-  /** Drawing a key under the same name would put it in the other's place. */
+  /** The names of existing keys. Generating a key with one of these names would replace that key. */
   taken: readonly string[]
   onClose: () => void
   onKey: (secret: string) => void
@@ -119,11 +119,11 @@ function NewKey({ taken, onClose, onKey }: NewKeyProps) {
     setTimeout(() => onKey(secret))
   }
   return (
-    <Sheet title={say('id.new')} go={say('do.create')} onClose={onClose} save={save}>
+    <Sheet title={say('id.new')} submitLabel={say('do.create')} onClose={onClose} save={save}>
       <TextField
         label={say('say.name')}
         hint={say('say.plain_name')}
-        fault={isTaken ? say('say.taken') : undefined}
+        error={isTaken ? say('say.taken') : undefined}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._\-]+"

@@ -22,16 +22,16 @@ const MINUTE = 60
 const PATH = 'mail'
 const QUEUE = 'mail/queue'
 
-/** Which e-mails a site writes, a test, and those that wait or could not be delivered. */
+/** The site's email settings, a form to send a test email, and the queue of pending and failed emails. */
 export function Mail() {
   const say = useWords()
-  const known = useResource<MailSettings>(PATH)
+  const resource = useResource<MailSettings>(PATH)
   return (
     <>
-      <SectionTitle of={say('nav.mail')} />
+      <SectionTitle text={say('nav.mail')} />
       <p class="about">{say('mail.about')}</p>
-      <AsyncContent path={PATH} known={known}>
-        {settings => <Settings settings={settings} tag={known.tag} />}
+      <AsyncContent path={PATH} resource={resource}>
+        {settings => <Settings settings={settings} etag={resource.etag} />}
       </AsyncContent>
       <Test />
       <Queue />
@@ -39,10 +39,10 @@ export function Mail() {
   )
 }
 
-function Settings({ settings, tag }: { settings: MailSettings; tag: string | null }) {
+function Settings({ settings, etag }: { settings: MailSettings; etag: string | null }) {
   const say = useWords()
   const site = useSite()
-  const draft = useDraft(settings, ({ can_send, ...body }) => site.write('PUT', PATH, body, { tag, changes: [PATH] }))
+  const draft = useDraft(settings, ({ can_send, ...body }) => site.write('PUT', PATH, body, { etag, changes: [PATH] }))
   const { value, change } = draft
   return (
     <SaveForm draft={draft}>
@@ -102,15 +102,15 @@ function Test() {
   const say = useWords()
   const site = useSite()
   const [to, setTo] = useState('')
-  const [told, setTold] = useState<{ sent: boolean; why?: string | null } | null>(null)
+  const [result, setResult] = useState<{ sent: boolean; why?: string | null } | null>(null)
   const { act, problem, state } = useAction()
   const send = () => {
-    setTold(null)
-    return act(async () => setTold(await site.write('POST', 'mail/test', { to }, { changes: [] })))
+    setResult(null)
+    return act(async () => setResult(await site.write('POST', 'mail/test', { to }, { changes: [] })))
   }
   return (
     <>
-      <SectionTitle of={say('mail.test')} level={2} />
+      <SectionTitle text={say('mail.test')} level={2} />
       <form
         class="plain-form"
         onSubmit={event => {
@@ -124,8 +124,8 @@ function Test() {
           <button type="submit" class="btn" aria-disabled={state === 'busy'}>
             {say('write.send')}
           </button>
-          <span role="status" class={told && !told.sent ? 'hint bad' : 'hint'}>
-            {told && (told.sent ? say('mail.sent') : `${say('mail.not_sent')} ${told.why ?? ''}`)}
+          <span role="status" class={result && !result.sent ? 'hint bad' : 'hint'}>
+            {result && (result.sent ? say('mail.sent') : `${say('mail.not_sent')} ${result.why ?? ''}`)}
           </span>
         </p>
       </form>
@@ -136,15 +136,15 @@ function Test() {
 function Queue() {
   const say = useWords()
   const site = useSite()
-  const known = useResource<Override<SiteResponse<'Queue'>, { emails: readonly Queued[] }>>(QUEUE)
+  const resource = useResource<Override<SiteResponse<'Queue'>, { emails: readonly Queued[] }>>(QUEUE)
   const { act, problem } = useAction()
   const pathOf = ({ session, number }: Queued) => `${QUEUE}/${session}/${number}`
   const changes = [QUEUE]
   return (
     <>
-      <SectionTitle of={say('mail.queue')} level={2} />
+      <SectionTitle text={say('mail.queue')} level={2} />
       <ErrorMessage problem={problem} />
-      <AsyncContent path={QUEUE} known={known}>
+      <AsyncContent path={QUEUE} resource={resource}>
         {({ emails }) => (
           <>
             {emails.length === 0 && <p class="quiet">{say('mail.queue_empty')}</p>}

@@ -9,7 +9,7 @@ interface Props {
   onClose: () => void
 }
 
-/** Something that is shown once. */
+/** Displays a secret that is shown only once. */
 export function Secret({ title, about, secret, onClose }: Props) {
   const say = useWords()
   return (

@@ -19,7 +19,7 @@ export const pathOf = (name: string) => `webhooks/${encodeURIComponent(name)}`
 
 type OpenSheet = { sheet: 'dead' | 'log'; name: string } | { sheet: 'secret'; secret: string }
 
-/** Systems that hear of what happens, and what could not be delivered to them. */
+/** The site's webhooks and their undelivered events. */
 export function Webhooks() {
   const [opened, open] = useState<OpenSheet | null>(null)
   return (
@@ -27,14 +27,14 @@ export function Webhooks() {
       <EditableList<SiteResponse<'Webhooks'>, Webhook>
         title="tab.webhooks"
         about="hook.about"
-        one="hook.one"
+        addLabel="hook.one"
         path="webhooks"
         rows={({ webhooks }) => webhooks}
         nameOf={({ name }) => name}
-        textOf={({ url }) => url}
+        searchTextOf={({ url }) => url}
         pathOf={({ name }) => pathOf(name)}
-        removing="hook.remove_why"
-        draw={hook => <WebhookRow hook={hook} onOpen={sheet => open({ sheet, name: hook.name })} />}
+        removeWarning="hook.remove_why"
+        renderRow={hook => <WebhookRow hook={hook} onOpen={sheet => open({ sheet, name: hook.name })} />}
         edit={(row, onClose, others) => (
           <WebhookSheet
             hook={row}
@@ -57,23 +57,23 @@ export function Webhooks() {
 
 function WebhookRow({ hook, onOpen }: { hook: Webhook; onOpen: (sheet: 'dead' | 'log') => void }) {
   const say = useWords()
-  const standing = useResource<WebhookStatus>(pathOf(hook.name)).value
-  const why = standing?.lags[0]?.why
+  const status = useResource<WebhookStatus>(pathOf(hook.name)).value
+  const why = status?.lags[0]?.why
   return (
     <>
       <b dir="auto">{hook.name}</b> {!hook.on && <span class="tag warn">{say('hook.paused')}</span>}{' '}
-      {standing !== null && standing.dead > 0 && (
+      {status !== null && status.dead > 0 && (
         <button type="button" class="tag danger" onClick={() => onOpen('dead')}>
-          {say('hook.dead', { n: standing.dead })}
+          {say('hook.dead', { n: status.dead })}
         </button>
       )}
       <span class="cut">{hook.url}</span>
       <button type="button" class="btn bare small" onClick={() => onOpen('log')}>
         {say('hook.log')}
       </button>
-      {standing !== null && standing.behind > 0 && (
+      {status !== null && status.behind > 0 && (
         <span class="quiet">
-          {say('hook.behind', { n: standing.behind })}
+          {say('hook.behind', { n: status.behind })}
           {why && ` · ${why}`}
         </span>
       )}
@@ -91,8 +91,8 @@ interface SheetProps {
 function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
   const say = useWords()
   const site = useSite()
-  const [before] = useState<Webhook>(() => hook ?? { name: '', url: '', kinds: [], give_up_s: 24 * HOUR, on: true })
-  const [draft, setDraft] = useState(before)
+  const [initial] = useState<Webhook>(() => hook ?? { name: '', url: '', kinds: [], give_up_s: 24 * HOUR, on: true })
+  const [draft, setDraft] = useState(initial)
   const change = (part: Partial<Webhook>) => setDraft({ ...draft, ...part })
   const path = pathOf(draft.name.trim())
   const changes = ['webhooks', path]
@@ -100,15 +100,15 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
     const { url, kinds, give_up_s, on } = draft
     const body = { url: url.trim(), kinds, give_up_s, on }
     const { secret } = await site.write<SiteResponse<'MadeWebhook'>>('PUT', path, body, { changes })
-    // Behind the sheet's own closing.
+    // Waits until this sheet has closed.
     if (secret) setTimeout(() => onSecret(secret))
   }
-  const renew = async () => {
+  const rotateSecret = async () => {
     const question = {
       title: say('hook.renew'),
       text: say('hook.renew_why'),
-      go: say('hook.renew'),
-      stay: say('cancel'),
+      confirmLabel: say('hook.renew'),
+      cancelLabel: say('cancel'),
     }
     if (!(await site.confirm(question))) return
     const { secret } = await site.write<SiteResponse<'WebhookSecret'>>('POST', `${path}/secret`, undefined, { changes })
@@ -116,12 +116,12 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
     onSecret(secret)
   }
   return (
-    <Sheet title={hook?.name ?? say('hook.one')} isWide onClose={onClose} save={save} isChanged={draft !== before}>
+    <Sheet title={hook?.name ?? say('hook.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
       <div class="two">
         <TextField
           label={say('say.name')}
           hint={say('say.plain_name')}
-          fault={others.some(({ name }) => name === draft.name.trim()) ? say('say.taken') : undefined}
+          error={others.some(({ name }) => name === draft.name.trim()) ? say('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[A-Za-z0-9._\-]+"
@@ -156,7 +156,7 @@ function WebhookSheet({ hook, others, onClose, onSecret }: SheetProps) {
       />
       <Switch label={say('hook.on')} hint={say('hook.on_why')} isOn={draft.on} onSwitch={on => change({ on })} />
       {hook && (
-        <button type="button" class="btn bare start" onClick={() => void renew()}>
+        <button type="button" class="btn bare start" onClick={() => void rotateSecret()}>
           {say('hook.renew')}
         </button>
       )}

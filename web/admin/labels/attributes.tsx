@@ -10,20 +10,20 @@ import { useWords } from '../words.ts'
 const TYPES = ['text', 'number', 'boolean', 'date', 'choice'] as const
 const pathOf = ({ whose, name }: AttributeView) => `attributes/${whose}/${encodeURIComponent(name)}`
 
-/** What a site keeps of its visitors and conversations. */
+/** The custom attributes that a site stores for visitors and conversations. */
 export function Attributes() {
   const say = useWords()
   return (
     <EditableList<{ attributes: readonly AttributeView[] }, AttributeView>
       title="tab.attributes"
       about="attr.about"
-      one="attr.one"
+      addLabel="attr.one"
       path="attributes"
       rows={({ attributes }) => attributes}
       nameOf={({ name, title, whose }) => `${title || name} (${say(`attr.${whose}`)})`}
       pathOf={pathOf}
-      removing="attr.remove_why"
-      draw={({ name, title, whose, type, options = [] }) => (
+      removeWarning="attr.remove_why"
+      renderRow={({ name, title, whose, type, options = [] }) => (
         <>
           <b dir="auto">{title || name}</b> <span class="tag">{say(`attr.${whose}`)}</span>
           <span class="cut" dir="auto">
@@ -45,11 +45,11 @@ interface SheetProps {
 function AttributeSheet({ attribute, others, onClose }: SheetProps) {
   const say = useWords()
   const site = useSite()
-  const [before] = useState<AttributeView>(
+  const [initial] = useState<AttributeView>(
     () => attribute ?? { whose: 'visitor', name: '', type: 'text', title: '', options: [] },
   )
-  const [draft, setDraft] = useState(before)
-  const [options, setOptions] = useState((before.options ?? []).join('\n'))
+  const [draft, setDraft] = useState(initial)
+  const [options, setOptions] = useState((initial.options ?? []).join('\n'))
   const isTaken = others.some(({ whose, name }) => whose === draft.whose && name === draft.name.trim())
   const save = () => {
     const { type, title } = draft
@@ -60,7 +60,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
       title={attribute ? attribute.title || attribute.name : say('attr.one')}
       onClose={onClose}
       save={save}
-      isChanged={draft !== before}
+      isChanged={draft !== initial}
     >
       {!attribute && (
         <SelectField
@@ -77,7 +77,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
       <TextField
         label={say('say.name')}
         hint={say('attr.name_why')}
-        fault={isTaken ? say('say.taken') : undefined}
+        error={isTaken ? say('say.taken') : undefined}
         required
         maxLength={64}
         pattern="[A-Za-z0-9._\-]+"
@@ -99,7 +99,7 @@ function AttributeSheet({ attribute, others, onClose }: SheetProps) {
         onPick={type => setDraft({ ...draft, type })}
       />
       {draft.type === 'choice' && (
-        <TextField label={say('attr.options')} isLong required value={options} onText={setOptions} />
+        <TextField label={say('attr.options')} isMultiline required value={options} onText={setOptions} />
       )}
     </Sheet>
   )

@@ -13,14 +13,14 @@ export function Labels() {
     <EditableList<{ labels: readonly LabelView[] }, LabelView>
       title="tab.labels"
       about="labels.about"
-      one="labels.one"
+      addLabel="labels.one"
       path="labels"
       rows={({ labels }) => labels}
       nameOf={({ label }) => label}
-      textOf={({ about }) => about}
+      searchTextOf={({ about }) => about}
       pathOf={pathOf}
-      removing="labels.remove_why"
-      draw={({ label, color, about }) => (
+      removeWarning="labels.remove_why"
+      renderRow={({ label, color, about }) => (
         <>
           <b dir="auto">
             <span class="dot" style={{ background: color }} /> {label}
@@ -44,19 +44,19 @@ interface SheetProps {
 function LabelSheet({ label, others, onClose }: SheetProps) {
   const say = useWords()
   const site = useSite()
-  const [before] = useState(() => label ?? { label: '', color: '#3d6fb5', about: '' })
-  const [draft, setDraft] = useState(before)
+  const [initial] = useState(() => label ?? { label: '', color: '#3d6fb5', about: '' })
+  const [draft, setDraft] = useState(initial)
   const isTaken = others.some(each => each.label === draft.label.trim())
   const save = () => {
     const { color, about } = draft
     return site.write('PUT', pathOf({ ...draft, label: draft.label.trim() }), { color: color.toLowerCase(), about })
   }
   return (
-    <Sheet title={label?.label ?? say('labels.one')} onClose={onClose} save={save} isChanged={draft !== before}>
+    <Sheet title={label?.label ?? say('labels.one')} onClose={onClose} save={save} isChanged={draft !== initial}>
       <TextField
         label={say('say.name')}
         hint={label ? say('labels.name_stays') : undefined}
-        fault={isTaken ? say('say.taken') : undefined}
+        error={isTaken ? say('say.taken') : undefined}
         required
         maxLength={64}
         disabled={label !== null}

@@ -13,29 +13,29 @@ interface Props {
   onLink: (link: string, name: string) => void
   onSent: (address: string) => void
 }
-const BEGIN: SeatDraft = { role: 'agent', capacity: '6', teams: [], skills: '' }
+const DEFAULT_SEAT: SeatDraft = { role: 'agent', capacity: '6', teams: [], skills: '' }
 
-/** Adds a colleague, who chooses their own password by a link. */
+/** Adds a teammate, who then chooses a password through a link. */
 export function Invite({ onClose, onLink, onSent }: Props) {
   const say = useWords()
   const site = useSite()
   const desk = useResource<Desk>('desk').value
   const [name, setName] = useState('')
   const [displayName, setDisplayName] = useState('')
-  const [draft, setDraft] = useState(BEGIN)
+  const [draft, setDraft] = useState(DEFAULT_SEAT)
   const [email, setEmail] = useState('')
   const [wantsEmail, setWantsEmail] = useState(true)
   const { canSend } = useEmails()
   const hasEmail = canSetEmail(site, draft.role) && email.trim() !== ''
   const isEmailed = hasEmail && canSend && wantsEmail
-  // After a refusal further on, the person is there already: only the rest is done again.
-  const [made, setMade] = useState<{ agent: string; name: string } | null>(null)
+  // If a later request fails, the account already exists, so a retry repeats only the remaining requests.
+  const [created, setCreated] = useState<{ agent: string; name: string } | null>(null)
   const invite = async () => {
-    let agent = made?.name === name ? made.agent : null
+    let agent = created?.name === name ? created.agent : null
     if (!agent) {
       agent = (await site.write<SiteResponse<'MadeAgent'>>('POST', 'agents', { name: name.trim(), role: draft.role }))
         .agent
-      setMade({ agent, name })
+      setCreated({ agent, name })
     }
     if (displayName.trim()) await site.write('PUT', `agents/${agent}/profile`, { name: displayName.trim() })
     if (draft.role !== 'viewer') {
@@ -46,13 +46,13 @@ export function Invite({ onClose, onLink, onSent }: Props) {
     if (hasEmail) await saveEmail(site, agent, email)
     if (isEmailed) return onSent(await emailLink(site, agent, say.language))
     const { link } = await site.write<SiteResponse<'MadeLink'>>('POST', `agents/${agent}/link`)
-    // Behind the sheet's own closing.
+    // Waits until this sheet has closed.
     setTimeout(() => onLink(link, name.trim()))
   }
   return (
     <Sheet
       title={say('who.invite')}
-      go={say(isEmailed ? 'who.send_invite' : 'who.make_link')}
+      submitLabel={say(isEmailed ? 'who.send_invite' : 'who.make_link')}
       onClose={onClose}
       save={invite}
       isChanged={name !== ''}

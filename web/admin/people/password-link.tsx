@@ -4,7 +4,7 @@ import { useSite } from '../site/use-site.ts'
 import { useWords } from '../words.ts'
 import { passwordLinkUrl } from './people-data.ts'
 
-/** A link by which somebody chooses their password. */
+/** Shows the link that lets a teammate choose a password. */
 export function PasswordLink({ link, name, onClose }: { link: string; name: string; onClose: () => void }) {
   const say = useWords()
   const site = useSite()

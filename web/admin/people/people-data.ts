@@ -1,4 +1,4 @@
-// People, their seats and their teams, as the API has them.
+// API types and helpers for teammates, their seats and their teams.
 
 import { CAPACITY_MAX, peopleFrom } from '../../api/people.ts'
 import type { SiteResponse } from '../../api/schemas.ts'
@@ -26,17 +26,17 @@ export const seatOf = (desk: Desk | null, agent: string): SeatSettings =>
 
 export const seatBody = ({ capacity, teams, skills, channels }: SeatSettings) => ({ capacity, teams, skills, channels })
 
-/** Everybody under the names by which colleagues know them. */
+/** Returns all teammates, with the names that other teammates see. */
 export function useNames() {
   const agents = useResource<SiteResponse<'Agents'>>('agents').value?.agents ?? []
   return peopleFrom(agents, undefined)
 }
 
-/** Where an invited colleague chooses a password. The page needs the site's name to offer single sign-on. */
+/** The URL where an invited teammate chooses a password. The page needs the site's name to offer single sign-on. */
 export const passwordLinkUrl = (site: Site, link: string) =>
   `${site.api.nodes[0]}console/?site=${encodeURIComponent(site.account.site)}#${link}`
 
-/** Words that somebody wrote with commas, spaces of any kind around them, or lines between them. */
+/** Splits a list at commas, semicolons and line breaks. Trims the items, and drops empty and repeated ones. */
 export const parseList = (text: string): string[] => [
   ...new Set(
     text

@@ -25,8 +25,8 @@ import { useAuthWords } from './words.ts'
 
 type OpenSheet =
   { sheet: 'invite' | 'import' } | { sheet: 'edit'; person: AgentView } | { sheet: 'link'; link: string; name: string }
-/** From so many people on there is a field to search in. */
-const SEARCH_FROM = 12
+/** Lists with at least this many people get a search field. */
+const SEARCH_ROWS_MIN = 12
 
 export const nameOf = ({ display_name, name }: AgentView) => display_name || name
 
@@ -34,7 +34,7 @@ export function People() {
   const say = useWords()
   const sayAuth = useAuthWords()
   const site = useSite()
-  const known = useResource<SiteResponse<'Agents'>>('agents')
+  const resource = useResource<SiteResponse<'Agents'>>('agents')
   const desk = useResource<Desk>('desk').value
   const signIn = useResource<SiteResponse<'SignInSettings'>>('sign-in').value
   const hasFactor = ({ agent }: AgentView) => signIn?.with_second_factor.includes(agent) ?? false
@@ -45,16 +45,16 @@ export function People() {
   const { act, problem } = useAction()
   const detailsOf = ({ agent, name, display_name }: AgentView) =>
     [...new Set([name, emails.get(agent)?.email])].filter(text => text && text !== (display_name || name)).join(' · ')
-  const isFound = (person: AgentView) => matchesQuery(`${nameOf(person)} ${detailsOf(person)}`, query)
+  const isMatch = (person: AgentView) => matchesQuery(`${nameOf(person)} ${detailsOf(person)}`, query)
   const teamsOf = (agent: string) =>
     (desk?.teams ?? []).filter(({ team }) => seatOf(desk, agent).teams.includes(team)).map(({ name }) => name)
-  const roomOf = ({ agent, role }: AgentView) => {
+  const capacityOf = ({ agent, role }: AgentView) => {
     const { capacity } = seatOf(desk, agent)
     return role === 'viewer' ? '–' : capacity === CAPACITY_MAX ? say('who.no_limit') : capacity
   }
   return (
     <>
-      <SectionTitle of={say('tab.people')}>
+      <SectionTitle text={say('tab.people')}>
         <button type="button" class="btn small" onClick={() => open({ sheet: 'import' })}>
           {say('csv.import')}
         </button>
@@ -67,10 +67,10 @@ export function People() {
       <p class="confirmation" role="status">
         {sentTo && !problem && say('who.sent', { address: sentTo })}
       </p>
-      <AsyncContent path="agents" known={known}>
+      <AsyncContent path="agents" resource={resource}>
         {({ agents }) => (
           <>
-            {agents.length >= SEARCH_FROM && <TextField label={say('do.search')} value={query} onText={setQuery} />}
+            {agents.length >= SEARCH_ROWS_MIN && <TextField label={say('do.search')} value={query} onText={setQuery} />}
             <div class="table">
               <table>
                 <thead>
@@ -85,7 +85,7 @@ export function People() {
                   </tr>
                 </thead>
                 <tbody>
-                  {agents.filter(isFound).map(person => (
+                  {agents.filter(isMatch).map(person => (
                     <tr key={person.agent}>
                       <td>
                         <span class="person">
@@ -108,7 +108,7 @@ export function People() {
                         {signIn?.with_sso.includes(person.agent) && <span class="tag">{sayAuth('who.has_sso')}</span>}
                       </td>
                       <td class="not-on-phone">{teamsOf(person.agent).join(', ') || <span class="quiet">–</span>}</td>
-                      <td class="r num not-on-phone">{roomOf(person)}</td>
+                      <td class="r num not-on-phone">{capacityOf(person)}</td>
                       <td>
                         {rankOf(person.role) <= rankOf(site.role) && (
                           <span class="acts">
@@ -147,7 +147,7 @@ export function People() {
         />
       )}
       {opened?.sheet === 'import' && (
-        <ImportSheet kind={peopleImporter} teams={desk?.teams ?? []} onClose={() => open(null)} />
+        <ImportSheet importer={peopleImporter} teams={desk?.teams ?? []} onClose={() => open(null)} />
       )}
       {opened?.sheet === 'edit' && desk && (
         <PersonSheet

@@ -22,7 +22,7 @@ interface Props {
   onSent: (address: string) => void
 }
 
-/** What can be done to somebody's account. */
+/** The menu of actions for a teammate's account. */
 export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }: Props) {
   const say = useWords()
   const sayAuth = useAuthWords()
@@ -33,28 +33,28 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
   const hasLowerRole = rankOf(person.role) < rankOf(site.role)
   // The server creates links only for someone who has a lower role and is not suspended.
   const canCreateLink = !person.suspended && hasLowerRole
-  const makeLink = async () => {
-    const { link: made } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
-    onLink(made)
+  const createLink = async () => {
+    const { link: created } = await site.write<SiteResponse<'MadeLink'>>('POST', `${path}/link`)
+    onLink(created)
   }
-  /** Each ends what they are doing just now, so it is asked first. */
-  const ask = async (title: string, text: string, go: string, work: () => Promise<unknown>) => {
-    if (await site.confirm({ title, text, go, stay: say('cancel') })) await act(work)
+  /** These actions interrupt the teammate's work, so they need confirmation. */
+  const confirmAndRun = async (title: string, text: string, confirmLabel: string, work: () => Promise<unknown>) => {
+    if (await site.confirm({ title, text, confirmLabel, cancelLabel: say('cancel') })) await act(work)
   }
   const suspend = () =>
-    ask(say('who.suspend_ask', { name }), say('who.suspend_why'), say('who.suspend'), () =>
+    confirmAndRun(say('who.suspend_ask', { name }), say('who.suspend_why'), say('who.suspend'), () =>
       site.write('PUT', `${path}/suspended`, { suspended: true }, { changes: ['agents', 'desk'] }),
     )
   const remove = () =>
-    ask(say('ask.remove', { name }), say('who.remove_why'), say('do.remove'), () =>
+    confirmAndRun(say('ask.remove', { name }), say('who.remove_why'), say('do.remove'), () =>
       site.write('DELETE', path, undefined, { changes: ['agents', 'desk'] }),
     )
   const endLogins = () =>
-    ask(say('who.logout_ask', { name }), say('who.logout_why'), say('in.out'), () =>
+    confirmAndRun(say('who.logout_ask', { name }), say('who.logout_why'), say('in.out'), () =>
       site.write('DELETE', `${path}/logins`),
     )
   const resetFactors = () =>
-    ask(
+    confirmAndRun(
       sayAuth('who.reset_factors_ask', { name }),
       sayAuth('who.reset_factors_why'),
       sayAuth('who.reset_factors'),
@@ -73,7 +73,7 @@ export function PersonMenu({ person, act, canEmail, hasFactor, onLink, onSent }:
             </MenuItem>
           )}
           {canCreateLink && (
-            <MenuItem icon={link} onPick={() => void act(makeLink)}>
+            <MenuItem icon={link} onPick={() => void act(createLink)}>
               {say('who.new_link')}
             </MenuItem>
           )}

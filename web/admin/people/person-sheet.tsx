@@ -16,22 +16,22 @@ interface Props {
   onClose: () => void
 }
 
-/** Changes who somebody is to visitors, what they may do, and their seat. */
+/** Edits a teammate's display name, email address, role and seat. */
 export function PersonSheet({ person, desk, address, onClose }: Props) {
   const say = useWords()
   const site = useSite()
   const seat = seatOf(desk, person.agent)
-  const before = {
-    shown: person.display_name ?? '',
+  const initial = {
+    displayName: person.display_name ?? '',
     email: address?.email ?? '',
     role: person.role,
     capacity: String(seat.capacity),
     teams: seat.teams,
     skills: seat.skills.join(', '),
   }
-  const [draft, setDraft] = useState(before)
-  const isOther = (...names: (keyof typeof draft)[]) =>
-    names.some(name => JSON.stringify(draft[name]) !== JSON.stringify(before[name]))
+  const [draft, setDraft] = useState(initial)
+  const hasChanged = (...names: (keyof typeof draft)[]) =>
+    names.some(name => JSON.stringify(draft[name]) !== JSON.stringify(initial[name]))
   const isMe = person.agent === site.me?.agent
   const isEmailEditable = canSetEmail(site, person.role)
   const isResetOff = isEmailEditable && Boolean(address?.email) && !address?.can_reset
@@ -39,24 +39,24 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
     const question = {
       title: say('who.own_role'),
       text: say('who.own_role_why'),
-      go: say('do.save'),
-      stay: say('cancel'),
+      confirmLabel: say('do.save'),
+      cancelLabel: say('cancel'),
     }
-    if (isMe && isOther('role') && !(await site.confirm(question))) return false
+    if (isMe && hasChanged('role') && !(await site.confirm(question))) return false
     const path = `agents/${person.agent}`
-    if (isOther('shown')) await site.write('PUT', `${path}/profile`, { name: draft.shown.trim() || null })
+    if (hasChanged('displayName')) await site.write('PUT', `${path}/profile`, { name: draft.displayName.trim() || null })
     // Saving an unchanged address makes password resets work again.
-    if (isOther('email') || isResetOff) await saveEmail(site, person.agent, draft.email)
-    if (isOther('capacity', 'teams', 'skills')) {
+    if (hasChanged('email') || isResetOff) await saveEmail(site, person.agent, draft.email)
+    if (hasChanged('capacity', 'teams', 'skills')) {
       const { teams, capacity, skills } = draft
       const next = { ...seat, teams, capacity: Number(capacity), skills: parseList(skills) }
       await site.write('PUT', `seats/${person.agent}`, seatBody(next), { changes: ['desk'] })
     }
-    // Last: whoever gives away their own role may do nothing else afterwards.
-    if (isOther('role')) {
+    // The role is saved last, because users who lower their own role may lose permission for the other requests.
+    if (hasChanged('role')) {
       await site.write('PUT', `${path}/role`, { role: draft.role }, isMe ? { changes: [] } : {})
       if (isMe) {
-        // This page may be closed to them now.
+        // The new role may not have access to this page.
         site.unsaved.clear()
         location.reload()
       }
@@ -68,14 +68,14 @@ export function PersonSheet({ person, desk, address, onClose }: Props) {
       title={nameOf(person)}
       onClose={onClose}
       save={save}
-      isChanged={isOther('shown', 'email', 'role', 'capacity', 'teams', 'skills')}
+      isChanged={hasChanged('displayName', 'email', 'role', 'capacity', 'teams', 'skills')}
     >
       <TextField
         label={say('you.name')}
         hint={say('who.shown_why')}
         maxLength={60}
-        value={draft.shown}
-        onText={shown => setDraft({ ...draft, shown })}
+        value={draft.displayName}
+        onText={displayName => setDraft({ ...draft, displayName })}
       />
       <TextField
         label={say('who.email')}

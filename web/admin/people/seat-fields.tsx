@@ -8,19 +8,19 @@ export interface SeatDraft {
   role: Role
   capacity: string
   teams: readonly string[]
-  /** With commas between them. */
+  /** A comma-separated list. */
   skills: string
 }
 
 interface Props {
   draft: SeatDraft
   desk: Desk | null
-  /** A colleague with the same role as the editor: the node refuses to lower it. */
+  /** The teammate has the same role as the current user, so the server refuses to lower it. */
   isPeer?: boolean
   change: (part: Partial<SeatDraft>) => void
 }
 
-/** What somebody may do, and which conversations they get. */
+/** Edits a teammate's role, and the settings that decide which conversations they get. */
 export function SeatFields({ draft, desk, isPeer, change }: Props) {
   const say = useWords()
   const site = useSite()

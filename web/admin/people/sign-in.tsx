@@ -24,11 +24,11 @@ interface Draft {
 /** The site's rules for second factors, and its single sign-on provider. */
 export function SignIn() {
   const say = useWords()
-  const known = useResource<Settings>('sign-in')
+  const resource = useResource<Settings>('sign-in')
   return (
     <>
-      <SectionTitle of={say('tab.sign_in')} />
-      <AsyncContent path="sign-in" known={known}>
+      <SectionTitle text={say('tab.sign_in')} />
+      <AsyncContent path="sign-in" resource={resource}>
         {settings => <Form settings={settings} />}
       </AsyncContent>
     </>

@@ -7,7 +7,7 @@ import { useWords } from '../words.ts'
 import { type Desk, seatBody, seatOf, type TeamSettings } from './people-data.ts'
 
 interface Props {
-  /** With an empty `team`: a new one. */
+  /** For a new team, the `team` ID is empty. */
   team: TeamSettings
   desk: Desk
   people: readonly Person[]
@@ -20,15 +20,15 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   const say = useWords()
   const site = useSite()
   const [draft, setDraft] = useState(team)
-  const before = desk.seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)
-  const [members, setMembers] = useState<readonly string[]>(before)
+  const initial = desk.seats.filter(seat => seat.teams.includes(team.team)).map(({ agent }) => agent)
+  const [members, setMembers] = useState<readonly string[]>(initial)
   const change = (part: Partial<TeamSettings>) => setDraft({ ...draft, ...part })
   const save = async () => {
     const id = team.team || nextTeam(desk)
     const { name, accept_s, helps, shares } = draft
     const changes = ['desk']
     await site.write('PUT', `teams/${id}`, { name: name.trim(), accept_s, helps, shares }, { changes: [] })
-    const moved = people.filter(({ agent }) => before.includes(agent) !== members.includes(agent))
+    const moved = people.filter(({ agent }) => initial.includes(agent) !== members.includes(agent))
     for (const { agent } of moved) {
       const seat = seatOf(desk, agent)
       const teams = members.includes(agent) ? [...seat.teams, id] : seat.teams.filter(each => each !== id)
@@ -38,11 +38,11 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   }
   const remove = async () => {
     const question = { title: say('ask.remove', { name: team.name }), text: say('team.remove_why') }
-    if (!(await site.confirm({ ...question, go: say('do.remove'), stay: say('cancel') }))) return
+    if (!(await site.confirm({ ...question, confirmLabel: say('do.remove'), cancelLabel: say('cancel') }))) return
     await site.write('DELETE', `teams/${team.team}`, undefined, { changes: ['desk', 'rules'] })
     onClose()
   }
-  const isChanged = draft !== team || members !== before
+  const isChanged = draft !== team || members !== initial
   return (
     <Sheet
       title={team.name || say('team.new')}
@@ -93,5 +93,5 @@ export function TeamSheet({ team, desk, people, onClose }: Props) {
   )
 }
 
-/** Teams are numbered: the next number that none has. */
+/** Team IDs are numbered, so a new team gets the highest number plus one. */
 const nextTeam = ({ teams }: Desk) => `t${Math.max(0, ...teams.map(({ team }) => Number(team.slice(1)))) + 1}`

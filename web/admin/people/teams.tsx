@@ -9,10 +9,10 @@ import { type AdminTranslator, useWords } from '../words.ts'
 import { type Desk, type TeamSettings, useNames } from './people-data.ts'
 import { TeamSheet } from './team-sheet.tsx'
 
-const FACES_MAX = 4
-const NEW: TeamSettings = { team: '', name: '', accept_s: 0, helps: false, shares: true }
+const AVATARS_MAX = 4
+const NEW_TEAM: TeamSettings = { team: '', name: '', accept_s: 0, helps: false, shares: true }
 
-/** `offered for 30 s; helps others` */
+/** Describes how a team gets conversations, such as "offered for 30 s; helps others". */
 function describeTeam({ accept_s, helps }: TeamSettings, say: AdminTranslator): string {
   const first = accept_s ? say('team.offered', { n: accept_s }) : say('team.given')
   return helps ? `${first}${say('team.and_helps')}` : first
@@ -20,18 +20,18 @@ function describeTeam({ accept_s, helps }: TeamSettings, say: AdminTranslator): 
 
 export function Teams() {
   const say = useWords()
-  const known = useResource<Desk>('desk')
+  const resource = useResource<Desk>('desk')
   const people = useNames()
   const [opened, open] = useState<TeamSettings | null>(null)
   return (
     <>
-      <SectionTitle of={say('tab.teams')}>
-        <button type="button" class="btn main small" onClick={() => open(NEW)}>
+      <SectionTitle text={say('tab.teams')}>
+        <button type="button" class="btn main small" onClick={() => open(NEW_TEAM)}>
           <Icon path={plus} size={14} />
           {say('team.one')}
         </button>
       </SectionTitle>
-      <AsyncContent path="desk" known={known}>
+      <AsyncContent path="desk" resource={resource}>
         {({ teams, seats }) =>
           teams.length === 0 ? (
             <EmptyState title={say('team.none')} text={say('team.none_why')} />
@@ -83,8 +83,8 @@ export function Teams() {
           )
         }
       </AsyncContent>
-      {opened && known.value && (
-        <TeamSheet team={opened} desk={known.value} people={people} onClose={() => open(null)} />
+      {opened && resource.value && (
+        <TeamSheet team={opened} desk={resource.value} people={people} onClose={() => open(null)} />
       )}
     </>
   )
@@ -95,12 +95,12 @@ function Avatars({ agents, people }: { agents: readonly string[]; people: Return
   return (
     <span class="faces" title={names.join(', ')}>
       <span class="sr">{names.join(', ')}</span>
-      {agents.slice(0, FACES_MAX).map((agent, at) => (
-        <Avatar key={agent} id={agent} name={names[at] ?? agent} size={24} />
+      {agents.slice(0, AVATARS_MAX).map((agent, index) => (
+        <Avatar key={agent} id={agent} name={names[index] ?? agent} size={24} />
       ))}
-      {agents.length > FACES_MAX && (
+      {agents.length > AVATARS_MAX && (
         <span class="av s24" aria-hidden="true">
-          +{agents.length - FACES_MAX}
+          +{agents.length - AVATARS_MAX}
         </span>
       )}
     </span>

@@ -8,15 +8,15 @@ import { usePluginWords } from './words.ts'
 export function ErrorsSheet({ name, onClose }: { name: string; onClose: () => void }) {
   const say = usePluginWords()
   const path = pluginPath(name)
-  const known = useResource<PluginStatus>(path)
+  const resource = useResource<PluginStatus>(path)
   return (
     <Sheet title={say('plugin.errors_title', { name })} isWide onClose={onClose}>
       <p class="hint">{say('plugin.errors_why')}</p>
-      <AsyncContent path={path} known={known}>
+      <AsyncContent path={path} resource={resource}>
         {({ errors }) => (
           <ul class="rows">
-            {errors.map(({ at_ms, hook, session, message }, at) => (
-              <li key={at}>
+            {errors.map(({ at_ms, hook, session, message }, index) => (
+              <li key={index}>
                 <div class="plugin-row">
                   <p>
                     <b>{say(`plugin.hook_${hook}`)}</b>

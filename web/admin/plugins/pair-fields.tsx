@@ -16,14 +16,14 @@ interface Props {
 /** Edits a plug-in's settings or secrets as names and values. */
 export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
   const say = usePluginWords()
-  const isRepeated = ({ name }: Pair, at: number) => pairs.findIndex(each => each.name.trim() === name.trim()) < at
+  const isRepeated = ({ name }: Pair, index: number) => pairs.findIndex(each => each.name.trim() === name.trim()) < index
   return (
     <fieldset class="steps">
       <legend class="label">{say(`plugin.${kind}`)}</legend>
-      {pairs.map((pair, at) => (
-        <div key={at}>
+      {pairs.map((pair, index) => (
+        <div key={index}>
           <input
-            ref={input => input?.setCustomValidity(isRepeated(pair, at) ? say('say.taken') : '')}
+            ref={input => input?.setCustomValidity(isRepeated(pair, index) ? say('say.taken') : '')}
             class="in pair-name"
             required
             spellcheck={false}
@@ -31,7 +31,7 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             aria-label={say('say.name')}
             placeholder={say('say.name')}
             value={pair.name}
-            onInput={event => onChange(replaceAt(pairs, at, { ...pair, name: event.currentTarget.value }))}
+            onInput={event => onChange(replaceAt(pairs, index, { ...pair, name: event.currentTarget.value }))}
           />
           <input
             class="in"
@@ -41,13 +41,13 @@ export function PairFields({ kind, pairs, hasNewHost, onChange }: Props) {
             aria-label={`${say('route.value')} ${pair.name}`}
             placeholder={say(pair.isSaved ? (hasNewHost ? 'plugin.again' : 'plugin.kept') : 'route.value')}
             value={pair.value}
-            onInput={event => onChange(replaceAt(pairs, at, { ...pair, value: event.currentTarget.value }))}
+            onInput={event => onChange(replaceAt(pairs, index, { ...pair, value: event.currentTarget.value }))}
           />
           <button
             type="button"
             class="ib"
             aria-label={say('do.remove_one', { name: pair.name })}
-            onClick={() => onChange(removeAt(pairs, at))}
+            onClick={() => onChange(removeAt(pairs, index))}
           >
             <Icon path={close} size={16} />
           </button>

@@ -23,10 +23,10 @@ interface Props {
 export function PluginSheet({ plugin, others, onClose }: Props) {
   const say = usePluginWords()
   const site = useSite()
-  const [before] = useState(() => draftOf(plugin))
-  const [draft, setDraft] = useState(before)
+  const [initial] = useState(() => draftOf(plugin))
+  const [draft, setDraft] = useState(initial)
   const [file, setFile] = useState<File | null>(null)
-  const [fileFault, setFileFault] = useState<string | null>(null)
+  const [fileError, setFileError] = useState<string | null>(null)
   // The upload takes effect even if the node then rejects the settings.
   const [isUploaded, setUploaded] = useState(false)
   const exists = plugin !== null || isUploaded
@@ -35,14 +35,14 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
   const nameOf = ({ name }: File) => suggestName(name.replace(/\.wasm$/i, ''), taken)
   const choose = (chosen: File) => {
     setFile(chosen)
-    setFileFault(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? say('kb.file_large', { n: MODULE_MIB_MAX }) : null)
+    setFileError(chosen.size > MODULE_MIB_MAX * 2 ** 20 ? say('kb.file_large', { n: MODULE_MIB_MAX }) : null)
     const isSuggested = !exists && draft.name === (file ? nameOf(file) : '')
     change({ name: isSuggested ? nameOf(chosen) : draft.name })
   }
   const save = async () => {
-    const fault = exists || file ? fileFault : say('plugin.no_file')
-    setFileFault(fault)
-    if (fault) return false
+    const error = exists || file ? fileError : say('plugin.no_file')
+    setFileError(error)
+    if (error) return false
     const path = pluginPath(draft.name)
     if (file) {
       await slowRequest(site, 'PUT', `${path}/module`, new Blob([file], { type: 'application/wasm' }))
@@ -52,7 +52,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
     return site.write('PUT', path, bodyOf(draft, plugin?.secrets ?? []), { changes: ['plugins', path] })
   }
   return (
-    <Sheet title={plugin?.name ?? say('plugins.one')} isWide onClose={onClose} save={save} isChanged={draft !== before}>
+    <Sheet title={plugin?.name ?? say('plugins.one')} isWide onClose={onClose} save={save} isChanged={draft !== initial}>
       <FileDrop label={say(plugin ? 'plugin.replace' : 'plugin.choose')} accept=".wasm" onFile={choose} />
       {plugin ? (
         <ModuleSummary {...plugin.module} />
@@ -60,7 +60,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
         <TextField
           label={say('say.name')}
           hint={say('say.plain_name')}
-          fault={!exists && isTaken(draft.name, taken) ? say('say.taken') : undefined}
+          error={!exists && isTaken(draft.name, taken) ? say('say.taken') : undefined}
           required
           maxLength={64}
           pattern="[\p{L}\p{N}._\-]+"
@@ -70,7 +70,7 @@ export function PluginSheet({ plugin, others, onClose }: Props) {
         />
       )}
       <SettingFields savedHosts={plugin?.hosts ?? []} draft={draft} change={change} />
-      <Alert text={fileFault} />
+      <Alert text={fileError} />
       {isUploaded && <p role="status">{say('plugin.uploaded')}</p>}
     </Sheet>
   )

@@ -26,13 +26,13 @@ export function Plugins() {
       <EditableList<PluginList, Plugin>
         title="tab.plugins"
         about="plugins.about"
-        one="plugins.one"
+        addLabel="plugins.one"
         path="plugins"
         rows={({ plugins }) => plugins}
         nameOf={({ name }) => name}
         pathOf={({ name }) => pluginPath(name)}
-        removing="plugins.remove_why"
-        draw={plugin => <PluginRow plugin={plugin} onOpen={sheet => open({ sheet, name: plugin.name })} />}
+        removeWarning="plugins.remove_why"
+        renderRow={plugin => <PluginRow plugin={plugin} onOpen={sheet => open({ sheet, name: plugin.name })} />}
         edit={(plugin, onClose, others) => <PluginSheet plugin={plugin} others={others} onClose={onClose} />}
       />
       {opened?.sheet === 'dead' && <DeadLetters name={opened.name} owner={pluginPath(opened.name)} onClose={close} />}
@@ -51,10 +51,10 @@ function PluginRow({ plugin, onOpen }: { plugin: Plugin; onOpen: (sheet: SheetNa
     const timer = setInterval(() => document.hidden || void site.load(path), POLL_MS)
     return () => clearInterval(timer)
   }, [site, path])
-  const turn = (on: boolean) => act(() => site.write('PUT', path, { on }, { changes: ['plugins', path] }))
+  const setEnabled = (on: boolean) => act(() => site.write('PUT', path, { on }, { changes: ['plugins', path] }))
   return (
     <div class="trigger">
-      <RowSwitch label={plugin.name} isOn={plugin.on} onSwitch={on => void turn(on)} />
+      <RowSwitch label={plugin.name} isOn={plugin.on} onSwitch={on => void setEnabled(on)} />
       <div class="plugin-row">
         <p>
           <b>{plugin.name}</b>

@@ -1,4 +1,5 @@
-// The real panel of the widget with settings that are not published yet. The page around says what to show; nothing is sent.
+// Renders the real widget panel with unpublished settings. The parent page posts the options, and nothing is sent to
+// the server.
 import { render } from 'preact'
 import type { SiteInfo } from '../../protocol/state.ts'
 import { App } from '../../widget/app.tsx'
@@ -8,7 +9,7 @@ import { PreviewChat, PreviewHost } from '../../widget/states/preview.ts'
 import type { PreviewOptions } from './options.ts'
 
 const DAY = 24 * 60 * 60 * 1000
-const FIRST: Record<PreviewOptions['screen'], Screen> = {
+const FIRST_SCREEN: Record<PreviewOptions['screen'], Screen> = {
   home: { name: 'home' },
   form: { name: 'write' },
   talk: { name: 'talk', shown: 'newest' },
@@ -23,9 +24,9 @@ function siteOf({ screen, appearance, teams, agents, canChooseTeam }: PreviewOpt
   return { isLoaded: true, isOpen, opens, appearance, teams, agents, canChooseTeam, replyMinutes: isOpen ? 2 : null }
 }
 
-function show(told: PreviewOptions) {
-  const { screen, theme, locale, agents, said } = told
-  const site = siteOf(told)
+function show(options: PreviewOptions) {
+  const { screen, theme, locale, agents, said } = options
+  const site = siteOf(options)
   const page = { view: 'open', isFullScreen: false, locale, theme, prefill: null } as const
   const key = `${screen} ${said.join()}`
   if (shown?.screen === key) {
@@ -36,21 +37,21 @@ function show(told: PreviewOptions) {
   const agent = agents[0] ?? { agent: 'a1', name: null, picture: null }
   const now = Date.now()
   const items = [message('visitor', said[0], now), joined(agent, now), message('agent', said[1], now, { agent })]
-  const talk = conversation(items, { agent })
-  const isTalk = screen === 'talk'
+  const sample = conversation(items, { agent })
+  const isConversation = screen === 'talk'
   const chat = new PreviewChat(
-    state({ site, ...(isTalk && { items, conversation: talk, conversations: [talk], isAgentOnline: true }) }),
+    state({ site, ...(isConversation && { items, conversation: sample, conversations: [sample], isAgentOnline: true }) }),
   )
   const host = new PreviewHost(page)
   shown = { screen: key, chat, host }
-  render(<App key={key} chat={chat} host={host} first={FIRST[screen]} />, document.body)
+  render(<App key={key} chat={chat} host={host} first={FIRST_SCREEN[screen]} />, document.body)
 }
 
-// What is being edited around it keeps the focus: the panel takes it when it opens.
+// The panel takes the focus when it opens, but the field being edited in the parent page must keep it.
 HTMLElement.prototype.focus = () => {}
 
 addEventListener('message', ({ origin, source, data }) => {
-  // Browser extensions write to frames, too.
+  // Browser extensions also post messages to frames.
   if (origin === location.origin && source === parent && data?.kind === 'preview') show(data as PreviewOptions)
 })
 parent.postMessage('ready', location.origin)

@@ -1,6 +1,6 @@
 import type { Agent, Appearance, Team } from '../../protocol/state.ts'
 
-/** What the page of the preview is told to show. */
+/** The message that the appearance editor posts to the preview frame. */
 export interface PreviewOptions {
   kind: 'preview'
   screen: 'home' | 'form' | 'talk' | 'closed'
@@ -10,6 +10,6 @@ export interface PreviewOptions {
   teams: readonly Team[]
   canChooseTeam: boolean
   agents: readonly Agent[]
-  /** What the visitor and the agent say in the conversation. */
+  /** The sample messages of the visitor and the agent. */
   said: readonly [string, string]
 }

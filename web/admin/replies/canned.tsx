@@ -13,7 +13,7 @@ import { isValidShortcut, normalizeShortcut } from './shortcut.ts'
 
 type CannedReplies = SiteResponse<'CannedReplies'>
 
-/** Of everybody and of teams. One's own are nobody else's business. */
+/** The path of a reply that is shared with the site or a team. Personal replies are private and not managed here. */
 export const cannedPath = ({ shortcut, team }: Pick<CannedView, 'shortcut' | 'team'>) =>
   `canned/${encodeURIComponent(shortcut)}${team ? `?team=${team}` : ''}`
 
@@ -26,13 +26,13 @@ export function Canned() {
     <EditableList<CannedReplies, CannedView>
       title="tab.canned"
       about="canned.about"
-      one="canned.one"
+      addLabel="canned.one"
       path="canned"
       rows={({ canned }) => canned.filter(({ mine }) => !mine)}
       nameOf={({ shortcut, team }) => (team ? `/${shortcut} (${teamName(team)})` : `/${shortcut}`)}
-      textOf={({ text }) => text}
+      searchTextOf={({ text }) => text}
       pathOf={cannedPath}
-      draw={({ shortcut, text, team }) => (
+      renderRow={({ shortcut, text, team }) => (
         <>
           <b dir="auto">/{shortcut}</b> {team && <span class="tag">{teamName(team)}</span>}
           <span class="cut" dir="auto">
@@ -45,7 +45,7 @@ export function Canned() {
       <button type="button" class="btn small" onClick={() => setImporting(true)}>
         {say('csv.import')}
       </button>
-      {isImporting && <ImportSheet kind={cannedImporter} teams={teams} onClose={() => setImporting(false)} />}
+      {isImporting && <ImportSheet importer={cannedImporter} teams={teams} onClose={() => setImporting(false)} />}
     </EditableList>
   )
 }
@@ -60,8 +60,8 @@ interface SheetProps {
 function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
   const say = useWords()
   const site = useSite()
-  const before = { shortcut: reply?.shortcut ?? '', text: reply?.text ?? '', team: reply?.team ?? '' }
-  const [draft, setDraft] = useState(before)
+  const initial = { shortcut: reply?.shortcut ?? '', text: reply?.text ?? '', team: reply?.team ?? '' }
+  const [draft, setDraft] = useState(initial)
   const shortcut = normalizeShortcut(draft.shortcut)
   const isTaken = others.some(each => each.shortcut === shortcut && (each.team ?? '') === draft.team)
   const isInvalid = shortcut !== '' && !isValidShortcut(shortcut)
@@ -76,12 +76,12 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       title={reply ? `/${reply.shortcut}` : say('canned.one')}
       onClose={onClose}
       save={save}
-      isChanged={JSON.stringify(draft) !== JSON.stringify(before)}
+      isChanged={JSON.stringify(draft) !== JSON.stringify(initial)}
     >
       <TextField
         label={say('canned.shortcut')}
         hint={say('canned.shortcut_why')}
-        fault={isTaken ? say('say.taken') : isInvalid ? say('csv.bad_shortcut', { name: shortcut }) : undefined}
+        error={isTaken ? say('say.taken') : isInvalid ? say('csv.bad_shortcut', { name: shortcut }) : undefined}
         required
         maxLength={64}
         value={draft.shortcut}
@@ -90,7 +90,7 @@ function CannedSheet({ reply, others, teams, onClose }: SheetProps) {
       <TextField
         label={say('canned.text')}
         hint={say('canned.text_why', { variable: '{{visitor.name|you}}', agent: '{{agent.name}}' })}
-        isLong
+        isMultiline
         required
         value={draft.text}
         onText={text => setDraft({ ...draft, text })}

@@ -18,7 +18,7 @@ type Action = MacroView['actions'][number]
 
 interface Step {
   kind: Kind
-  /** For `snooze` hours, for `transfer` the ID of a team or an agent. */
+  /** The number of hours for `snooze`, and the ID of a team or an agent for `transfer`. */
   text: string
 }
 
@@ -58,13 +58,13 @@ export function Macros() {
     <EditableList<{ macros: readonly MacroView[] }, MacroView>
       title="tab.macros"
       about="macro.about"
-      one="macro.one"
+      addLabel="macro.one"
       path="macros"
       rows={({ macros }) => macros}
       nameOf={({ name }) => name}
-      textOf={({ actions }) => JSON.stringify(actions)}
+      searchTextOf={({ actions }) => JSON.stringify(actions)}
       pathOf={({ name }) => `macros/${encodeURIComponent(name)}`}
-      draw={({ name, actions }) => (
+      renderRow={({ name, actions }) => (
         <>
           <b dir="auto">{name}</b>
           <span class="cut" dir="auto">
@@ -89,11 +89,11 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
   const site = useSite()
   const [name, setName] = useState(macro?.name ?? '')
   const isTaken = others.some(each => each.name === name.trim())
-  const [before] = useState<readonly Step[]>(() => macro?.actions.map(stepOf) ?? [{ kind: 'say', text: '' }])
-  const [steps, setSteps] = useState(before)
+  const [initial] = useState<readonly Step[]>(() => macro?.actions.map(stepOf) ?? [{ kind: 'say', text: '' }])
+  const [steps, setSteps] = useState(initial)
   const labels = useResource<SiteResponse<'Labels'>>('labels').value?.labels ?? []
-  const change = (at: number, part: Partial<Step>) =>
-    setSteps(steps.map((step, each) => (each === at ? { ...step, ...part } : step)))
+  const change = (index: number, part: Partial<Step>) =>
+    setSteps(steps.map((step, each) => (each === index ? { ...step, ...part } : step)))
   const save = async () => {
     await site.write('PUT', `macros/${encodeURIComponent(name.trim())}`, { actions: steps.map(actionOf) })
     if (macro && macro.name !== name.trim()) await site.write('DELETE', `macros/${encodeURIComponent(macro.name)}`)
@@ -104,11 +104,11 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
       isWide
       onClose={onClose}
       save={save}
-      isChanged={steps !== before || name !== (macro?.name ?? '')}
+      isChanged={steps !== initial || name !== (macro?.name ?? '')}
     >
       <TextField
         label={say('say.name')}
-        fault={isTaken ? say('say.taken') : undefined}
+        error={isTaken ? say('say.taken') : undefined}
         required
         maxLength={100}
         value={name}
@@ -121,14 +121,14 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
       </datalist>
       <fieldset class="steps">
         <legend class="label">{say('macro.steps')}</legend>
-        {steps.map((step, at) => (
-          <div key={at}>
+        {steps.map((step, index) => (
+          <div key={index}>
             <SelectField
               isBare
               label={say('macro.what')}
               value={step.kind}
               options={KINDS.map(kind => [kind, say(`macro.${kind}`)] as const)}
-              onPick={kind => change(at, { kind, text: '' })}
+              onPick={kind => change(index, { kind, text: '' })}
             />
             {step.kind === 'transfer' ? (
               <SelectField
@@ -140,16 +140,16 @@ function MacroSheet({ macro, others, desk, onClose }: SheetProps) {
                   ...(isAgent(step.text) ? [[step.text, step.text] as const] : []),
                   ...(desk?.teams ?? []).map(({ team, name: title }) => [team, title] as const),
                 ]}
-                onPick={text => change(at, { text })}
+                onPick={text => change(index, { text })}
               />
             ) : (
-              <StepText step={step} onText={text => change(at, { text })} />
+              <StepText step={step} onText={text => change(index, { text })} />
             )}
             <button
               type="button"
               class="ib"
               aria-label={say('do.remove_one', { name: say(`macro.${step.kind}`) })}
-              onClick={() => setSteps(removeAt(steps, at))}
+              onClick={() => setSteps(removeAt(steps, index))}
             >
               <Icon path={close} size={16} />
             </button>

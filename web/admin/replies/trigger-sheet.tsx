@@ -28,10 +28,10 @@ interface Props {
 export function TriggerSheet({ trigger, others, onClose }: Props) {
   const say = useWords()
   const site = useSite()
-  const [before] = useState(trigger ?? NEW_TRIGGER)
-  const [draft, setDraft] = useState(before)
-  const [first] = useState(() => toConditionFields(before.when))
-  const [when, setWhen] = useState(first)
+  const [initial] = useState(trigger ?? NEW_TRIGGER)
+  const [draft, setDraft] = useState(initial)
+  const [initialWhen] = useState(() => toConditionFields(initial.when))
+  const [when, setWhen] = useState(initialWhen)
   const teams = useResource<Desk>('desk').value?.teams ?? []
   const change = (part: Partial<Trigger>) => setDraft({ ...draft, ...part })
   const isTaken = others.some(({ name }) => name === draft.name.trim())
@@ -61,12 +61,12 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
       isWide
       onClose={onClose}
       save={save}
-      isChanged={draft !== before || when !== first}
+      isChanged={draft !== initial || when !== initialWhen}
     >
       <TextField
         label={say('say.name')}
         hint={say('trig.name_why')}
-        fault={isTaken ? say('say.taken') : undefined}
+        error={isTaken ? say('say.taken') : undefined}
         required
         maxLength={100}
         value={draft.name}
@@ -74,7 +74,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
       />
       <TextField
         label={say('trig.text')}
-        isLong
+        isMultiline
         required
         maxLength={4096}
         value={draft.text}
@@ -96,7 +96,7 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
         />
       </div>
       <h3>{say('trig.when')}</h3>
-      <TextField {...field('page')} hint={say('trig.page_why')} isLong placeholder="https://shop.example/shoes*" />
+      <TextField {...field('page')} hint={say('trig.page_why')} isMultiline placeholder="https://shop.example/shoes*" />
       <div class="two">
         {number('page_s')}
         {number('scroll')}
@@ -116,18 +116,18 @@ export function TriggerSheet({ trigger, others, onClose }: Props) {
           />
         ))}
       </div>
-      <details open={MORE.some(name => first[name])}>
+      <details open={MORE.some(name => initialWhen[name])}>
         <summary>{say('trig.more')}</summary>
         <div class="form-rest">
           <div class="two">{MORE_NUMBERS.map(number)}</div>
           <div class="two">
             {MORE_LISTS.map(name => (
-              <TextField key={name} {...field(name)} isLong hint={say(`trig.${name}_why`)} />
+              <TextField key={name} {...field(name)} isMultiline hint={say(`trig.${name}_why`)} />
             ))}
           </div>
           <div class="two">
             {PAIRS.map(name => (
-              <TextField key={name} {...field(name)} isLong hint={say(`trig.${name}_why`)} />
+              <TextField key={name} {...field(name)} isMultiline hint={say(`trig.${name}_why`)} />
             ))}
           </div>
         </div>

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { parseConditions, toConditionFields } from './trigger.ts'
 
-it('conditions of a trigger come through the form unchanged', () => {
+it('trigger conditions survive a round trip through the form', () => {
   const when = {
     page: ['https://shop.example/shoes*', '*/鞋'],
     page_s: 0,

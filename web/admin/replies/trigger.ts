@@ -1,4 +1,4 @@
-// A trigger as the API has it, and as the form writes it: every condition is a text there.
+// Triggers, and how their conditions convert to and from the form, where every condition is a string.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 
 /** The schema does not say that the values of `campaign` and `attributes` are strings. */
@@ -21,12 +21,12 @@ export const CHOICES = ['online', 'open', 'identified'] as const
 type Field = (typeof LISTS | typeof NUMBERS | typeof PAIRS | typeof CHOICES)[number]
 export type ConditionFields = Readonly<Record<Field, string>>
 
-/** Lines of `name=value`. */
+/** Parses lines of `name=value`. */
 const parsePairs = (text: string) =>
   Object.fromEntries(
     text.split('\n').flatMap(line => {
-      const at = line.indexOf('=')
-      return at > 0 ? [[line.slice(0, at).trim(), line.slice(at + 1).trim()]] : []
+      const index = line.indexOf('=')
+      return index > 0 ? [[line.slice(0, index).trim(), line.slice(index + 1).trim()]] : []
     }),
   )
 
@@ -43,7 +43,7 @@ export function toConditionFields(when: TriggerConditions): ConditionFields {
   return Object.fromEntries([...lists, ...numbers, ...pairs, ...choices]) as ConditionFields
 }
 
-/** Only what somebody has filled in: what is left out need not hold. */
+/** Returns only the conditions that are filled in. An empty field does not restrict the trigger. */
 export function parseConditions(text: ConditionFields): TriggerConditions {
   const lines = (value: string) => value.split(/[\n,，]/).flatMap(line => line.trim() || [])
   return Object.fromEntries([

@@ -7,12 +7,12 @@ import { TriggerSheet } from './trigger-sheet.tsx'
 
 const pathOf = ({ name }: Trigger) => `triggers/${encodeURIComponent(name)}`
 
-/** What is said to visitors before they write, and how often it was answered. */
+/** The triggers that prompt visitors before they write, and how often visitors replied. */
 export function Triggers() {
   const say = useWords()
   const site = useSite()
   const { act } = useAction()
-  const turn = (trigger: Trigger) => {
+  const toggle = (trigger: Trigger) => {
     const { name, spoken, answered, ...rule } = trigger
     void act(() => site.write('PUT', pathOf(trigger), { ...rule, enabled: !trigger.enabled }))
   }
@@ -20,16 +20,16 @@ export function Triggers() {
     <EditableList<{ triggers: readonly Trigger[] }, Trigger>
       title="tab.triggers"
       about="trig.about"
-      one="trig.one"
+      addLabel="trig.one"
       path="triggers"
       rows={({ triggers }) => triggers}
       nameOf={({ name }) => name}
-      textOf={({ text }) => text}
+      searchTextOf={({ text }) => text}
       pathOf={pathOf}
-      removing="trig.remove_why"
-      draw={trigger => (
+      removeWarning="trig.remove_why"
+      renderRow={trigger => (
         <div class="trigger">
-          <RowSwitch label={trigger.name} isOn={trigger.enabled} onSwitch={() => turn(trigger)} />
+          <RowSwitch label={trigger.name} isOn={trigger.enabled} onSwitch={() => toggle(trigger)} />
           <div>
             <b dir="auto">{trigger.name}</b>{' '}
             <span class="quiet num">

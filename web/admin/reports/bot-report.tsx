@@ -13,7 +13,7 @@ const NAMES = {
   handed_off: 'rep.handed_off',
 } as const
 
-/** The figures of the site's bots. Renders nothing if no bot was active in the period. */
+/** The metrics of the site's bots. Renders nothing if no bot was active in the period. */
 export function BotReport({ from, to }: { from: number; to: number }) {
   const say = useWords()
   const report = useResource<Report>(`reports/bots?from=${from}&to=${to}`).value
@@ -22,9 +22,9 @@ export function BotReport({ from, to }: { from: number; to: number }) {
     .filter(row => COLUMNS.some(column => row[column] > 0))
     .sort((a, b) => b.conversations - a.conversations)
   if (rows.length === 0) return null
-  const figure = new Intl.NumberFormat(say.locale)
+  const numbers = new Intl.NumberFormat(say.locale)
   const total = (column: (typeof COLUMNS)[number]) => rows.reduce((sum, row) => sum + row[column], 0)
-  // Both shares are of the conversations that bots finished, so that open ones do not lower them.
+  // Both percentages are based on the conversations that bots finished, so that open ones do not lower them.
   const finished = total('resolved') + total('handed_off')
   const nameOf = ({ id, name }: (typeof rows)[number]) =>
     bots.filter(bot => bot.id === id).map(titleOf)[0] ?? name ?? say('rep.removed_bot')
@@ -32,7 +32,7 @@ export function BotReport({ from, to }: { from: number; to: number }) {
     column === 'answers' || column === 'conversations' ? 'r num not-on-phone' : 'r num'
   return (
     <section class="chart-part">
-      <SectionTitle of={say('nav.bots')} level={2} />
+      <SectionTitle text={say('nav.bots')} level={2} />
       {report?.partial && <p class="hint">{say('rep.partial')}</p>}
       <dl class="kpi">
         {(['resolved', 'handed_off'] as const).map(column => (
@@ -67,7 +67,7 @@ export function BotReport({ from, to }: { from: number; to: number }) {
                 </td>
                 {COLUMNS.map(column => (
                   <td key={column} class={cellClass(column)}>
-                    {figure.format(row[column])}
+                    {numbers.format(row[column])}
                   </td>
                 ))}
               </tr>

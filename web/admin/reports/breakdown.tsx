@@ -29,7 +29,7 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
   const say = useWords()
   const names = useDimensions()[dimension]
   const path = queryOf({ ...query, group_by: dimension })
-  const known = useResource<Report>(path)
+  const resource = useResource<Report>(path)
   const count = countOf(dimension)
   const nameOf = (row: ReportMetrics) => {
     const id = row[dimension] ?? ''
@@ -44,20 +44,20 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
         options={DIMENSIONS.map(each => [each, say(`rep.by_${each}`)] as const)}
         onPick={onDimension}
       />
-      <AsyncContent path={path} known={known}>
+      <AsyncContent path={path} resource={resource}>
         {report => {
           const rows = report.rows.filter(row => row[dimension] != null).sort((a, b) => b[count] - a[count])
           if (rows.length === 0) return <p class="quiet">{say('rep.nothing')}</p>
           const columns = columnsOf(dimension, rows, say)
-          const cellClass = (at: number) => `r num ${at > 1 ? 'not-on-phone' : ''}`
+          const cellClass = (index: number) => `r num ${index > 1 ? 'not-on-phone' : ''}`
           return (
             <div class="table">
               <table>
                 <thead>
                   <tr>
                     <th>{say(`rep.${dimension}`)}</th>
-                    {columns.map(([name], at) => (
-                      <th key={name} class={cellClass(at)}>
+                    {columns.map(([name], index) => (
+                      <th key={name} class={cellClass(index)}>
                         {say(name)}
                       </th>
                     ))}
@@ -74,8 +74,8 @@ export function Breakdown({ query, dimension, onDimension }: Props) {
                           </span>
                         </span>
                       </td>
-                      {columns.map(([name, format], at) => (
-                        <td key={name} class={cellClass(at)}>
+                      {columns.map(([name, format], index) => (
+                        <td key={name} class={cellClass(index)}>
                           {format(row)}
                         </td>
                       ))}
@@ -95,20 +95,20 @@ type Column = readonly [name: AdminKey, format: (row: ReportMetrics) => string]
 
 function columnsOf(dimension: Dimension, rows: readonly ReportMetrics[], say: AdminTranslator): Column[] {
   const numbers = new Intl.NumberFormat(say.locale, { maximumFractionDigits: 1 })
-  const figure = (value: number | null) => (value === null ? '–' : numbers.format(value))
+  const formatNumber = (value: number | null) => (value === null ? '–' : numbers.format(value))
   const count = countOf(dimension)
   const slaCount = ({ sla }: ReportMetrics, outcome: 'met' | 'breached') =>
     sla ? sla.first_response[outcome] + sla.next_response[outcome] : 0
   const hasSla = rows.some(row => slaCount(row, 'met') + slaCount(row, 'breached') > 0)
   const columns: (Column | false)[] = [
-    [`rep.${count}`, row => figure(row[count])],
+    [`rep.${count}`, row => formatNumber(row[count])],
     ['rep.first', row => formatDuration(row.first_response.p50, say)],
     ['rep.resolution', row => formatDuration(row.resolution.p50, say)],
-    hasSla && ['rep.breaches', row => figure(slaCount(row, 'breached'))],
-    dimension === 'team' && ['rep.left', row => figure(row.left)],
+    hasSla && ['rep.breaches', row => formatNumber(slaCount(row, 'breached'))],
+    dimension === 'team' && ['rep.left', row => formatNumber(row.left)],
     dimension === 'agent' && [
       'who.at_once',
-      ({ presence }) => figure(presence && ratio(presence.load, presence.online + presence.busy)),
+      ({ presence }) => formatNumber(presence && ratio(presence.load, presence.online + presence.busy)),
     ],
     ['rep.satisfied', row => formatPercent(satisfaction(row), say)],
   ]

@@ -1,13 +1,13 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { axisTicks } from './report.ts'
 
-/** Until it is known how much room there is. */
+/** The width that is used until the chart has been measured. */
 const WIDTH = 638
 const LEFT = 40
 const TOP = 22
-/** Up to so many columns each has its figure above it. */
-const FIGURES_MAX = 10
-/** A day below the chart takes so much room. */
+/** Charts with at most this many columns show the value above each one. */
+const VALUE_LABELS_MAX = 10
+/** The width of a date label on the x-axis. */
 const LABEL_PX = 64
 
 interface Column {
@@ -18,13 +18,13 @@ interface Column {
 }
 
 interface ChartProps {
-  /** A sentence with what it shows. */
+  /** The accessible description of the chart. */
   title: string
   columns: readonly Column[]
   height?: number
 }
 
-/** Charts are drawn as wide as their place, so that their letters have one size on every screen. */
+/** Charts are drawn at the width of their container, so that their text has the same size on every screen. */
 function useWidth() {
   const chart = useRef<SVGSVGElement>(null)
   const [width, setWidth] = useState(WIDTH)
@@ -37,8 +37,7 @@ function useWidth() {
   return { chart, width }
 }
 
-/** Where the middle of a column is. */
-const columnCenter = (at: number, count: number, width: number) => LEFT + ((width - LEFT) / count) * (at + 0.5)
+const columnCenter = (index: number, count: number, width: number) => LEFT + ((width - LEFT) / count) * (index + 0.5)
 
 function ChartFrame(props: {
   max: number
@@ -51,7 +50,7 @@ function ChartFrame(props: {
   const { max, width, height, isTime, columns, format } = props
   const bottom = height - 20
   const y = (value: number) => bottom - (value / Math.max(max, 1)) * (bottom - TOP)
-  const every = Math.ceil((columns.length * LABEL_PX) / (width - LEFT))
+  const labelStep = Math.ceil((columns.length * LABEL_PX) / (width - LEFT))
   return (
     <>
       {axisTicks(max, isTime).map(step => (
@@ -62,14 +61,14 @@ function ChartFrame(props: {
           </text>
         </g>
       ))}
-      {columns.map(({ key, label }, at) =>
-        (columns.length - 1 - at) % every === 0 ? (
+      {columns.map(({ key, label }, index) =>
+        (columns.length - 1 - index) % labelStep === 0 ? (
           <text
             key={key}
             x={
-              at === columns.length - 1
-                ? Math.min(columnCenter(at, columns.length, width), width - 20)
-                : columnCenter(at, columns.length, width)
+              index === columns.length - 1
+                ? Math.min(columnCenter(index, columns.length, width), width - 20)
+                : columnCenter(index, columns.length, width)
             }
             y={height - 4}
             text-anchor="middle"
@@ -82,7 +81,7 @@ function ChartFrame(props: {
   )
 }
 
-/** Columns from zero. The last is paler if its period is not over. */
+/** A bar chart that starts at zero. The last bar is lighter if its period has not ended. */
 export function BarChart(
   props: ChartProps & { values: readonly number[]; isLastOpen: boolean; format: (value: number) => string },
 ) {
@@ -90,26 +89,26 @@ export function BarChart(
   const max = Math.max(...values, 1)
   const bottom = height - 20
   const { chart, width } = useWidth()
-  const wide = Math.min(44, ((width - LEFT) / columns.length) * 0.72)
+  const barWidth = Math.min(44, ((width - LEFT) / columns.length) * 0.72)
   return (
     <svg class="chart" viewBox={`0 0 ${width} ${height}`} height={height} ref={chart} role="img" aria-label={title}>
       <ChartFrame max={max} width={width} height={height} columns={columns} format={format} />
-      {values.map((value, at) => {
-        const tall = (value / max) * (bottom - TOP)
-        const middle = columnCenter(at, columns.length, width)
+      {values.map((value, index) => {
+        const barHeight = (value / max) * (bottom - TOP)
+        const middle = columnCenter(index, columns.length, width)
         return (
-          <g key={columns[at]?.key}>
-            <title>{`${columns[at]?.title}: ${format(value)}`}</title>
+          <g key={columns[index]?.key}>
+            <title>{`${columns[index]?.title}: ${format(value)}`}</title>
             <rect
-              x={middle - wide / 2}
-              y={bottom - tall}
-              width={wide}
-              height={tall}
-              rx={Math.min(4, wide / 4)}
-              class={isLastOpen && at === values.length - 1 ? 'column-now' : 'column'}
+              x={middle - barWidth / 2}
+              y={bottom - barHeight}
+              width={barWidth}
+              height={barHeight}
+              rx={Math.min(4, barWidth / 4)}
+              class={isLastOpen && index === values.length - 1 ? 'column-now' : 'column'}
             />
-            {columns.length <= FIGURES_MAX && (
-              <text class="v" x={middle} y={bottom - tall - 6} text-anchor="middle">
+            {columns.length <= VALUE_LABELS_MAX && (
+              <text class="v" x={middle} y={bottom - barHeight - 6} text-anchor="middle">
                 {format(value)}
               </text>
             )}
@@ -122,11 +121,11 @@ export function BarChart(
 
 interface Series {
   name: string
-  /** Null: nothing happened then. */
+  /** A value is null if its period has no data. */
   values: readonly (number | null)[]
 }
 
-/** Lines over time, told apart by dashes, too; each has its name at its end. */
+/** A line chart over time. Lines differ in dash pattern as well as color, and each is labeled at its end. */
 export function LineChart(props: ChartProps & { lines: readonly Series[]; format: (value: number) => string }) {
   const { title, columns, lines, format, height = 118 } = props
   const max = Math.max(...lines.flatMap(({ values }) => values.map(value => value ?? 0)), 1)
@@ -134,7 +133,7 @@ export function LineChart(props: ChartProps & { lines: readonly Series[]; format
   const bottom = height - 20
   const y = (value: number) => bottom - (value / max) * (bottom - TOP)
   const ends = lines.map(({ values }) => y(values.filter(value => value !== null).at(-1) ?? 0))
-  /** A name that would cover the next line's moves below its point or, near the axis, above the other name. */
+  /** A label that would overlap the next one moves below its point or, near the axis, above the other label. */
   const nameY = (line: number, top: number) => {
     const next = ends[line + 1] ?? Number.POSITIVE_INFINITY
     if (Math.abs(top - next) >= 14) return top - 9
@@ -144,13 +143,13 @@ export function LineChart(props: ChartProps & { lines: readonly Series[]; format
     <svg class="chart" viewBox={`0 0 ${width} ${height}`} height={height} ref={chart} role="img" aria-label={title}>
       <ChartFrame isTime max={max} width={width} height={height} columns={columns} format={format} />
       {lines.map(({ name, values }, line) => {
-        const points = values.flatMap((value, at) =>
-          value === null ? [] : [[columnCenter(at, columns.length, width), y(value)] as const],
+        const points = values.flatMap((value, index) =>
+          value === null ? [] : [[columnCenter(index, columns.length, width), y(value)] as const],
         )
         const end = points.at(-1)
         return (
           <g key={name} class={`line-${line + 1}`}>
-            <path d={points.map(([x, top], at) => `${at ? 'L' : 'M'}${x.toFixed(1)} ${top.toFixed(1)}`).join('')} />
+            <path d={points.map(([x, top], index) => `${index ? 'L' : 'M'}${x.toFixed(1)} ${top.toFixed(1)}`).join('')} />
             {end && <circle cx={end[0]} cy={end[1]} r="3" />}
             {end && (
               <text class="v" x={Math.min(end[0] + 32, width)} y={nameY(line, end[1])} text-anchor="end">

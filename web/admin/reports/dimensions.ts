@@ -1,4 +1,4 @@
-// What a report can be filtered or broken down by.
+// The dimensions that a report can be filtered or grouped by.
 import type { SiteResponse } from '../../api/schemas.ts'
 import { CHANNELS } from '../../ui/channels.ts'
 import { type Desk, useNames } from '../people/people-data.ts'

@@ -47,7 +47,7 @@ it.each([
   expect(periodOf({ first, last }, now)).toBeNull()
 })
 
-it('scales have round steps', () => {
+it('axis ticks are round numbers', () => {
   expect(axisTicks(231)).toEqual([0, 100, 200])
   expect(axisTicks(0)).toEqual([0])
   expect(axisTicks(7)).toEqual([0, 5])

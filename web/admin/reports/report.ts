@@ -1,4 +1,4 @@
-// Figures of a site, as the API gives them, and how they are said.
+// The API types for a site's metrics, and functions that format them.
 import type { Override, SiteResponse } from '../../api/schemas.ts'
 import type { AdminTranslator } from '../words.ts'
 
@@ -46,7 +46,7 @@ export const queryOf = (query: Query, route = 'summary') =>
 /** The share of good ratings, from 0 to 1. */
 export const satisfaction = ({ csat }: ReportMetrics) => (csat.satisfied === null ? null : csat.satisfied / 100)
 
-/** `38 s`, `2 min 10 s`, `1 h 2 min`, `2 days` */
+/** Formats a duration as `38 s`, `2 min 10 s`, `1 h 2 min` or `2 days`. */
 export function formatDuration(ms: number | null, say: AdminTranslator): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)
@@ -57,7 +57,7 @@ export function formatDuration(ms: number | null, say: AdminTranslator): string 
   return new Intl.NumberFormat(say.locale, { style: 'unit', unit: 'day' }).format(Math.round(seconds / 86_400))
 }
 
-/** `share`: 0 to 1; null where there is nothing to divide. */
+/** `share` is from 0 to 1, or null if there is no data. */
 export const formatPercent = (share: number | null, say: AdminTranslator, more: Intl.NumberFormatOptions = {}) =>
   share === null
     ? '–'
@@ -69,7 +69,7 @@ export const formatPercent = (share: number | null, say: AdminTranslator, more: 
 
 export const ratio = (part: number, whole: number) => (whole > 0 ? part / whole : null)
 
-/** Round numbers: 1, 2 or 5 and noughts behind. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 const roundNumber = (rough: number) => {
   const size = 10 ** Math.floor(Math.log10(rough))
   return [1, 2, 5, 10].map(each => each * size).find(each => each >= rough) ?? rough
@@ -78,9 +78,9 @@ const roundNumber = (rough: number) => {
 const ROUND_SECONDS = [1, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600, 86_400]
 const roundTime = (rough: number) => (ROUND_SECONDS.find(each => each * 1000 >= rough) ?? 864_000) * 1000
 
-/** Up to three steps of a scale from 0 that read easily. */
+/** Returns round tick values from 0 to `max`, in at most three steps. */
 export function axisTicks(max: number, isTime = false): number[] {
   const rough = Math.max(max / 3, 1)
   const step = isTime ? roundTime(rough) : roundNumber(rough)
-  return Array.from({ length: Math.floor(max / step) + 1 }, (_, at) => at * step)
+  return Array.from({ length: Math.floor(max / step) + 1 }, (_, index) => index * step)
 }

@@ -48,7 +48,7 @@ export function Reports() {
   const daysMax = dimension ? DAYS_MAX_BY_DIMENSION : DAYS_MAX
   return (
     <>
-      <SectionTitle of={say('nav.reports')}>
+      <SectionTitle text={say('nav.reports')}>
         <SelectField
           isBare
           label={say('rep.period')}
@@ -127,7 +127,7 @@ function Results({ period, dimension, filter }: ResultsProps) {
         )}
       </ExportMenu>
       {total && <SummaryCards total={total} earlier={earlier} count={countOf(dimension)} />}
-      <AsyncContent path={trendsPath} known={trends}>
+      <AsyncContent path={trendsPath} resource={trends}>
         {({ partial, rows }) => (
           <>
             {partial && <Warning>{say('rep.partial')}</Warning>}

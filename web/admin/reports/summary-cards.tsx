@@ -3,7 +3,7 @@ import { formatDuration, formatPercent, type ReportMetrics, ratio, satisfaction 
 
 interface Props {
   total: ReportMetrics
-  /** The period before. */
+  /** The metrics of the previous period. */
   earlier: ReportMetrics | undefined
   count: 'opened' | 'closed'
 }
@@ -11,7 +11,7 @@ interface Props {
 /** The key metrics of the whole period. Those that the server does not have for the chosen filter are left out. */
 export function SummaryCards({ total, earlier, count }: Props) {
   const say = useWords()
-  const figure = new Intl.NumberFormat(say.locale)
+  const numbers = new Intl.NumberFormat(say.locale)
   const change = earlier && earlier[count] > 0 ? total[count] / earlier[count] - 1 : null
   const { abandoned, abandonment, left, sla } = total
   const duration = (name: string, { p50, p90 }: ReportMetrics['resolution']) => ({
@@ -22,7 +22,7 @@ export function SummaryCards({ total, earlier, count }: Props) {
   const cards = [
     {
       name: say(`rep.${count}`),
-      value: figure.format(total[count]),
+      value: numbers.format(total[count]),
       about:
         change === null ? '' : say('rep.change', { share: formatPercent(change, say, { signDisplay: 'exceptZero' }) }),
     },

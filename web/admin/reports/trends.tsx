@@ -13,7 +13,7 @@ interface Props {
 /** Volume and first response time per hour or day, as charts and as a table. */
 export function Trends({ rows, interval, count }: Props) {
   const say = useWords()
-  const figure = new Intl.NumberFormat(say.locale)
+  const numbers = new Intl.NumberFormat(say.locale)
   const date = { day: 'numeric', month: 'short' } as const
   const hour = { hour: '2-digit', minute: '2-digit' } as const
   const isHourly = interval === 'hour'
@@ -34,7 +34,7 @@ export function Trends({ rows, interval, count }: Props) {
           columns={columns}
           values={counts}
           isLastOpen={(rows[rows.length - 1]?.to ?? 0) > Date.now()}
-          format={value => figure.format(value)}
+          format={value => numbers.format(value)}
         />
       </section>
       {medians.some(ms => ms !== null) && (
@@ -68,7 +68,7 @@ export function Trends({ rows, interval, count }: Props) {
               {rows.map(row => (
                 <tr key={row.from}>
                   <td>{long.format(row.from)}</td>
-                  <td class="r num">{figure.format(row[count])}</td>
+                  <td class="r num">{numbers.format(row[count])}</td>
                   <td class="r num">{time(row.first_response.p50)}</td>
                   <td class="r num not-on-phone">{time(row.first_response.p90)}</td>
                   <td class="r num not-on-phone">{time(row.resolution.p50)}</td>

@@ -1,4 +1,4 @@
-// Conditions on a visitor, as routing rules and bots use them: the editor and the sentence.
+// The editor and the readable summary for the visitor conditions that routing rules and bots use.
 
 import { Fragment } from 'preact'
 import { useState } from 'preact/hooks'
@@ -26,14 +26,14 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
   const say = useWords()
   const facts = useFacts()
   const factName = useFactName()
-  const change = (at: number, part: Partial<ConditionRow>) =>
-    onChange(rows.map((row, each) => (each === at ? { ...row, ...part } : row)))
+  const change = (index: number, part: Partial<ConditionRow>) =>
+    onChange(rows.map((row, each) => (each === index ? { ...row, ...part } : row)))
   return (
     <fieldset class="conditions">
       <legend class="label">{say('route.if')}</legend>
-      {rows.map((row, at) => (
-        <div key={at}>
-          <FactField fact={row.fact} facts={facts} onChange={fact => change(at, { fact })} />
+      {rows.map((row, index) => (
+        <div key={index}>
+          <FactField fact={row.fact} facts={facts} onChange={fact => change(index, { fact })} />
           <SelectField
             isBare
             label={say('route.test')}
@@ -43,7 +43,7 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
               ['starts_with', say('route.test_starts')],
               ['contains', say('route.test_contains')],
             ]}
-            onPick={test => change(at, { test })}
+            onPick={test => change(index, { test })}
           />
           <input
             class="in"
@@ -52,13 +52,13 @@ export function ConditionsEditor({ rows, hint, onChange }: EditorProps) {
             aria-label={say('route.value')}
             placeholder={say('route.value')}
             value={row.text}
-            onInput={event => change(at, { text: event.currentTarget.value })}
+            onInput={event => change(index, { text: event.currentTarget.value })}
           />
           <button
             type="button"
             class="ib"
             aria-label={say('do.remove_one', { name: factName(row.fact) || say('route.fact') })}
-            onClick={() => onChange(removeAt(rows, at))}
+            onClick={() => onChange(removeAt(rows, index))}
           >
             <Icon path={close} size={16} />
           </button>
@@ -119,14 +119,14 @@ const SENTENCES = { is: 'route.is', starts_with: 'route.starts_with', contains: 
 export function Conditions({ when }: { when: readonly Condition[] }) {
   const say = useWords()
   const factName = useFactName()
-  return when.map((condition, at) => {
+  return when.map((condition, index) => {
     const value = condition.is?.join(` ${say('say.or')} `) ?? condition.starts_with ?? condition.contains
     return (
       <Fragment key={JSON.stringify(condition)}>
-        {at > 0 && ` ${say('say.and')} `}
+        {index > 0 && ` ${say('say.and')} `}
         <Sentence
-          of={SENTENCES[operatorOf(condition)]}
-          places={{
+          textKey={SENTENCES[operatorOf(condition)]}
+          values={{
             fact: <SentenceValue>{factName(condition.fact)}</SentenceValue>,
             value: <SentenceValue>{value}</SentenceValue>,
           }}

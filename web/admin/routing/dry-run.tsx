@@ -20,31 +20,31 @@ interface Props {
   teams: readonly TeamSettings[]
 }
 
-/** Who would get a conversation now. Only what the rules look at is asked for. */
+/** Tests who would get a conversation now. The form has only the fields that the rules use. */
 export function DryRunSection({ routes, teams }: Props) {
   const say = useWords()
   const site = useSite()
   const factName = useFactName()
   const [values, setValues] = useState<Readonly<Record<string, string>>>({})
-  const [told, setTold] = useState<{ answer: DryRun; routes: readonly Route[] } | null>(null)
+  const [lastRun, setLastRun] = useState<{ result: DryRun; routes: readonly Route[] } | null>(null)
   const { act, problem, state } = useAction()
   const facts = [...new Set(routes.flatMap(({ when = [] }) => when.map(({ fact }) => fact)))]
   const set = (fact: string, value: string) => {
     setValues({ ...values, [fact]: value })
-    setTold(null)
+    setLastRun(null)
   }
   const run = async () => {
-    const known = facts.filter(fact => fact !== CHANNEL && values[fact]?.trim())
+    const filled = facts.filter(fact => fact !== CHANNEL && values[fact]?.trim())
     const body = {
-      facts: Object.fromEntries(known.map(fact => [fact, values[fact]?.trim()])),
+      facts: Object.fromEntries(filled.map(fact => [fact, values[fact]?.trim()])),
       channel: values[CHANNEL] ?? 'web',
     }
-    const answer = await site.write<DryRun>('POST', 'rules/dry-run', body, { changes: [] })
-    setTold({ answer, routes })
+    const result = await site.write<DryRun>('POST', 'rules/dry-run', body, { changes: [] })
+    setLastRun({ result, routes })
   }
   return (
     <section class="dry-run">
-      <SectionTitle of={say('try.title')} level={2} />
+      <SectionTitle text={say('try.title')} level={2} />
       <p class="about">{say(facts.length > 0 ? 'try.about' : 'try.about_all')}</p>
       <form
         onSubmit={event => {
@@ -75,14 +75,14 @@ export function DryRunSection({ routes, teams }: Props) {
         </button>
       </form>
       <ErrorMessage problem={problem} />
-      <div role="status">{told?.routes === routes && <Outcome answer={told.answer} known={teams} />}</div>
+      <div role="status">{lastRun?.routes === routes && <Outcome result={lastRun.result} allTeams={teams} />}</div>
     </section>
   )
 }
 
-/** What the rules make of it, and then who gets it in each team that could. */
-function Outcome({ answer, known }: { answer: DryRun; known: readonly TeamSettings[] }) {
-  const { route, teams, closed_until_ms } = answer
+/** Shows the matching rule, and who would get the conversation in each eligible team. */
+function Outcome({ result, allTeams }: { result: DryRun; allTeams: readonly TeamSettings[] }) {
+  const { route, teams, closed_until_ms } = result
   const say = useWords()
   const names = useNames()
   return (
@@ -90,8 +90,8 @@ function Outcome({ answer, known }: { answer: DryRun; known: readonly TeamSettin
       <p>{route === null ? say('try.no_rule') : say('try.rule', { n: route + 1 })}</p>
       <ul>
         {teams.map(({ team, agent, is_possible }) => {
-          const name = team === null ? say('try.everybody') : (known.find(each => each.team === team)?.name ?? team)
-          const places = {
+          const name = team === null ? say('try.everybody') : (allTeams.find(each => each.team === team)?.name ?? team)
+          const placeholders = {
             team: <SentenceValue>{name}</SentenceValue>,
             who: <SentenceValue>{names.find(each => each.agent === agent)?.name ?? agent}</SentenceValue>,
           }
@@ -104,7 +104,7 @@ function Outcome({ answer, known }: { answer: DryRun; known: readonly TeamSettin
                 : 'try.closed'
           return (
             <li key={team ?? ''} class={is_possible ? '' : 'bad'}>
-              <Sentence of={outcome} places={places} />
+              <Sentence textKey={outcome} values={placeholders} />
             </li>
           )
         })}

@@ -14,15 +14,15 @@ interface Props {
   onClose: () => void
 }
 
-const USUAL: TimeRange = { from: '09:00', to: '18:00' }
+const DEFAULT_RANGE: TimeRange = { from: '09:00', to: '18:00' }
 const WORKDAYS = DAYS.slice(0, 5)
 
 function defaultHours(): Hours {
   const { timeZone: zone } = Intl.DateTimeFormat().resolvedOptions()
-  return { zone, week: WORKDAYS.map(day => ({ day, ...USUAL })), days: [] }
+  return { zone, week: WORKDAYS.map(day => ({ day, ...DEFAULT_RANGE })), days: [] }
 }
 
-/** The usual week, and holidays. */
+/** Edits the weekly business hours and the holidays. */
 export function HoursSheet({ hours, save, onClose }: Props) {
   const say = useWords()
   const [draft, setDraft] = useState(() => hours ?? defaultHours())
@@ -33,7 +33,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
   }
   const onDay = (day: Day) => draft.week.filter(each => each.day === day)
   const setDay = (day: Day, open: readonly TimeRange[]) =>
-    change({ week: DAYS.flatMap(each => (each === day ? open.map(stretch => ({ day, ...stretch })) : onDay(each))) })
+    change({ week: DAYS.flatMap(each => (each === day ? open.map(range => ({ day, ...range })) : onDay(each))) })
   const days = draft.days.map(day => ({ ...day, open: day.open ?? [] }))
   const zones = 'supportedValuesOf' in Intl ? Intl.supportedValuesOf('timeZone') : []
   const clear = async () => {
@@ -73,22 +73,22 @@ export function HoursSheet({ hours, save, onClose }: Props) {
       </div>
       <h3>{say('hours.holidays')}</h3>
       <div class="days">
-        {days.map(({ date, open }, at) => (
-          <div class="holiday" key={at}>
+        {days.map(({ date, open }, index) => (
+          <div class="holiday" key={index}>
             <input
               type="date"
               class="in"
               required
               aria-label={say('hours.date')}
               value={date}
-              onInput={event => change({ days: replaceAt(days, at, { date: event.currentTarget.value, open }) })}
+              onInput={event => change({ days: replaceAt(days, index, { date: event.currentTarget.value, open }) })}
             />
             <TimeRanges
               name={date}
               isNamed
               open={open}
-              onChange={next => change({ days: replaceAt(days, at, { date, open: next }) })}
-              onRemove={() => change({ days: removeAt(days, at) })}
+              onChange={next => change({ days: replaceAt(days, index, { date, open: next }) })}
+              onRemove={() => change({ days: removeAt(days, index) })}
             />
           </div>
         ))}
@@ -112,7 +112,7 @@ export function HoursSheet({ hours, save, onClose }: Props) {
 
 interface TimeRangesProps {
   name: string
-  /** A field before it says which day it is. */
+  /** Hides the name, because a date field before the ranges already shows it. */
   isNamed?: boolean
   open: readonly TimeRange[]
   onChange: (open: readonly TimeRange[]) => void
@@ -126,15 +126,15 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
       {!isNamed && <b>{name}</b>}
       <span>
         {open.length === 0 && <span class="quiet">{say('hours.closed')}</span>}
-        {open.map((stretch, at) => (
-          <span class="stretch" key={at}>
+        {open.map((range, index) => (
+          <span class="stretch" key={index}>
             <input
               type="time"
               class="in"
               required
               aria-label={say('hours.from', { day: name })}
-              value={stretch.from}
-              onInput={event => onChange(replaceAt(open, at, { ...stretch, from: event.currentTarget.value }))}
+              value={range.from}
+              onInput={event => onChange(replaceAt(open, index, { ...range, from: event.currentTarget.value }))}
             />
             –
             <input
@@ -142,16 +142,16 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
               class="in"
               required
               aria-label={say('hours.to', { day: name })}
-              value={formatEndTime(stretch.to)}
+              value={formatEndTime(range.to)}
               onInput={event =>
-                onChange(replaceAt(open, at, { ...stretch, to: parseEndTime(event.currentTarget.value) }))
+                onChange(replaceAt(open, index, { ...range, to: parseEndTime(event.currentTarget.value) }))
               }
             />
             <button
               type="button"
               class="ib small"
-              aria-label={say('do.remove_one', { name: `${name} ${stretch.from}` })}
-              onClick={() => onChange(removeAt(open, at))}
+              aria-label={say('do.remove_one', { name: `${name} ${range.from}` })}
+              onClick={() => onChange(removeAt(open, index))}
             >
               <Icon path={close} size={14} />
             </button>
@@ -162,7 +162,7 @@ function TimeRanges({ name, isNamed, open, onChange, onRemove }: TimeRangesProps
         type="button"
         class="ib small"
         aria-label={say('hours.add', { day: name })}
-        onClick={() => onChange([...open, open.length ? { from: '19:00', to: '21:00' } : USUAL])}
+        onClick={() => onChange([...open, open.length ? { from: '19:00', to: '21:00' } : DEFAULT_RANGE])}
       >
         <Icon path={plus} size={14} />
       </button>

@@ -14,7 +14,7 @@ interface Props {
   save: (hours: Hours | null) => Promise<unknown>
 }
 
-/** The week as bars, and days with hours of their own below. */
+/** Shows the weekly hours as bars, followed by the dates with special hours. */
 export function BusinessHoursSection({ hours, save }: Props) {
   const say = useWords()
   const [isOpen, setOpen] = useState(false)
@@ -24,7 +24,7 @@ export function BusinessHoursSection({ hours, save }: Props) {
     )
   return (
     <>
-      <SectionTitle of={say('hours.title')} level={2}>
+      <SectionTitle text={say('hours.title')} level={2}>
         {hours && <span class="quiet">{hours.zone}</span>}
         {hours && (
           <button type="button" class="btn small" onClick={() => setOpen(true)}>

@@ -15,11 +15,11 @@ import type { Route } from './rules.ts'
 interface Props {
   routes: readonly Route[]
   teams: readonly TeamSettings[]
-  onOpen: (at: number) => void
+  onOpen: (index: number) => void
   onChange: (routes: readonly Route[]) => void
 }
 
-/** The rules in their order: the first that fits counts. They are moved by their handles, or with Alt and an arrow. */
+/** The ordered rules. The first match wins. To reorder them, drag a handle or press Alt and an arrow key. */
 export function RouteList({ routes, teams, onOpen, onChange }: Props) {
   const say = useWords()
   const list = useRef<HTMLOListElement>(null)
@@ -28,34 +28,34 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
     const route = routes[from]
     if (!route || to === from || to < 0 || to >= routes.length) return
     onChange(insertAt(removeAt(routes, from), to, route))
-    // The handle stays under the fingers that hold the keys.
+    // The focus follows the moved rule, so that the next key press moves it again.
     list.current?.querySelectorAll<HTMLElement>('.handle')[to]?.focus()
   }
   const sharing = teams.filter(({ shares }) => shares)
   return (
     <ol class="rules" ref={list}>
-      {routes.map((route, at) => (
+      {routes.map((route, index) => (
         <li
-          key={at}
-          class={`rule ${dragged === at ? 'is-dragged' : ''}`}
+          key={index}
+          class={`rule ${dragged === index ? 'is-dragged' : ''}`}
           draggable
-          onDragStart={() => setDragged(at)}
+          onDragStart={() => setDragged(index)}
           onDragEnd={() => setDragged(null)}
           onDragOver={event => event.preventDefault()}
           onDrop={event => {
             event.preventDefault()
-            if (dragged !== null) move(dragged, at)
+            if (dragged !== null) move(dragged, index)
           }}
         >
           <button
             type="button"
             class="handle"
-            aria-label={say('route.move', { n: at + 1 })}
+            aria-label={say('route.move', { n: index + 1 })}
             onKeyDown={event => {
               const step = { ArrowUp: -1, ArrowDown: 1 }[event.key]
               if (!step || !event.altKey) return
               event.preventDefault()
-              move(at, at + step)
+              move(index, index + step)
             }}
           >
             <Icon path={grip} size={16} />
@@ -67,25 +67,25 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
             {(route.priority ?? 0) > 0 && <span class="tag ok">{say('route.before')}</span>}
             <MenuButton
               icon={more}
-              label={say('do.more_of', { name: say('route.nth', { n: at + 1 }) })}
+              label={say('do.more_of', { name: say('route.nth', { n: index + 1 }) })}
               buttonClass="ib small"
             >
               {() => (
                 <>
-                  <MenuItem icon={pen} onPick={() => onOpen(at)}>
+                  <MenuItem icon={pen} onPick={() => onOpen(index)}>
                     {say('do.edit')}
                   </MenuItem>
-                  {at > 0 && (
-                    <MenuItem icon={arrowUp} onPick={() => move(at, at - 1)}>
+                  {index > 0 && (
+                    <MenuItem icon={arrowUp} onPick={() => move(index, index - 1)}>
                       {say('do.up')}
                     </MenuItem>
                   )}
-                  {at < routes.length - 1 && (
-                    <MenuItem icon={arrowDown} onPick={() => move(at, at + 1)}>
+                  {index < routes.length - 1 && (
+                    <MenuItem icon={arrowDown} onPick={() => move(index, index + 1)}>
                       {say('do.down')}
                     </MenuItem>
                   )}
-                  <MenuItem icon={close} onPick={() => onChange(removeAt(routes, at))}>
+                  <MenuItem icon={close} onPick={() => onChange(removeAt(routes, index))}>
                     {say('do.remove')}
                   </MenuItem>
                 </>
@@ -98,7 +98,7 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
         <span />
         <p>
           {sharing.length > 0 ? (
-            <Sentence of="route.rest" places={{ teams: <Joined items={sharing.map(({ name }) => name)} /> }} />
+            <Sentence textKey="route.rest" values={{ teams: <Joined items={sharing.map(({ name }) => name)} /> }} />
           ) : (
             say('route.rest_all')
           )}
@@ -110,9 +110,9 @@ export function RouteList({ routes, teams, onOpen, onChange }: Props) {
 
 function Joined({ items }: { items: readonly string[] }) {
   const say = useWords()
-  return items.map((item, at) => (
+  return items.map((item, index) => (
     <Fragment key={item}>
-      {at > 0 && ` ${say('say.and')} `}
+      {index > 0 && ` ${say('say.and')} `}
       <SentenceValue>{item}</SentenceValue>
     </Fragment>
   ))
@@ -123,18 +123,18 @@ function RouteSentence({ route, teams }: { route: Route; teams: readonly TeamSet
   const { when = [], skills = [] } = route
   const team = teams.find(each => each.team === route.team)?.name ?? route.team
   const then = team ? (
-    <Sentence of="route.to_team" places={{ team: <SentenceValue>{team}</SentenceValue> }} />
+    <Sentence textKey="route.to_team" values={{ team: <SentenceValue>{team}</SentenceValue> }} />
   ) : (
     say('route.to_rest')
   )
   return (
     <>
       {when.length > 0 ? (
-        <Sentence of="route.when" places={{ conditions: <Conditions when={when} />, then }} />
+        <Sentence textKey="route.when" values={{ conditions: <Conditions when={when} />, then }} />
       ) : (
-        <Sentence of="route.always" places={{ then }} />
+        <Sentence textKey="route.always" values={{ then }} />
       )}
-      {skills.length > 0 && <Sentence of="route.with" places={{ skills: <Joined items={skills} /> }} />}
+      {skills.length > 0 && <Sentence textKey="route.with" values={{ skills: <Joined items={skills} /> }} />}
     </>
   )
 }

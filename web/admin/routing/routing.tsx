@@ -20,23 +20,23 @@ const PATH = 'rules'
 const MINUTE = 60
 const DAY = 86_400
 
-/** Who gets which conversation, and when the site is open. Each change is saved at once. */
+/** The routing rules and business hours. Each change is saved immediately. */
 export function Routing() {
-  const known = useResource<Rules>(PATH)
+  const resource = useResource<Rules>(PATH)
   return (
-    <AsyncContent path={PATH} known={known}>
-      {rules => <Editor rules={rules} tag={known.tag} />}
+    <AsyncContent path={PATH} resource={resource}>
+      {rules => <Editor rules={rules} etag={resource.etag} />}
     </AsyncContent>
   )
 }
 
-function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
+function Editor({ rules, etag }: { rules: Rules; etag: string | null }) {
   const say = useWords()
   const site = useSite()
   const desk = useResource<Desk>('desk').value
-  const [opened, open] = useState<{ route: Route; at: number } | null>(null)
+  const [opened, open] = useState<{ route: Route; index: number } | null>(null)
   const { act, problem, state, clear } = useAction()
-  const write = (part: Partial<Rules>) => site.write('PUT', PATH, part, { tag, changes: ['rules', 'desk'] })
+  const write = (part: Partial<Rules>) => site.write('PUT', PATH, part, { etag, changes: ['rules', 'desk'] })
   const change = (part: Partial<Rules>) => void act(() => write(part))
   const teams = desk?.teams ?? []
   const loadNewer = () => {
@@ -45,12 +45,12 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
   }
   return (
     <>
-      <SectionTitle of={say('route.title')}>
+      <SectionTitle text={say('route.title')}>
         <SaveIndicator state={state} />
         <button
           type="button"
           class="btn main small"
-          onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, at: rules.routes.length })}
+          onClick={() => open({ route: { when: [conditionOf(NEW_CONDITION)] }, index: rules.routes.length })}
         >
           <Icon path={plus} size={14} />
           {say('route.one')}
@@ -60,9 +60,9 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
       <RouteList
         routes={rules.routes}
         teams={teams}
-        onOpen={at => {
-          const route = rules.routes[at]
-          if (route) open({ route, at })
+        onOpen={index => {
+          const route = rules.routes[index]
+          if (route) open({ route, index })
         }}
         onChange={routes => change({ routes })}
       />
@@ -70,8 +70,8 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
       <div class="opt">
         <span>
           <Sentence
-            of="route.sticky"
-            places={{
+            textKey="route.sticky"
+            values={{
               time: (
                 <SelectField
                   isBare
@@ -93,8 +93,8 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
       <div class="opt">
         <span>
           <Sentence
-            of="route.requeue"
-            places={{
+            textKey="route.requeue"
+            values={{
               time: (
                 <SelectField
                   isBare
@@ -117,23 +117,23 @@ function Editor({ rules, tag }: { rules: Rules; tag: string | null }) {
       {opened && (
         <RouteSheet
           route={opened.route}
-          isNew={opened.at === rules.routes.length}
+          isNew={opened.index === rules.routes.length}
           teams={teams}
           onClose={() => open(null)}
-          save={route => write({ routes: replaceAt(rules.routes, opened.at, route) })}
+          save={route => write({ routes: replaceAt(rules.routes, opened.index, route) })}
         />
       )}
     </>
   )
 }
 
-/** Spans to choose from, with the one that is set. */
-function durationOptions(offered: readonly number[], set: number, say: AdminTranslator, none: 'route.never') {
-  const all = [...new Set([...offered, set])].sort((a, b) => a - b)
+/** The options of a duration menu: the presets and the current value. */
+function durationOptions(presets: readonly number[], current: number, say: AdminTranslator, none: 'route.never') {
+  const all = [...new Set([...presets, current])].sort((a, b) => a - b)
   return all.map(seconds => [String(seconds), seconds ? formatSpan(seconds, say) : say(none)] as const)
 }
 
-/** `1 day`, `3 minutes` */
+/** Formats a duration in its largest whole unit, such as `1 day` or `3 minutes`. */
 export function formatSpan(seconds: number, say: AdminTranslator): string {
   const [unit, size] =
     seconds % DAY === 0

@@ -1,4 +1,4 @@
-// How conversations are routed, as the API has it.
+// API types and helpers for routing rules and business hours.
 import type { Override, SiteResponse, SiteSchema } from '../../api/schemas.ts'
 import { parseList } from '../people/people-data.ts'
 
@@ -43,31 +43,31 @@ export const conditionOf = ({ fact, test, text }: ConditionRow): Condition => ({
   [test]: test === 'is' ? parseList(text) : text,
 })
 
-/** The name of a weekday: 4 January 2021 was a Monday. */
+/** The localized name of a weekday. January 4, 2021 was a Monday. */
 export const dayName = (day: Day, locale: string, weekday: 'short' | 'long' = 'short') =>
   new Intl.DateTimeFormat(locale, { weekday, timeZone: 'UTC' }).format(Date.UTC(2021, 0, 4 + DAYS.indexOf(day)))
 
 const hoursOn = ({ week }: Hours, day: Day) =>
   week.filter(each => each.day === day).map(({ from, to }) => ({ from, to }))
 
-/** The week, with days that follow each other and have the same hours as one. */
+/** Groups consecutive days that have the same hours. */
 export function weekOf(hours: Hours): { first: Day; last: Day; open: readonly TimeRange[] }[] {
   const groups: { first: Day; last: Day; open: readonly TimeRange[] }[] = []
   for (const day of DAYS) {
     const open = hoursOn(hours, day)
-    const before = groups.at(-1)
-    if (before && JSON.stringify(before.open) === JSON.stringify(open)) before.last = day
+    const previous = groups.at(-1)
+    if (previous && JSON.stringify(previous.open) === JSON.stringify(open)) previous.last = day
     else groups.push({ first: day, last: day, open })
   }
   return groups
 }
 
-/** Share of the day at a time: `06:00` is 0.25. */
+/** Converts a time to a fraction of the day: `06:00` is 0.25. */
 export function fractionOfDay(time: string): number {
   const [hours = 0, minutes = 0] = time.split(':').map(Number)
   return (hours * 60 + minutes) / 1440
 }
 
-/** Fields for times know no 24:00: there a day ends at 00:00. */
+/** Time inputs do not accept 24:00, so they show the end of a day as 00:00. */
 export const parseEndTime = (time: string) => (time === '00:00' ? '24:00' : time)
 export const formatEndTime = (time: string) => (time === '24:00' ? '00:00' : time)

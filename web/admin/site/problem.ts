@@ -1,12 +1,12 @@
-// What went wrong, in words that say what to do next.
+// Converts errors into messages that explain what to do next.
 import { ApiError } from '../../protocol/api.ts'
 import type { AdminKey } from '../words.ts'
 
 export interface Problem {
-  /** The HTTP status; 0: no node answered. */
+  /** The HTTP status, or 0 if no node responded. */
   status: number
   text: AdminKey
-  /** What the node said of it, in English; empty where `text` says enough. */
+  /** The server's explanation, in English. Empty if `text` is enough. */
   detail: string
 }
 
@@ -22,7 +22,7 @@ const TEXTS: Record<number, AdminKey> = {
   422: 'bad.wrong',
   429: 'bad.many',
 }
-/** Problems that the pages explain themselves, by the end of their `type`. */
+/** Problems that have their own translated message, by the last part of their `type`. */
 const KINDS: Readonly<Record<string, AdminKey>> = {
   'invalid-email': 'bad.email',
   'no-email': 'bad.no_email',
@@ -30,7 +30,7 @@ const KINDS: Readonly<Record<string, AdminKey>> = {
   'email-not-sent': 'bad.email_not_sent',
   'provider-failed': 'bad.provider',
 }
-/** Here the node names the field that is wrong, or what is in the way. */
+/** With these statuses, the server's detail names the invalid field or the conflict. */
 const HAS_DETAIL = new Set([400, 403, 409, 422])
 
 export async function toProblem(error: unknown): Promise<Problem> {
@@ -41,7 +41,7 @@ export async function toProblem(error: unknown): Promise<Problem> {
   const { status } = error
   const { type = '', detail = '' } = HAS_DETAIL.has(status) ? await error.problem() : {}
   const text = KINDS[type.replace('urn:everdesk:problem:', '')]
-  // Only the reason of a mail server or a provider adds something to a translated text.
+  // The detail adds information only if it comes from a mail server or a provider.
   if (text) return { status, text, detail: text === 'bad.email_not_sent' || text === 'bad.provider' ? detail : '' }
   return { status, text: TEXTS[status] ?? 'bad.later', detail }
 }

@@ -1,4 +1,4 @@
-// What the administration knows of its site. Each answer is kept under its path until something is written that changes it.
+// The admin pages' cache of site data. Each response is cached by path until a write invalidates it.
 
 import { type Account, clearAccount } from '../../api/account.ts'
 import type { Override, SiteResponse } from '../../api/schemas.ts'
@@ -6,33 +6,32 @@ import { type Method, SiteApi } from '../../api/site-api.ts'
 import type { AgentView, Role } from '../../api/types.ts'
 import { type Problem, toProblem } from './problem.ts'
 
-/** What a path answered last. Both parts are null until then. */
+/** The latest response for a path. All fields are null until the first request finishes. */
 export interface Resource<Value = unknown> {
   value: Value | null
   problem: Problem | null
-  /** Goes back as `If-Match`, so that nobody's change is overwritten. */
-  tag: string | null
+  /** Sent back as `If-Match`, so that a concurrent change is not overwritten. */
+  etag: string | null
 }
 
 export interface Confirmation {
   title: string
   text?: string
-  /** What the button says that does it, and the one that leaves all as it is. */
-  go: string
-  stay: string
+  confirmLabel: string
+  cancelLabel: string
 }
 
 /** `agent` is null only for an API key, and the page signs in as an agent. */
 type Me = Override<SiteResponse<'Me'>, { agent: AgentView }>
 
-const NOTHING: Resource = { value: null, problem: null, tag: null }
+const EMPTY_RESOURCE: Resource = { value: null, problem: null, etag: null }
 
 export class Site {
   readonly api: SiteApi
   readonly account: Account
   readonly onLogout: (isForced: boolean) => void
   me: AgentView | null = null
-  /** What is open and not saved yet. */
+  /** One symbol for each open form that has unsaved changes. */
   readonly unsaved = new Set<symbol>()
   /** Saves the open section's form, if it has one that setup should not skip. Resolves to whether that worked. */
   saveOpenForm: (() => Promise<boolean>) | null = null
@@ -40,7 +39,7 @@ export class Site {
   #listeners = new Map<string, Set<() => void>>()
   #confirmHandler: ((question: Confirmation) => Promise<boolean>) | undefined
 
-  /** `isForced`: the server ended the login, not the user. */
+  /** `isForced` is true if the server, not the user, ended the login. */
   constructor(account: Account, nodes: readonly string[], onLogout: (isForced: boolean) => void) {
     this.account = account
     this.onLogout = isForced => {
@@ -66,7 +65,7 @@ export class Site {
   }
 
   getCached<Value>(path: string): Resource<Value> {
-    return (this.#resources.get(path) ?? NOTHING) as Resource<Value>
+    return (this.#resources.get(path) ?? EMPTY_RESOURCE) as Resource<Value>
   }
 
   subscribe(path: string, listener: () => void): () => void {
@@ -78,41 +77,41 @@ export class Site {
   async load(path: string): Promise<void> {
     try {
       const { value, tag } = await this.#fetch(path)
-      this.#cacheResource(path, { value, tag, problem: null })
+      this.#cacheResource(path, { value, etag: tag, problem: null })
     } catch (error) {
       this.#cacheResource(path, { ...this.getCached(path), problem: await toProblem(error) })
     }
   }
 
-  /** Writes, and then reads again what the change concerns: paths without their queries. Rejects with `ApiError`. */
-  async write<Answer>(method: Method, path: string, body?: unknown, more: WriteOptions = {}): Promise<Answer> {
-    const answer = await this.api.write<Answer>(method, path, body, undefined, more.tag ?? undefined)
-    await this.refresh(more.changes ?? [path.split('/')[0] ?? ''])
-    return answer
+  /** Sends a write, then reloads the paths that it changes. Rejects with `ApiError`. */
+  async write<Result>(method: Method, path: string, body?: unknown, options: WriteOptions = {}): Promise<Result> {
+    const result = await this.api.write<Result>(method, path, body, undefined, options.etag ?? undefined)
+    await this.refresh(options.changes ?? [path.split('/')[0] ?? ''])
+    return result
   }
 
   async refresh(paths: readonly string[]): Promise<void> {
     const changed = [...this.#resources.keys()].filter(path => paths.includes(path.split('?')[0] ?? ''))
-    const isSeen = (path: string) => (this.#listeners.get(path)?.size ?? 0) > 0
-    for (const path of changed) if (!isSeen(path)) this.#resources.delete(path)
-    await Promise.all(changed.filter(isSeen).map(path => this.load(path)))
+    const hasListeners = (path: string) => (this.#listeners.get(path)?.size ?? 0) > 0
+    for (const path of changed) if (!hasListeners(path)) this.#resources.delete(path)
+    await Promise.all(changed.filter(hasListeners).map(path => this.load(path)))
   }
 
-  /** Whoever draws the questions says so here. */
-  setConfirmHandler(ask: (question: Confirmation) => Promise<boolean>): void {
-    this.#confirmHandler = ask
+  /** Registers the function that shows confirmation dialogs. */
+  setConfirmHandler(handler: (question: Confirmation) => Promise<boolean>): void {
+    this.#confirmHandler = handler
   }
 
   confirm(question: Confirmation): Promise<boolean> {
     return this.#confirmHandler?.(question) ?? Promise.resolve(true)
   }
 
-  #cacheResource(path: string, known: Resource) {
-    this.#resources.set(path, known)
+  #cacheResource(path: string, resource: Resource) {
+    this.#resources.set(path, resource)
     for (const listener of this.#listeners.get(path) ?? []) listener()
   }
 
-  /** Lists of people come page by page, and are wanted whole. */
+  /** The list of agents is paginated, so this fetches all of its pages. */
   async #fetch(path: string): Promise<{ value: unknown; tag: string | null }> {
     if (path !== 'agents') return this.api.getWithEtag(path)
     const agents: AgentView[] = []
@@ -128,7 +127,8 @@ export class Site {
 }
 
 export interface WriteOptions {
-  /** Of what was read: somebody else's change in between is refused, not lost. */
-  tag?: string | null
+  /** The ETag of the value that was read. The server rejects the write if someone has changed the value since. */
+  etag?: string | null
+  /** The paths to reload, without query strings. Default: the first segment of the written path. */
   changes?: readonly string[]
 }

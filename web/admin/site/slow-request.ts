@@ -30,6 +30,6 @@ const fileType = ({ type }: Blob) => (type === 'application/wasm' ? type : 'appl
 /** The same as `slowFetch`, for a response in JSON. */
 export async function slowRequest<Result>(...request: Parameters<typeof slowFetch>): Promise<Result> {
   const response = await slowFetch(...request)
-  // A proxy may answer with a page of its own.
+  // A proxy may respond with its own HTML page.
   return response.json().catch(() => Promise.reject(new ApiError(0)))
 }

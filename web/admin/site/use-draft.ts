@@ -3,18 +3,18 @@ import { useAction, useUnsavedWarning } from './use-site.ts'
 
 /** Settings that are edited together and saved by one button. */
 export function useDraft<Value extends object>(saved: Value, save: (value: Value) => Promise<unknown>) {
-  const [part, setPart] = useState<Partial<Value> | null>(null)
+  const [edits, setEdits] = useState<Partial<Value> | null>(null)
   const { act, problem, state } = useAction()
-  useUnsavedWarning(part !== null)
-  const value = { ...saved, ...part }
+  useUnsavedWarning(edits !== null)
+  const value = { ...saved, ...edits }
   return {
     value,
-    change: (next: Partial<Value>) => setPart({ ...part, ...next }),
-    isChanged: part !== null,
+    change: (next: Partial<Value>) => setEdits({ ...edits, ...next }),
+    isChanged: edits !== null,
     problem,
-    state: part === null ? state : 'idle',
+    state: edits === null ? state : 'idle',
     save: async () => {
-      if (part !== null && (await act(() => save(value)))) setPart(null)
+      if (edits !== null && (await act(() => save(value)))) setEdits(null)
     },
   } as const
 }

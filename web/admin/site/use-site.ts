@@ -11,20 +11,20 @@ export function useSite(): Site {
   return site
 }
 
-/** What a path of the API answers, fetched when first needed and rendered again when it changes. Null fetches nothing. */
+/** Fetches an API path, and renders again when its value changes. A null path fetches nothing. */
 export function useResource<Value>(path: string | null): Resource<Value> {
   const site = useSite()
-  const [, draw] = useState(0)
+  const [, rerender] = useState(0)
   useEffect(() => {
     if (path === null) return
-    const stop = site.subscribe(path, () => draw(count => count + 1))
+    const unsubscribe = site.subscribe(path, () => rerender(count => count + 1))
     void site.load(path)
-    return stop
+    return unsubscribe
   }, [site, path])
   return site.getCached<Value>(path ?? '')
 }
 
-/** Does something that nodes may refuse, and tells how it went. Work that answers false was not done: somebody thought better of it. */
+/** Runs a request that may fail, and tracks its state and error. If `work` resolves to false, it counts as canceled. */
 export function useAction() {
   const [problem, setProblem] = useState<Problem | null>(null)
   const [state, setState] = useState<'idle' | 'busy' | 'done'>('idle')
@@ -49,7 +49,7 @@ export function useAction() {
   return { act, problem, state, clear: () => setProblem(null) }
 }
 
-/** While `isChanged`, leaving the page or its section asks first. */
+/** While `isChanged` is true, leaving the page or the section asks for confirmation. */
 export function useUnsavedWarning(isChanged: boolean): void {
   const site = useSite()
   const mark = useMemo(() => Symbol('unsaved'), [])

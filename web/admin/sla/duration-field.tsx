@@ -33,7 +33,7 @@ export function DurationField({ label, hint, placeholder, seconds, onChange }: P
       <TextField
         label={label}
         hint={hint}
-        fault={isValid ? undefined : say('targets.bad_target')}
+        error={isValid ? undefined : say('targets.bad_target')}
         type="number"
         step="any"
         placeholder={placeholder}

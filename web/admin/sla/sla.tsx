@@ -18,12 +18,12 @@ const TARGETS = ['first_response', 'next_response'] as const
 /** The site's response time targets, and those of its teams. */
 export function Sla() {
   const say = useWords()
-  const known = useResource<SlaSettings>(PATH)
+  const resource = useResource<SlaSettings>(PATH)
   return (
     <>
-      <SectionTitle of={say('nav.sla')} />
+      <SectionTitle text={say('nav.sla')} />
       <p class="about">{say('targets.about')}</p>
-      <AsyncContent path={PATH} known={known}>
+      <AsyncContent path={PATH} resource={resource}>
         {saved => <Settings saved={saved} />}
       </AsyncContent>
     </>

@@ -1,7 +1,7 @@
-// The screens of the page "Bots".
+// The screens of the Bots page.
 import type { FakeApi } from '../testing/fake-api.ts'
 import { evaluation } from '../testing/fake-bots.ts'
-import { chooseFile, pause, press, type State, write } from './actions.ts'
+import { chooseFile, fill, pause, press, type State } from './actions.ts'
 
 async function unfold() {
   for (const details of document.querySelectorAll('dialog details')) details.setAttribute('open', '')
@@ -9,7 +9,7 @@ async function unfold() {
 }
 
 const ask = (question: string) => async () => {
-  await write('test.question', question)
+  await fill('test.question', question)
   await press('try.go')
 }
 
@@ -55,7 +55,7 @@ export const botStates: Record<string, State> = {
   knowledge: { section: 'bots/knowledge' },
   'knowledge-empty': { section: 'bots/knowledge', prepare: without(ENTRIES) },
   'knowledge-no-bot': { section: 'bots/knowledge', prepare: without(BOTS) },
-  'knowledge-no-results': { section: 'bots/knowledge', act: () => write('do.search', 'kayak').then(() => pause(400)) },
+  'knowledge-no-results': { section: 'bots/knowledge', act: () => fill('do.search', 'kayak').then(() => pause(400)) },
   'entry-new': { section: 'bots/knowledge', act: () => press('kb.one') },
   entry: { section: 'bots/knowledge/Returns' },
   'entry-actions': { section: 'bots/knowledge', act: () => press('do.edit_one', { name: 'Repairs' }) },
@@ -63,7 +63,7 @@ export const botStates: Record<string, State> = {
     section: 'bots/knowledge',
     async act() {
       await press('do.edit_one', { name: 'Returns' })
-      await write('kb.phrasings', 'Can I send this back?\nCan I get my money back?')
+      await fill('kb.phrasings', 'Can I send this back?\nCan I get my money back?')
       await press('do.save')
     },
   },

@@ -1,5 +1,5 @@
-// The whole administration on a site in memory: `states.html?state=people&theme=dark&locale=zh-CN`; without a state, links to all.
-// Tests take their pictures and look for barriers here. Not shipped.
+// Renders the admin pages with an in-memory site: `states.html?state=people&theme=dark&locale=zh-CN`. Without a state,
+// it links to all of them. Tests use it for screenshots and accessibility checks. It is not shipped.
 import { render } from 'preact'
 import { saveAccount } from '../../api/account.ts'
 import { App } from '../app.tsx'
@@ -15,8 +15,8 @@ if (query.has('theme')) root.dataset.theme = query.get('theme') ?? ''
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
-/** Pages come with code of their own, and then ask for what they show. */
-async function isRendered() {
+/** Waits until the page has loaded its code and then its data. */
+async function waitForRender() {
   while (!document.querySelector('h1') || document.querySelector('.ghosts')) await pause(20)
   await pause(50)
 }
@@ -25,7 +25,7 @@ async function show({ section, prepare, act }: State) {
   const api = new FakeApi()
   prepare?.(api)
   window.fetch = api.fetch as typeof fetch
-  // For tests that do what a colleague or the network does.
+  // Lets tests simulate another user or the network.
   Object.assign(window, { api })
   if (name === 'login') localStorage.clear()
   else saveAccount({ site: 'pinemoss', name: 'fern', agent: 'a1', token: 'at_1' })
@@ -34,9 +34,9 @@ async function show({ section, prepare, act }: State) {
   if (name === 'not-yours') Object.assign(api.resources.me?.agent as object, { role: 'agent' })
   history.replaceState(null, '', `${location.search}#${section}`)
   render(<App nodes={[new URL('..', location.href).href]} locale={query.get('locale') ?? 'en-GB'} />, document.body)
-  await isRendered()
+  await waitForRender()
   await act?.(api)
-  await isRendered()
+  await waitForRender()
   document.body.dataset.ready = ''
 }
 

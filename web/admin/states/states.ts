@@ -1,5 +1,5 @@
 // Every screen of the admin pages.
-import { chooseFile, pause, press, type State, told, write } from './actions.ts'
+import { chooseFile, fill, pause, press, type State, translate } from './actions.ts'
 import { botStates } from './bot-states.ts'
 
 export const states: Record<string, State> = {
@@ -29,7 +29,7 @@ export const states: Record<string, State> = {
     section: 'people',
     async act() {
       await press('who.invite')
-      await write('who.login', 'clover')
+      await fill('who.login', 'clover')
       await press('who.make_link')
       await pause(200)
     },
@@ -63,7 +63,7 @@ export const states: Record<string, State> = {
   rule: {
     section: 'routing',
     async act() {
-      await press('do.more_of', { name: told('route.nth', { n: 2 }) })
+      await press('do.more_of', { name: translate('route.nth', { n: 2 }) })
       await press('do.edit')
     },
   },
@@ -80,7 +80,7 @@ export const states: Record<string, State> = {
   labels: { section: 'labels' },
   label: { section: 'labels', act: () => press('do.edit_one', { name: 'refund' }) },
   attributes: { section: 'attributes' },
-  attribute: { section: 'attributes', act: () => press('do.edit_one', { name: `Plan (${told('attr.visitor')})` }) },
+  attribute: { section: 'attributes', act: () => press('do.edit_one', { name: `Plan (${translate('attr.visitor')})` }) },
   import: {
     section: 'canned',
     async act() {
@@ -112,7 +112,7 @@ export const states: Record<string, State> = {
   visitors: {
     section: 'visitors',
     async act() {
-      await write('erase.who', 'lin')
+      await fill('erase.who', 'lin')
       await press('do.search')
       await pause(200)
     },
@@ -123,8 +123,8 @@ export const states: Record<string, State> = {
     section: 'reports',
     async act() {
       await pause(200)
-      await write('rep.period', '90')
-      await write('rep.period', 'custom')
+      await fill('rep.period', '90')
+      await fill('rep.period', 'custom')
       await press('rep.by_team')
       await pause(300)
     },

@@ -1,4 +1,4 @@
-// A site's API in memory, as far as the administration uses it: for the page of states and for tests.
+// An in-memory version of the site API routes that the admin pages use, for the states page and for tests.
 
 import type { Bot, Entry, EntryPage, ReviewGroup } from '../bots/types.ts'
 import { removeAt, replaceAt } from '../list.ts'
@@ -14,7 +14,7 @@ interface FakeResponse {
   body?: unknown
 }
 
-/** Lists whose entries are written one by one: how the list and the name of an entry are called. */
+/** Lists whose items are written individually, with the field that holds the list and the field that names an item. */
 const LISTS: Record<string, readonly [list: string, name: string]> = {
   canned: ['canned', 'shortcut'],
   macros: ['macros', 'name'],
@@ -28,11 +28,11 @@ const LISTS: Record<string, readonly [list: string, name: string]> = {
 }
 
 export class FakeApi {
-  /** By path, as `GET` answers. */
+  /** The `GET` responses, by path. */
   readonly resources = initialData() as Record<string, Row>
-  /** What was written, oldest first. */
+  /** The write requests, oldest first. */
   readonly written: { method: string; path: string; body: unknown }[] = []
-  /** Answers to writes, instead of the usual ones, by the beginning of their path. */
+  /** Error responses to writes, by path prefix. */
   readonly refusals: Record<string, { status: number; detail: string }> = {}
   #version = 1
 
@@ -64,19 +64,19 @@ export class FakeApi {
     if (tag && tag !== `"${this.#version}"`) return { status: 412 }
     this.#version++
     this.written.push({ method, path, body })
-    const [first = '', name = '', what = ''] = path.split('/').map(decodeURIComponent)
-    if (first === 'agents') return this.#writePerson(method, name, what, body)
-    if (first === 'bots') return this.#writeBot(method, name, what, body)
+    const [first = '', name = '', action = ''] = path.split('/').map(decodeURIComponent)
+    if (first === 'agents') return this.#writePerson(method, name, action, body)
+    if (first === 'bots') return this.#writeBot(method, name, action, body)
     if (first === 'knowledge') return this.#writeEntry(method, name, body)
     if (first === 'reviews') return this.#dismiss(body.ids as string[])
-    if (first === 'connectors' && what === 'test') return this.#read(path, new URLSearchParams())
-    if (first === 'channel-accounts' && what === 'test') return { status: 200, body: { ok: true, error: null } }
+    if (first === 'connectors' && action === 'test') return this.#read(path, new URLSearchParams())
+    if (first === 'channel-accounts' && action === 'test') return { status: 200, body: { ok: true, error: null } }
     if (first === 'channel-accounts')
       return this.#change(first, 'accounts', 'name', method, name, savedAccount(name, body))
     if (first === 'teams') return this.#change('desk', 'teams', 'team', method, name, body)
     if (first === 'seats') return this.#change('desk', 'seats', 'agent', method, name, body)
     if (first === 'attributes')
-      return this.#change('attributes', 'attributes', 'name', method, what, { ...body, whose: name })
+      return this.#change('attributes', 'attributes', 'name', method, action, { ...body, whose: name })
     if (first === 'keys' && method === 'POST')
       return {
         ...this.#change('keys', 'keys', 'name', 'PUT', String(body.name), body),
@@ -91,20 +91,20 @@ export class FakeApi {
   }
 
   #change(path: string, list: string, key: string, method: string, name: string, body: Row): FakeResponse {
-    const known = this.resources[path] ?? {}
-    const rows = (known[list] ?? []) as Row[]
-    const at = rows.findIndex(row => row[key] === name)
-    const row = { ...rows[at], ...body, [key]: name }
-    const isThere = at >= 0
-    const changed = method === 'DELETE' ? removeAt(rows, at) : isThere ? replaceAt(rows, at, row) : [...rows, row]
-    this.resources[path] = { ...known, [list]: changed }
-    return method === 'DELETE' ? { status: isThere ? 204 : 404 } : { status: 200, body: row }
+    const resource = this.resources[path] ?? {}
+    const rows = (resource[list] ?? []) as Row[]
+    const index = rows.findIndex(row => row[key] === name)
+    const row = { ...rows[index], ...body, [key]: name }
+    const exists = index >= 0
+    const changed = method === 'DELETE' ? removeAt(rows, index) : exists ? replaceAt(rows, index, row) : [...rows, row]
+    this.resources[path] = { ...resource, [list]: changed }
+    return method === 'DELETE' ? { status: exists ? 204 : 404 } : { status: 200, body: row }
   }
 
-  #writeBot(method: string, name: string, what: string, body: Row): FakeResponse {
-    if (what === 'test') return { status: 200, body: testResult(String(body.text)) }
+  #writeBot(method: string, name: string, action: string, body: Row): FakeResponse {
+    if (action === 'test') return { status: 200, body: testResult(String(body.text)) }
     const bot = (this.resources.bots?.bots as Bot[] | undefined)?.find(each => each.name === name) ?? newBot(name)
-    if (what !== 'model') return this.#change('bots', 'bots', 'name', method, name, { ...bot, ...body })
+    if (action !== 'model') return this.#change('bots', 'bots', 'name', method, name, { ...bot, ...body })
     const model = { ...bot.model, source: method === 'PUT' ? 'file' : 'trained' }
     return this.#change('bots', 'bots', 'name', 'PUT', name, { model })
   }
@@ -141,16 +141,16 @@ export class FakeApi {
     return method === 'DELETE' ? { status: 204 } : { status: 200, body: { name, secret: 'drawn-for-you' } }
   }
 
-  #writePerson(method: string, agent: string, what: string, body: Row): FakeResponse {
+  #writePerson(method: string, agent: string, action: string, body: Row): FakeResponse {
     const people = (this.resources.agents?.agents ?? []) as Row[]
     if (method === 'POST' && !agent) {
       if (people.some(({ name }) => String(name).toLowerCase() === String(body.name).toLowerCase()))
         return { status: 409, body: { detail: `the name ${body.name} is taken` } }
-      const made = `a${people.length + 1}`
-      this.#change('agents', 'agents', 'agent', 'PUT', made, { role: 'agent', suspended: false, ...body })
-      return { status: 200, body: { agent: made } }
+      const created = `a${people.length + 1}`
+      this.#change('agents', 'agents', 'agent', 'PUT', created, { role: 'agent', suspended: false, ...body })
+      return { status: 200, body: { agent: created } }
     }
-    if (what === 'second-factors') {
+    if (action === 'second-factors') {
       const settings = this.resources['sign-in'] as { with_second_factor: string[] }
       this.resources['sign-in'] = {
         ...settings,
@@ -158,9 +158,9 @@ export class FakeApi {
       }
       return { status: 204 }
     }
-    if (what === 'link')
+    if (action === 'link')
       return { status: 200, body: { link: 'invite.made-for-you', until_ms: Date.now() + 3 * 86_400_000 } }
-    if (what === 'profile') return this.#change('agents', 'agents', 'agent', 'PUT', agent, { display_name: body.name })
+    if (action === 'profile') return this.#change('agents', 'agents', 'agent', 'PUT', agent, { display_name: body.name })
     return this.#change('agents', 'agents', 'agent', method, agent, body)
   }
 }

@@ -64,7 +64,7 @@ export function testResult(text: string): TestResult {
   const nothing = { answer: null, choices: [], handoff: null, confidence: null, matches: [], entities: [] }
   if (text.includes('person')) return { ...nothing, step: 'handoff_intent', handoff: 'requested' }
   const names = ['Returns', 'Refund status', 'Repairs']
-  const matches = (best: number) => names.map((entry, at) => ({ entry, score: best / (1 + 4 * at) }))
+  const matches = (best: number) => names.map((entry, index) => ({ entry, score: best / (1 + 4 * index) }))
   if (!text.includes('return')) {
     const choices = [...names, 'Talk to a person']
     return {

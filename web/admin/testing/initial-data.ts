@@ -1,4 +1,4 @@
-// A made-up site, as the API answers.
+// The API responses of a made-up site.
 import { sample } from '../../ui/api-reference/sample.ts'
 import { botReport, bots, connectors } from './fake-bots.ts'
 import { channelAccounts } from './fake-channels.ts'
