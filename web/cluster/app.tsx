@@ -13,23 +13,23 @@ import { ClusterLogin } from './login.tsx'
 import { ClusterContext } from './use-cluster.ts'
 import { type ClusterTranslator, loadClusterTranslator } from './words.ts'
 
-/** The login, or the cluster for who may see it. `own`: where the page came from. */
-export function App({ own, locale }: { own: string; locale: string }) {
-  const [say, setSpoken] = useState<ClusterTranslator | null>(null)
+/** Shows the sign-in form or the cluster page. `ownUrl` is the base URL of the node that served the page. */
+export function App({ ownUrl, locale }: { ownUrl: string; locale: string }) {
+  const [say, setLoadedTranslator] = useState<ClusterTranslator | null>(null)
   const [login, setLogin] = useState<Login | null>(null)
-  const [watch, setWatch] = useState<ClusterPoller | null>(null)
-  const [isKnown, setKnown] = useState(false)
+  const [poller, setPoller] = useState<ClusterPoller | null>(null)
+  const [isRestored, setRestored] = useState(false)
   useTheme()
   useEffect(() => {
-    void restoreLogin(own)
+    void restoreLogin(ownUrl)
       .then(setLogin)
-      .finally(() => setKnown(true))
-  }, [own])
+      .finally(() => setRestored(true))
+  }, [ownUrl])
   useEffect(() => {
     if (!login) return
-    const next = new ClusterPoller(login.operators, () => leave())
+    const next = new ClusterPoller(login.client, () => signOut())
     next.start()
-    setWatch(next)
+    setPoller(next)
     return () => next.stop()
   }, [login])
   useEffect(() => {
@@ -37,20 +37,20 @@ export function App({ own, locale }: { own: string; locale: string }) {
       document.documentElement.lang = next.language
       document.documentElement.dir = next.direction
       document.title = `${next('cluster.title')} · Everdesk`
-      setSpoken(() => next)
+      setLoadedTranslator(() => next)
     })
   }, [locale])
-  const leave = () => {
+  const signOut = () => {
     logout()
     setLogin(null)
-    setWatch(null)
+    setPoller(null)
   }
-  if (!say || !isKnown) return null
+  if (!say || !isRestored) return null
   setTranslator(say)
-  if (!login) return <ClusterLogin own={own} onLogin={setLogin} />
-  if (!watch) return null
+  if (!login) return <ClusterLogin ownUrl={ownUrl} onLogin={setLogin} />
+  if (!poller) return null
   return (
-    <ClusterContext.Provider value={{ watch, role: login.role, leave }}>
+    <ClusterContext.Provider value={{ poller, role: login.role, signOut }}>
       <Layout />
     </ClusterContext.Provider>
   )

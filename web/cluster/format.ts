@@ -1,13 +1,13 @@
-// Lists, times and sizes as a reader of a language writes them.
+// Formats lists, times and sizes for the user's locale.
 import type { ClusterTranslator } from './words.ts'
 
-const made = new Map<string, unknown>()
+const formatters = new Map<string, unknown>()
 
-/** Formats are slow to make, and the page is drawn every second. */
-function cachedFormat<Format>(say: ClusterTranslator, name: string, make: (locale: string) => Format): Format {
+/** Formatters are slow to create, and the page renders every second. */
+function cachedFormat<Format>(say: ClusterTranslator, name: string, create: (locale: string) => Format): Format {
   const key = `${say.locale} ${name}`
-  if (!made.has(key)) made.set(key, make(say.locale))
-  return made.get(key) as Format
+  if (!formatters.has(key)) formatters.set(key, create(say.locale))
+  return formatters.get(key) as Format
 }
 
 /** `g1, g2 and g3` */
@@ -18,7 +18,7 @@ export const joinWithAnd = (say: ClusterTranslator, items: readonly string[]) =>
 export const joinWithOr = (say: ClusterTranslator, items: readonly string[]) =>
   cachedFormat(say, 'either', locale => new Intl.ListFormat(locale, { type: 'disjunction' })).format(items)
 
-/** Puts sentences behind each other. Ours have no full stop at the end in Chinese. */
+/** Joins sentences. The Chinese texts have no final period, so one is added between them. */
 export const joinSentences = (say: ClusterTranslator, parts: readonly string[]) =>
   parts.filter(Boolean).join(say.language === 'zh-CN' ? '。' : ' ')
 
@@ -41,8 +41,8 @@ export function formatDuration(ms: number): string {
   const total = Math.floor(Math.max(0, ms) / 1000)
   const parts = [Math.floor(total / 3600), Math.floor(total / 60) % 60, total % 60]
   const [hours = 0, minutes = 0, seconds = 0] = parts
-  const two = (value: number) => String(value).padStart(2, '0')
-  return hours > 0 ? `${hours}:${two(minutes)}:${two(seconds)}` : `${minutes}:${two(seconds)}`
+  const pad = (value: number) => String(value).padStart(2, '0')
+  return hours > 0 ? `${hours}:${pad(minutes)}:${pad(seconds)}` : `${minutes}:${pad(seconds)}`
 }
 
 /** `41 GB` */
@@ -57,13 +57,13 @@ export const formatNumber = (say: ClusterTranslator, value: number) =>
   formatDecimal(say, value, value < 1 ? 2 : value < 10 ? 1 : 0)
 
 /** `14:03:12` */
-export const formatTime = (say: ClusterTranslator, at: number) =>
-  cachedFormat(say, 'clock', locale => new Intl.DateTimeFormat(locale, { timeStyle: 'medium' })).format(at)
+export const formatTime = (say: ClusterTranslator, time_ms: number) =>
+  cachedFormat(say, 'clock', locale => new Intl.DateTimeFormat(locale, { timeStyle: 'medium' })).format(time_ms)
 
 /** `14:03` */
-export const formatShortTime = (say: ClusterTranslator, at: number) =>
-  cachedFormat(say, 'minute', locale => new Intl.DateTimeFormat(locale, { timeStyle: 'short' })).format(at)
+export const formatShortTime = (say: ClusterTranslator, time_ms: number) =>
+  cachedFormat(say, 'minute', locale => new Intl.DateTimeFormat(locale, { timeStyle: 'short' })).format(time_ms)
 
 /** `12 Jan 2027` */
-export const formatDate = (say: ClusterTranslator, at: number) =>
-  cachedFormat(say, 'day', locale => new Intl.DateTimeFormat(locale, { dateStyle: 'medium' })).format(at)
+export const formatDate = (say: ClusterTranslator, time_ms: number) =>
+  cachedFormat(say, 'day', locale => new Intl.DateTimeFormat(locale, { dateStyle: 'medium' })).format(time_ms)

@@ -1,4 +1,4 @@
-// Lines on a square of 20, one path each, that only the page about the cluster has.
+// Icons that only the cluster page uses. Each is one stroked SVG path on a 20 by 20 grid.
 
 export const server =
   'M4.4 3.6h11.2A1.4 1.4 0 0 1 17 5v2.6A1.4 1.4 0 0 1 15.6 9H4.4A1.4 1.4 0 0 1 3 7.6V5a1.4 1.4 0 0 1 1.4-1.4ZM4.4 11h11.2a1.4 1.4 0 0 1 1.4 1.4V15a1.4 1.4 0 0 1-1.4 1.4H4.4A1.4 1.4 0 0 1 3 15v-2.6A1.4 1.4 0 0 1 4.4 11ZM6.2 6.3h.01M6.2 13.7h.01M9.4 6.3h4.4M9.4 13.7h4.4'

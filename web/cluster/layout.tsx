@@ -7,37 +7,37 @@ import { sections } from './sections.ts'
 import { roleIncludes, useClusterSession } from './use-cluster.ts'
 import { useWords } from './words.ts'
 
-const read = () => sections.find(({ id }) => id === location.hash.replace(/^#\/?/, '')) ?? sections[0]
+const sectionFromUrl = () => sections.find(({ id }) => id === location.hash.replace(/^#\/?/, '')) ?? sections[0]
 
-/** Where one can go, and the section that is open. */
+/** The navigation and the open section. */
 export function Layout() {
   const say = useWords()
-  const [section, show] = useState(read)
-  const [hasMenu, setMenu] = useState(false)
+  const [section, show] = useState(sectionFromUrl)
+  const [isMenuOpen, setMenuOpen] = useState(false)
   useEffect(() => {
-    const follow = () => {
-      show(read())
-      setMenu(false)
+    const onHashChange = () => {
+      show(sectionFromUrl())
+      setMenuOpen(false)
     }
-    const leave = (event: KeyboardEvent) => event.key === 'Escape' && setMenu(false)
-    addEventListener('hashchange', follow)
-    addEventListener('keydown', leave)
+    const closeOnEscape = (event: KeyboardEvent) => event.key === 'Escape' && setMenuOpen(false)
+    addEventListener('hashchange', onHashChange)
+    addEventListener('keydown', closeOnEscape)
     return () => {
-      removeEventListener('hashchange', follow)
-      removeEventListener('keydown', leave)
+      removeEventListener('hashchange', onHashChange)
+      removeEventListener('keydown', closeOnEscape)
     }
   }, [])
   return (
-    <div class={`cluster ${hasMenu ? 'has-menu' : ''}`}>
+    <div class={`cluster ${isMenuOpen ? 'has-menu' : ''}`}>
       <header class="top">
         <button
           type="button"
           class="ib"
-          aria-label={say(hasMenu ? 'close' : 'cluster.menu')}
-          aria-expanded={hasMenu}
-          onClick={() => setMenu(!hasMenu)}
+          aria-label={say(isMenuOpen ? 'close' : 'cluster.menu')}
+          aria-expanded={isMenuOpen}
+          onClick={() => setMenuOpen(!isMenuOpen)}
         >
-          <Icon path={hasMenu ? close : menu} />
+          <Icon path={isMenuOpen ? close : menu} />
         </button>
         <span class="cut">{say(section.name)}</span>
       </header>
@@ -51,7 +51,7 @@ export function Layout() {
 
 function Navigation({ shown }: { shown: string }) {
   const say = useWords()
-  const { leave, role } = useClusterSession()
+  const { signOut, role } = useClusterSession()
   const [isDark, setDark] = useState(() => currentTheme() === 'dark')
   return (
     <nav class="side" aria-label={say('cluster.title')}>
@@ -81,7 +81,7 @@ function Navigation({ shown }: { shown: string }) {
         <Icon path={theme} size={16} />
         <span class="cut">{say(isDark ? 'cluster.light' : 'cluster.dark')}</span>
       </button>
-      <button type="button" class="nav" onClick={leave}>
+      <button type="button" class="nav" onClick={signOut}>
         <Icon path={logout} size={16} />
         <span class="cut">{say('cluster.logout')}</span>
       </button>

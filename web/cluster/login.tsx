@@ -6,12 +6,12 @@ import { CodeForm } from './code-form.tsx'
 import { useWords } from './words.ts'
 
 /** Asks for the admin password or a token. */
-export function ClusterLogin({ own, onLogin }: { own: string; onLogin: (login: Login) => void }) {
+export function ClusterLogin({ ownUrl, onLogin }: { ownUrl: string; onLogin: (login: Login) => void }) {
   const say = useWords()
   const [password, setPassword] = useState<string | null>(null)
   if (password !== null) {
     return (
-      <CodeForm onCode={code => loginWithCode(own, password, code).then(onLogin)} onBack={() => setPassword(null)} />
+      <CodeForm onCode={code => loginWithCode(ownUrl, password, code).then(onLogin)} onBack={() => setPassword(null)} />
     )
   }
   return (
@@ -28,7 +28,7 @@ export function ClusterLogin({ own, onLogin }: { own: string; onLogin: (login: L
       ]}
       submitLabel={say('enter.go')}
       onSubmit={({ secret = '' }) =>
-        login(own, secret.trim()).then(onLogin, error => {
+        login(ownUrl, secret.trim()).then(onLogin, error => {
           if (!needsCode(error)) throw error
           setPassword(secret.trim())
         })
@@ -47,5 +47,5 @@ export function ClusterLogin({ own, onLogin }: { own: string; onLogin: (login: L
 
 /** Renders the parts in backticks as code. */
 function WithCode({ text }: { text: string }) {
-  return <>{text.split('`').map((part, at) => (at % 2 === 1 ? <code key={part}>{part}</code> : part))}</>
+  return <>{text.split('`').map((part, index) => (index % 2 === 1 ? <code key={part}>{part}</code> : part))}</>
 }

@@ -1,8 +1,8 @@
-// The page about the cluster, at `/cluster/` of each node's address for operators.
+// The entry point of the cluster page, which every node serves at `/cluster/` on its admin address.
 import { render } from 'preact'
 import { ownNode } from '../protocol/nodes.ts'
 import { App } from './app.tsx'
 
 const query = new URLSearchParams(location.search)
 
-render(<App own={ownNode('cluster')} locale={query.get('lang') ?? navigator.language} />, document.body)
+render(<App ownUrl={ownNode('cluster')} locale={query.get('lang') ?? navigator.language} />, document.body)

@@ -1,4 +1,4 @@
-// Every section, in the order of the bar at the side. All of them come with the page: once its node is gone, nothing can be loaded.
+// All sections, in sidebar order. They are bundled with the page, because no code can be loaded once its node is down.
 import type { ComponentType } from 'preact'
 import { save, warn } from '../ui/action-icons.ts'
 import { globe, shield } from '../ui/console-icons.ts'
@@ -23,7 +23,7 @@ interface Section {
   id: string
   name: ClusterKey
   icon: string
-  /** The least role that may see it. */
+  /** The lowest role that may open the section. */
   role: Role
   View: ComponentType
 }

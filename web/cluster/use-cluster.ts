@@ -5,25 +5,24 @@ import type { ClusterPoller, ClusterState } from './api/poller.ts'
 import type { Role } from './api/types.ts'
 
 interface ClusterSession {
-  watch: ClusterPoller
+  poller: ClusterPoller
   role: Role
-  /** Logs out. */
-  leave: () => void
+  signOut: () => void
 }
 
 export const ClusterContext = createContext<ClusterSession | null>(null)
 
 export function useClusterSession(): ClusterSession {
-  const opened = useContext(ClusterContext)
-  if (!opened) throw new Error('this component requires a signed-in operator')
-  return opened
+  const session = useContext(ClusterContext)
+  if (!session) throw new Error('this component requires a signed-in operator')
+  return session
 }
 
-export const useCluster = (): ClusterState => useStore(useClusterSession().watch)
+export const useCluster = (): ClusterState => useStore(useClusterSession().poller)
 
 const ROLES: readonly Role[] = ['monitor', 'viewer', 'operator', 'admin']
 
-/** Whether who has one role may do what needs the other. */
+/** Returns whether the role `has` includes the permissions of `needed`. */
 export const roleIncludes = (has: Role, needed: Role) => ROLES.indexOf(has) >= ROLES.indexOf(needed)
 
 export const useHasRole = (role: Role) => roleIncludes(useClusterSession().role, role)

@@ -4,14 +4,14 @@ import { clusterZhCN } from '../ui/words/cluster-zh-CN.ts'
 import { en } from '../ui/words/en.ts'
 import type { Word } from '../ui/words.ts'
 
-const places = (word: Word) =>
+const placeholders = (word: Word) =>
   [...new Set((typeof word === 'string' ? word : word.other).match(/\{\w+\}|`[^`]+`/g))].sort()
 
-it('the cluster page says the same places in both languages', () => {
+it('cluster texts use the same placeholders in both languages', () => {
   for (const [key, word] of Object.entries(clusterEn))
-    expect(places(clusterZhCN[key as keyof typeof clusterEn]), key).toEqual(places(word))
+    expect(placeholders(clusterZhCN[key as keyof typeof clusterEn]), key).toEqual(placeholders(word))
 })
 
-it('the cluster page means one thing by a key', () => {
+it('cluster texts do not override any widget text', () => {
   expect(Object.keys(clusterEn).filter(key => key in en)).toEqual([])
 })

@@ -34,5 +34,8 @@ export async function loadClusterTranslator(locale: string): Promise<ClusterTran
   return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-/** The words of the reader's language. The page has called `setTranslator` with what `loadClusterTranslator` gave. */
+/**
+ * Returns the translator for the user's language. The page must first pass the result of `loadClusterTranslator` to
+ * `setTranslator`.
+ */
 export const useWords = () => useTranslator() as ClusterTranslator

@@ -7,19 +7,19 @@ import { ErrorMessage } from '../components/error-message.tsx'
 import { useCluster, useClusterSession, useHasRole } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-/** Creates the command with which a new machine joins. */
+/** Creates the command that joins a new machine to the cluster. */
 export function AddNode() {
   const say = useWords()
   const { view } = useCluster()
-  const { watch } = useClusterSession()
+  const { poller } = useClusterSession()
   const [token, setToken] = useState<string | null>(null)
   const [problem, setProblem] = useState<unknown>(null)
   if (!useHasRole('admin') || !view) return null
   const create = () => {
     setProblem(null)
-    watch.operators
+    poller.client
       .request<AdminResponse<'JoinToken'>>('join-tokens', { method: 'POST' })
-      .then(made => setToken(made.token), setProblem)
+      .then(created => setToken(created.token), setProblem)
   }
   const peer = view.nodes.find(node => node.up && node.state === 'active')?.peer ?? ''
   const close = () => setToken(null)

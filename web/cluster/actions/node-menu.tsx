@@ -10,8 +10,8 @@ import { useWords } from '../words.ts'
 import { afterMenuCloses } from './after-menu.ts'
 import { drainNode, type Planner, removeNode, returnToService } from './plans.ts'
 
-/** What can be done with a node. */
-export function NodeMenu({ node, pages }: { node: NodeView; pages: number | null }) {
+/** The menu of actions for a node. */
+export function NodeMenu({ node, connections }: { node: NodeView; connections: number | null }) {
   const say = useWords()
   const [planner, plan] = useState<{ planner: Planner } | null>(null)
   if (!useHasRole('operator')) return null
@@ -27,7 +27,7 @@ export function NodeMenu({ node, pages }: { node: NodeView; pages: number | null
               </MenuItem>
             )}
             {node.state === 'active' && node.up && (
-              <MenuItem icon={pass} onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, pages) }))}>
+              <MenuItem icon={pass} onPick={() => afterMenuCloses(() => plan({ planner: drainNode(name, connections) }))}>
                 {say('drain.go', { node: name })}
               </MenuItem>
             )}

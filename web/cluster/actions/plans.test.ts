@@ -5,13 +5,13 @@ import { drainNode, moveReplica, moveTargets, removeNode, transferLeader } from 
 
 const say = await loadClusterTranslator('en-GB')
 
-it('a drain says what will happen', () => {
+it('a drain plan describes its effects', () => {
   const { view } = new FakeCluster()
   const plan = drainNode('n3', 6187)(view, say)
   expect(plan).toMatchObject({
     refusal: null,
     path: 'nodes/n3/state',
-    asked: { method: 'PUT', body: { state: 'draining' } },
+    request: { method: 'PUT', body: { state: 'draining' } },
   })
   expect(plan.text).toBe(
     'First, leadership of 2 shards moves to other nodes. Then its 6,187 connections move to other nodes within seconds. The node keeps its replicas and continues to vote until you stop it.',
@@ -44,7 +44,7 @@ it('only a node that is up and has caught up can lead', () => {
   expect(transferLeader('g1', 'n2')(cluster.view, say).refusal).toBe('n2 is down.')
 })
 
-it('a replica moves only to a node that has none of its shard', () => {
+it('a replica moves only to a node without a copy of its shard', () => {
   const { view } = new FakeCluster(4)
   const [shard] = view.shards
   const [replica] = shard?.replicas ?? []

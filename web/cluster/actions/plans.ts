@@ -1,5 +1,5 @@
-// What an act will do to the cluster, in words, and why it is refused.
-// Invariant: nothing is offered after which a shard would have no majority.
+// Describes the effect of each operator action on the cluster, and the reason if it is refused.
+// Invariant: no action is allowed that would leave a shard without a quorum.
 import type { RequestOptions } from '../api/admin-client.ts'
 import type { ClusterView, NodeView, ReplicaView, ShardView } from '../api/types.ts'
 import { formatNumber, joinSentences, joinWithAnd } from '../format.ts'
@@ -8,21 +8,20 @@ import type { ClusterTranslator } from '../words.ts'
 
 export interface Plan {
   title: string
-  /** What will happen. */
+  /** Describes the effect of the action. */
   text: string
-  /** Why it cannot be done now. */
+  /** The reason why the action is not possible now, or null. */
   refusal: string | null
-  /** The button that does it. */
-  go: string
+  confirmLabel: string
   isDanger?: boolean
   path: string
-  asked: RequestOptions
+  request: RequestOptions
 }
 
-/** Seen at the time when the dialog is drawn: it changes while the dialog is open. */
+/** Called on every render, because the cluster can change while the dialog is open. */
 export type Planner = (view: ClusterView, say: ClusterTranslator) => Plan
 
-/** A removed node must leave so many that are active. */
+/** At least this many active nodes must remain after a removal. */
 const ACTIVE_MIN = 3
 /** A replica that is further behind cannot lead. */
 const LEADER_LAG_MAX = 1000
@@ -30,10 +29,10 @@ const LEADER_LAG_MAX = 1000
 const isActive = (node: NodeView) => node.up && node.state === 'active'
 
 function setState(node: string, state: 'active' | 'draining' | 'leaving') {
-  return { path: `nodes/${node}/state`, asked: { method: 'PUT', body: { state } } as const }
+  return { path: `nodes/${node}/state`, request: { method: 'PUT', body: { state } } as const }
 }
 
-/** Why a node cannot be spared, or null. */
+/** Explains why stopping a node would lose a quorum. Returns null if it would not. */
 function quorumBlocker(node: string, { shards, nodes }: ClusterView, say: ClusterTranslator): string | null {
   const lost = shardsLosingQuorum(node, shards, nodes)
   if (lost.length === 0) return null
@@ -49,16 +48,16 @@ function quorumBlocker(node: string, { shards, nodes }: ClusterView, say: Cluste
 const shardsLedBy = (node: string, view: ClusterView) => view.shards.filter(shard => shard.leader === node).length
 
 export const drainNode =
-  (node: string, pages: number | null): Planner =>
+  (node: string, connections: number | null): Planner =>
   (view, say) => ({
     title: say('drain.ask', { node }),
     text: joinSentences(say, [
       say('drain.leads', { n: shardsLedBy(node, view) }),
-      pages === null ? say('drain.clients') : say('drain.pages', { n: pages, pages: formatNumber(say, pages) }),
+      connections === null ? say('drain.clients') : say('drain.pages', { n: connections, pages: formatNumber(say, connections) }),
       say('drain.stays'),
     ]),
     refusal: quorumBlocker(node, view, say),
-    go: say('drain.go', { node }),
+    confirmLabel: say('drain.go', { node }),
     ...setState(node, 'draining'),
   })
 
@@ -68,7 +67,7 @@ export const returnToService =
     title: say('serve.ask', { node }),
     text: say('serve.text'),
     refusal: null,
-    go: say('serve.go'),
+    confirmLabel: say('serve.go'),
     ...setState(node, 'active'),
   })
 
@@ -82,13 +81,13 @@ export const removeNode =
       title: say('remove.ask', { node }),
       text: joinSentences(say, [say(isUp ? 'remove.text' : 'remove.lost'), say('remove.forever')]),
       refusal: few ?? (isUp ? quorumBlocker(node, view, say) : null),
-      go: say('remove.go', { node }),
+      confirmLabel: say('remove.go', { node }),
       isDanger: true,
       ...setState(node, 'leaving'),
     }
   }
 
-/** Gives the lead of a shard to another node. */
+/** Transfers the leadership of a shard to another node. */
 export const transferLeader =
   (name: string, to: string): Planner =>
   (view, say) => {
@@ -101,9 +100,9 @@ export const transferLeader =
         view.nodes.find(node => node.node === to),
         say,
       ),
-      go: say('lead.go'),
+      confirmLabel: say('lead.go'),
       path: `shards/${name}/leader`,
-      asked: { method: 'POST', body: { to } },
+      request: { method: 'POST', body: { to } },
     }
   }
 
@@ -136,8 +135,8 @@ export const moveReplica =
       title: say('move.ask', { shard: shard.shard }),
       text: say('move.text', { from: replica.node, to: to || '–' }),
       refusal: isPossible ? null : say('move.nowhere', { shard: shard.shard }),
-      go: say('move.go'),
+      confirmLabel: say('move.go'),
       path: `replicas/${replica.replica}/move`,
-      asked: { method: 'POST', body: { to } },
+      request: { method: 'POST', body: { to } },
     }
   }

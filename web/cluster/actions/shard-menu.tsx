@@ -11,7 +11,7 @@ import { useWords } from '../words.ts'
 import { afterMenuCloses } from './after-menu.ts'
 import { moveReplica, moveTargets, transferLeader } from './plans.ts'
 
-/** The name of a shard, and what can be done with it. */
+/** The name of a shard, with its menu of actions. */
 export function ShardMenu({ shard }: { shard: ShardView }) {
   const say = useWords()
   const { view } = useCluster()

@@ -10,7 +10,7 @@ import { useWords } from '../words.ts'
 import { TargetForm } from './target-form.tsx'
 
 /** A node waits up to 15 seconds for the target. */
-const TEST_WITHIN_MS = 20_000
+const TEST_TIMEOUT_MS = 20_000
 
 /** The group bots and webhooks that receive the cluster's alerts. */
 export function Alerts() {
@@ -39,7 +39,7 @@ export function Alerts() {
 
 function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'>; onRemoved: () => void }) {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [isDelivered, setDelivered] = useState(false)
   const [isRemoving, setRemoving] = useState(false)
@@ -48,17 +48,17 @@ function TargetCard({ target, onRemoved }: { target: AdminResponse<'AlertTarget'
   const path = `alerts/${encodeURIComponent(target.name)}`
   const test = async () => {
     setDelivered(false)
-    await operators.request(`${path}/test`, { method: 'POST', within_ms: TEST_WITHIN_MS })
+    await client.request(`${path}/test`, { method: 'POST', timeout_ms: TEST_TIMEOUT_MS })
     setDelivered(true)
   }
   const remove: Planner = () => ({
     title: say('alerts.ask', { name: target.name }),
     text: say('alerts.ask_why'),
     refusal: null,
-    go: say('alerts.remove'),
+    confirmLabel: say('alerts.remove'),
     isDanger: true,
     path,
-    asked: { method: 'DELETE' },
+    request: { method: 'DELETE' },
   })
   return (
     <li class="card report">

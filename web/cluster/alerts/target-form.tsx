@@ -13,7 +13,7 @@ const FORMATS: readonly Format[] = ['wecom', 'feishu', 'webhook']
 /** Adds an alert target, or replaces the one with the same name. */
 export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [name, setName] = useState('')
   const [format, setFormat] = useState<Format>('wecom')
@@ -22,7 +22,7 @@ export function TargetForm({ onSaved }: { onSaved: () => Promise<void> }) {
   const isSigned = format !== 'wecom'
   const save = async () => {
     const body = { format, url, ...(isSigned && secret ? { secret } : {}) }
-    await operators.request(`alerts/${encodeURIComponent(name)}`, { method: 'PUT', body })
+    await client.request(`alerts/${encodeURIComponent(name)}`, { method: 'PUT', body })
     for (const set of [setName, setUrl, setSecret]) set('')
     await onSaved()
   }

@@ -1,19 +1,19 @@
-// The way to the operators' API. Invariant: a password or token goes only to the node that served the page, and to nodes that
-// this one named.
+// The client for the admin API.
+// Invariant: a password or token is sent only to the node that served the page, and to nodes that it listed.
 import type { ProblemBody } from '../../protocol/api.ts'
 import type { FallbackNode } from './fallback-nodes.ts'
 
-/** Longer than a node waits for another one that hangs. */
-const ANSWER_WITHIN_MS = 3000
-/** What is only read is asked of the next node, too, when one takes this long: it may hang. */
-const NEXT_AFTER_MS = 300
-/** The header that tells the time has whole seconds: less is not worth a correction. */
-const CLOCK_OFF_MIN_MS = 3000
+/** This is longer than a node waits for an unresponsive peer. */
+const TIMEOUT_MS = 3000
+/** After this delay, a read is also sent to the next node, because the first one may be unresponsive. */
+const HEDGE_DELAY_MS = 300
+/** The `Date` header has only whole seconds, so smaller clock offsets are ignored. */
+const CLOCK_OFFSET_MIN_MS = 3000
 
-/** A node answered, and the answer is no. */
+/** A node responded with an error. */
 export class AdminApiError extends Error {
   readonly status: number
-  /** What the node says, in English. */
+  /** The node's explanation, in English. */
   readonly detail: string
   readonly problem: ProblemBody
   constructor(status: number, detail: string, problem: ProblemBody = {}) {
@@ -24,10 +24,10 @@ export class AdminApiError extends Error {
   }
 }
 
-/** No node could be asked. */
+/** No node could be reached. */
 export class UnreachableError extends Error {}
 
-/** The header that says who asks. */
+/** Builds the `Authorization` header for the admin password. */
 export const passwordAuthorization = (password: string) => {
   const bytes = new TextEncoder().encode(`admin:${password}`)
   return `Basic ${btoa(String.fromCharCode(...bytes))}`
@@ -38,22 +38,22 @@ export interface RequestOptions {
   method?: 'GET' | 'PUT' | 'POST' | 'DELETE'
   body?: unknown
   headers?: Readonly<Record<string, string>>
-  /** For what takes its time, such as drills. */
-  within_ms?: number
+  /** Overrides the default timeout for slow requests, such as drills. */
+  timeout_ms?: number
 }
 
 export class AdminClient {
-  readonly own: string
+  readonly ownUrl: string
   #authorization: string
   #replacing: Promise<unknown> | null = null
   #fallbackNodes: readonly FallbackNode[] = []
   #base: string
-  #clockOff_ms = 0
+  #clockOffset_ms = 0
 
-  /** `own`: where the page came from, with a slash at the end. */
-  constructor(own: string, authorization: string) {
-    this.own = own
-    this.#base = own
+  /** `ownUrl` is the base URL of the node that served the page, with a trailing slash. */
+  constructor(ownUrl: string, authorization: string) {
+    this.ownUrl = ownUrl
+    this.#base = ownUrl
     this.#authorization = authorization
   }
 
@@ -61,23 +61,23 @@ export class AdminClient {
     return this.#authorization.startsWith('Basic ')
   }
 
-  /** Where the last answer came from. */
+  /** The base URL of the node that responded last. */
   get base(): string {
     return this.#base
   }
 
-  /** The nodes' time: this computer's clock may be off. */
+  /** Returns the cluster's time, because this computer's clock may be wrong. */
   now(): number {
-    return Date.now() + this.#clockOff_ms
+    return Date.now() + this.#clockOffset_ms
   }
 
-  /** Other ways, for when this one ends. */
-  setFallbackNodes(doors: readonly FallbackNode[]): void {
-    this.#fallbackNodes = doors
+  /** Sets the nodes to try when the current one fails. */
+  setFallbackNodes(fallbacks: readonly FallbackNode[]): void {
+    this.#fallbackNodes = fallbacks
   }
 
-  /** Asks the node that answered last, and then the others. Rejects with `AdminApiError` or `UnreachableError`. */
-  async request<Answer>(path: string, options: RequestOptions = {}): Promise<Answer> {
+  /** Tries the node that responded last, then the others. Rejects with `AdminApiError` or `UnreachableError`. */
+  async request<Result>(path: string, options: RequestOptions = {}): Promise<Result> {
     const used = this.#authorization
     try {
       return await this.#request(path, options)
@@ -89,78 +89,86 @@ export class AdminClient {
     }
   }
 
-  /** Sends a request that ends the current credential, and continues with the token in its response. Other requests are retried with it. */
-  replaceCredential<Answer extends { token: string }>(path: string, options: RequestOptions): Promise<Answer> {
-    const replacing = this.#request<Answer>(path, options).then(answer => {
-      this.#authorization = tokenAuthorization(answer.token)
-      return answer
+  /**
+   * Sends a request that invalidates the current credential, and continues with the token in its response. Other
+   * requests are retried with that token.
+   */
+  replaceCredential<Result extends { token: string }>(path: string, options: RequestOptions): Promise<Result> {
+    const replacing = this.#request<Result>(path, options).then(result => {
+      this.#authorization = tokenAuthorization(result.token)
+      return result
     })
     this.#replacing = replacing.catch(() => {})
     return replacing
   }
 
-  async #request<Answer>(
+  async #request<Result>(
     path: string,
-    { method = 'GET', body, headers: more, within_ms = ANSWER_WITHIN_MS }: RequestOptions,
-  ): Promise<Answer> {
-    const headers: Record<string, string> = { ...more, Authorization: this.#authorization }
+    { method = 'GET', body, headers: extraHeaders, timeout_ms = TIMEOUT_MS }: RequestOptions,
+  ): Promise<Result> {
+    const headers: Record<string, string> = { ...extraHeaders, Authorization: this.#authorization }
     if (body !== undefined) headers['Content-Type'] = 'application/json'
-    // Another node that is asked to do the same does it once.
+    // The key prevents a write from being applied twice when it is retried on another node.
     if (method !== 'GET') headers['Idempotency-Key'] = newIdempotencyKey()
-    const others = [this.own, ...this.#fallbackNodes.flatMap(door => (door.isPrivate && door.url) || [])]
+    const others = [this.ownUrl, ...this.#fallbackNodes.flatMap(fallback => (fallback.isPrivate && fallback.url) || [])]
     const fetchFrom = async (base: string) => {
-      const init: RequestInit = { method, headers, cache: 'no-store', signal: AbortSignal.timeout(within_ms) }
+      const init: RequestInit = { method, headers, cache: 'no-store', signal: AbortSignal.timeout(timeout_ms) }
       if (body !== undefined) init.body = JSON.stringify(body)
-      const answer = await fetch(`${base}admin/v1/${path}`, init)
-      // A node that is stopping sends everybody elsewhere.
-      if (answer.status === 503 && method === 'GET' && path === 'cluster') throw new UnreachableError()
-      return { base, answer }
+      const response = await fetch(`${base}admin/v1/${path}`, init)
+      // A node that is shutting down returns 503, so the next node is tried.
+      if (response.status === 503 && method === 'GET' && path === 'cluster') throw new UnreachableError()
+      return { base, response }
     }
-    const patience_ms = method === 'GET' ? NEXT_AFTER_MS : within_ms
-    const first = await firstSuccess([...new Set([this.#base, ...others])], fetchFrom, patience_ms)
+    const hedgeDelay_ms = method === 'GET' ? HEDGE_DELAY_MS : timeout_ms
+    const first = await firstSuccess([...new Set([this.#base, ...others])], fetchFrom, hedgeDelay_ms)
     if (!first) throw new UnreachableError()
-    const { base, answer } = first
+    const { base, response } = first
     this.#base = base
-    this.#syncClock(answer.headers.get('date'))
-    if (!answer.ok) throw await errorOf(answer)
-    return (answer.status === 204 ? null : await answer.json()) as Answer
+    this.#syncClock(response.headers.get('date'))
+    if (!response.ok) throw await errorOf(response)
+    return (response.status === 204 ? null : await response.json()) as Result
   }
 
-  /** What the node answers that answered last, also a refusal. `address` begins with a slash. */
+  /**
+   * Sends a raw request to the node that responded last, and also returns error responses. `address` starts with a
+   * slash.
+   */
   send(address: string, init: RequestInit): Promise<Response> {
     const headers = { ...init.headers, Authorization: this.#authorization }
     return fetch(this.#base + address.slice(1), { ...init, headers, cache: 'no-store' })
   }
 
   #syncClock(date: string | null) {
-    const off_ms = Date.parse(date ?? '') + 500 - Date.now()
-    if (Number.isFinite(off_ms)) this.#clockOff_ms = Math.abs(off_ms) < CLOCK_OFF_MIN_MS ? 0 : off_ms
+    const offset_ms = Date.parse(date ?? '') + 500 - Date.now()
+    if (Number.isFinite(offset_ms)) this.#clockOffset_ms = Math.abs(offset_ms) < CLOCK_OFFSET_MIN_MS ? 0 : offset_ms
   }
 }
 
-/** Asks one after the other, the next when one fails or takes long. The first answer counts; null: nobody has one. */
-async function firstSuccess<Answer>(
+/**
+ * Tries each URL in turn, starting the next when one fails or is slow. Returns the first result, or null if all fail.
+ */
+async function firstSuccess<Result>(
   bases: readonly string[],
-  ask: (base: string) => Promise<Answer>,
-  patience_ms: number,
-): Promise<Answer | null> {
-  const asked: Promise<Answer>[] = []
+  attempt: (base: string) => Promise<Result>,
+  hedgeDelay_ms: number,
+): Promise<Result | null> {
+  const pending: Promise<Result>[] = []
   for (const base of bases) {
-    const answer = ask(base)
-    asked.push(answer)
-    const late = new Promise<null>(done => setTimeout(done, patience_ms, null))
-    const first = await Promise.race([Promise.any(asked), answer.catch(() => null), late]).catch(() => null)
+    const result = attempt(base)
+    pending.push(result)
+    const delay = new Promise<null>(done => setTimeout(done, hedgeDelay_ms, null))
+    const first = await Promise.race([Promise.any(pending), result.catch(() => null), delay]).catch(() => null)
     if (first) return first
   }
-  return Promise.any(asked).catch(() => null)
+  return Promise.any(pending).catch(() => null)
 }
 
-async function errorOf(answer: Response): Promise<AdminApiError> {
-  const problem = await answer.json().catch(() => null)
-  return new AdminApiError(answer.status, problem?.detail ?? problem?.title ?? '', problem ?? {})
+async function errorOf(response: Response): Promise<AdminApiError> {
+  const problem = await response.json().catch(() => null)
+  return new AdminApiError(response.status, problem?.detail ?? problem?.title ?? '', problem ?? {})
 }
 
-/** `randomUUID` is there only over HTTPS and on the loopback address. */
+/** `randomUUID` is available only over HTTPS and on the loopback address. */
 function newIdempotencyKey(): string {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), byte => byte.toString(16).padStart(2, '0')).join('')
 }

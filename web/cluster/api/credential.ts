@@ -1,4 +1,4 @@
-// Who asks. The tab keeps it, so that a reload does not ask again; it goes with the tab.
+// The operator's credential. It is kept in session storage, so it survives a reload but not closing the tab.
 import type { AdminResponse } from '../../api/schemas.ts'
 import { AdminApiError, AdminClient, passwordAuthorization, tokenAuthorization } from './admin-client.ts'
 import type { Role } from './types.ts'
@@ -10,7 +10,7 @@ const CODE_TIMEOUT_MS = 10_000
 type OperatorLogin = AdminResponse<'OperatorLogin'>
 
 export interface Login {
-  operators: AdminClient
+  client: AdminClient
   role: Role
 }
 
@@ -29,27 +29,27 @@ function saveCredential(authorization: string | null): void {
   } catch {}
 }
 
-async function authenticate(own: string, authorization: string): Promise<Login> {
-  const operators = new AdminClient(own, authorization)
-  const me = await operators.request<AdminResponse<'Operator'>>('me').catch(async error => {
+async function authenticate(ownUrl: string, authorization: string): Promise<Login> {
+  const client = new AdminClient(ownUrl, authorization)
+  const me = await client.request<AdminResponse<'Operator'>>('me').catch(async error => {
     if (!(error instanceof AdminApiError && error.status === 404)) throw error
-    // A build before this route. What is not allowed is refused when it is asked for.
-    await operators.request('cluster')
+    // Older builds lack this route. Assuming the admin role is safe, because the node checks every request.
+    await client.request('cluster')
     return { role: 'admin' as const }
   })
   saveCredential(authorization)
-  return { operators, role: me.role }
+  return { client, role: me.role }
 }
 
 /** Takes the admin password or a token. Rejects as `AdminClient.request` does. */
-export async function login(own: string, secret: string): Promise<Login> {
+export async function login(ownUrl: string, secret: string): Promise<Login> {
   try {
-    return await authenticate(own, passwordAuthorization(secret))
+    return await authenticate(ownUrl, passwordAuthorization(secret))
   } catch (error) {
     const isWrong = error instanceof AdminApiError && error.status === 401 && !needsCode(error)
-    // A header takes nothing else.
+    // A token must be printable ASCII to be valid in a header.
     if (!isWrong || !/^[\x21-\x7e]+$/.test(secret)) throw error
-    return authenticate(own, tokenAuthorization(secret))
+    return authenticate(ownUrl, tokenAuthorization(secret))
   }
 }
 
@@ -57,32 +57,35 @@ export async function login(own: string, secret: string): Promise<Login> {
 export const needsCode = (error: unknown) =>
   error instanceof AdminApiError && error.problem.type === 'urn:everdesk:problem:code-required'
 
-/** Exchanges the admin password and a code for a token, at the page's own node only. Rejects as `AdminClient.request` does. */
-export async function loginWithCode(own: string, password: string, code: string): Promise<Login> {
-  // A header takes only ASCII, and Chinese keyboards can produce full-width digits.
+/**
+ * Exchanges the admin password and a code for a token, only at the node that served the page. Rejects as
+ * `AdminClient.request` does.
+ */
+export async function loginWithCode(ownUrl: string, password: string, code: string): Promise<Login> {
+  // A header allows only ASCII, and Chinese keyboards can produce full-width digits.
   const headers = { 'Everdesk-Code': code.normalize('NFKC').replace(/[^a-z\d]/gi, '') }
-  const client = new AdminClient(own, passwordAuthorization(password))
+  const client = new AdminClient(ownUrl, passwordAuthorization(password))
   const { token } = await client.request<OperatorLogin>('totp/sign-in', {
     method: 'POST',
     headers,
-    within_ms: CODE_TIMEOUT_MS,
+    timeout_ms: CODE_TIMEOUT_MS,
   })
-  return authenticate(own, tokenAuthorization(token))
+  return authenticate(ownUrl, tokenAuthorization(token))
 }
 
 /** Turns TOTP on, and returns the recovery codes. The password alone then stops working, so a token replaces it. */
-export async function enableTotp(operators: AdminClient, setup: string, code: string): Promise<readonly string[]> {
-  const options = { method: 'PUT', body: { setup, code }, within_ms: CODE_TIMEOUT_MS } as const
-  if (!operators.usesPassword) return (await operators.request<OperatorLogin>('totp', options)).recovery_codes
-  const { token, recovery_codes } = await operators.replaceCredential<OperatorLogin>('totp', options)
+export async function enableTotp(client: AdminClient, setup: string, code: string): Promise<readonly string[]> {
+  const options = { method: 'PUT', body: { setup, code }, timeout_ms: CODE_TIMEOUT_MS } as const
+  if (!client.usesPassword) return (await client.request<OperatorLogin>('totp', options)).recovery_codes
+  const { token, recovery_codes } = await client.replaceCredential<OperatorLogin>('totp', options)
   saveCredential(tokenAuthorization(token))
   return recovery_codes
 }
 
-/** The login of before a reload, if it is still good. */
-export async function restoreLogin(own: string): Promise<Login | null> {
+/** Restores the login after a reload, if it is still valid. */
+export async function restoreLogin(ownUrl: string): Promise<Login | null> {
   const authorization = loadCredential()
-  return authorization ? authenticate(own, authorization).catch(() => null) : null
+  return authorization ? authenticate(ownUrl, authorization).catch(() => null) : null
 }
 
 export function logout(): void {

@@ -2,15 +2,15 @@ import { expect, it } from 'vitest'
 import { FakeCluster } from '../testing/fake-cluster.ts'
 import { fallbackNodes } from './fallback-nodes.ts'
 
-const nodes = (admin: (at: number) => string, peer: (at: number) => string) => {
+const nodes = (admin: (index: number) => string, peer: (index: number) => string) => {
   const { view } = new FakeCluster()
-  return view.nodes.map((node, at) => ({ ...node, admin: admin(at + 1), peer: peer(at + 1) }))
+  return view.nodes.map((node, index) => ({ ...node, admin: admin(index + 1), peer: peer(index + 1) }))
 }
 
 it('nodes on one machine are reached by their ports', () => {
   const all = nodes(
-    at => `127.0.0.1:908${at}`,
-    at => `127.0.0.1:708${at}`,
+    index => `127.0.0.1:908${index}`,
+    index => `127.0.0.1:708${index}`,
   )
   expect(fallbackNodes(all, 'n1', new URL('http://localhost:9081/'))).toContainEqual({
     node: 'n2',
@@ -23,7 +23,7 @@ it('nodes on one machine are reached by their ports', () => {
 it('a listener on the loopback address of another machine needs a tunnel', () => {
   const all = nodes(
     () => '127.0.0.1:9080',
-    at => `10.0.0.${at}:7080`,
+    index => `10.0.0.${index}:7080`,
   )
   expect(fallbackNodes(all, 'n1', new URL('http://127.0.0.1:9080/'))[0]).toEqual({
     node: 'n2',
@@ -33,12 +33,12 @@ it('a listener on the loopback address of another machine needs a tunnel', () =>
   })
 })
 
-it('who came over HTTPS or a tunnel sends no password openly through a network', () => {
+it('plain HTTP fallbacks are not private after HTTPS or a tunnel', () => {
   const all = nodes(
-    at => `10.0.0.${at}:9080`,
-    at => `10.0.0.${at}:7080`,
+    index => `10.0.0.${index}:9080`,
+    index => `10.0.0.${index}:7080`,
   )
-  const isPrivate = (own: string) => fallbackNodes(all, 'n1', new URL(own)).map(door => door.isPrivate)
+  const isPrivate = (ownUrl: string) => fallbackNodes(all, 'n1', new URL(ownUrl)).map(fallback => fallback.isPrivate)
   expect(isPrivate('https://ops.example/')).toEqual([false, false])
   expect(isPrivate('http://127.0.0.1:9080/')).toEqual([false, false])
   expect(isPrivate('http://10.0.0.1:9080/')).toEqual([true, true])

@@ -1,4 +1,5 @@
-// Who led each shard, as this page saw it. It fills in for nodes whose build does not tell, and for a node that has just died.
+// The leader changes that this page has observed. They substitute for the server's history on older builds, and for a
+// node that has just died.
 import type { LeaderChange, ShardView } from './types.ts'
 
 const CHANGES_MAX = 1000
@@ -7,7 +8,7 @@ export class LeaderHistory {
   readonly changes: LeaderChange[] = []
   readonly #last = new Map<string, LeaderChange>()
 
-  /** `shards`: with leaders that answer, only. True when a leader has changed. */
+  /** `shards` must name only leaders that respond. Returns true if a leader has changed. */
   record(shards: readonly ShardView[], now: number): boolean {
     let hasChanged = false
     for (const { shard, leader, epoch } of shards) {

@@ -6,47 +6,47 @@ import { ClusterPoller } from './poller.ts'
 
 const OWN = 'http://10.0.0.1:9080/'
 let cluster: FakeCluster
-let watch: ClusterPoller
+let poller: ClusterPoller
 
 beforeEach(async () => {
   cluster = new FakeCluster()
   vi.stubGlobal('fetch', cluster.fetch)
-  watch = new ClusterPoller((await login(OWN, 'secret')).operators, () => {})
-  await watch.poll()
+  poller = new ClusterPoller((await login(OWN, 'secret')).client, () => {})
+  await poller.poll()
 })
 afterEach(() => vi.unstubAllGlobals())
 
-const leaders = () => watch.state.view?.shards.map(shard => shard.leader)
+const leaders = () => poller.state.view?.shards.map(shard => shard.leader)
 
-it('a node that dies leads nothing from the next look on', async () => {
+it('a dead node is no longer a leader after the next poll', async () => {
   for (const node of cluster.view.nodes) node.up = node.node !== 'n2'
-  await watch.poll()
+  await poller.poll()
   expect(leaders()).toEqual(['n1', 'n3', null, 'n1', 'n3', null, 'n1'])
-  expect(watch.state.downSince).toHaveProperty('n2')
+  expect(poller.state.downSince).toHaveProperty('n2')
 })
 
-it('the page goes on through another node when its own dies', async () => {
+it('polling fails over when the home node dies', async () => {
   cluster.kill('n1')
   cluster.unreachable.add('n1')
-  await watch.poll()
-  expect(watch.state).toMatchObject({ home: 'n1', isLost: false, view: { node: 'n2' } })
+  await poller.poll()
+  expect(poller.state).toMatchObject({ home: 'n1', isDisconnected: false, view: { node: 'n2' } })
   expect(leaders()).not.toContain('n1')
 })
 
-it('when nobody answers, what was seen stays, and the other addresses are told', async () => {
+it('the last view and fallback URLs remain when no node responds', async () => {
   for (const { node } of cluster.view.nodes) cluster.unreachable.add(node)
-  await watch.poll()
-  expect(watch.state.isLost).toBe(true)
-  expect(watch.state.doors.map(door => door.url)).toEqual(['http://10.0.0.2:9080/', 'http://10.0.0.3:9080/'])
+  await poller.poll()
+  expect(poller.state.isDisconnected).toBe(true)
+  expect(poller.state.fallbacks.map(fallback => fallback.url)).toEqual(['http://10.0.0.2:9080/', 'http://10.0.0.3:9080/'])
   expect(leaders()).not.toContain('n1')
   cluster.unreachable.clear()
-  await watch.poll()
-  expect(watch.state.isLost).toBe(false)
+  await poller.poll()
+  expect(poller.state.isDisconnected).toBe(false)
 })
 
-it('with nodes of an older build the page shows the leaders that it saw itself', async () => {
-  cluster.unknown.add('history/leaders')
-  const old = new ClusterPoller(watch.operators, () => {})
+it('observed leader changes are used when nodes have no history', async () => {
+  cluster.unsupported.add('history/leaders')
+  const old = new ClusterPoller(poller.client, () => {})
   await old.poll()
   await vi.waitFor(() => expect(old.state.hasHistory).toBe(false))
   cluster.kill('n2')
@@ -54,20 +54,20 @@ it('with nodes of an older build the page shows the leaders that it saw itself',
   expect(old.state.changes.filter(change => change.shard === 'g2').map(change => change.node)).toEqual(['n2', 'n1'])
 })
 
-it('who is refused a password is asked again', async () => {
+it('a 401 fails the login and signs the operator out', async () => {
   vi.stubGlobal('fetch', async () => new Response('{"title":"Unauthorized"}', { status: 401 }))
   await expect(login(OWN, 'wrong')).rejects.toThrow(AdminApiError)
   const onLogout = vi.fn()
-  await new ClusterPoller(watch.operators, onLogout).poll()
+  await new ClusterPoller(poller.client, onLogout).poll()
   expect(onLogout).toHaveBeenCalled()
 })
 
-it('while its own node hangs, the page asks the next one and does not wait for it', async () => {
+it('a poll tries the next node while the home node hangs', async () => {
   vi.stubGlobal('fetch', (url: string, init?: RequestInit) =>
     url.startsWith(OWN) ? new Promise(() => {}) : cluster.fetch(url, init),
   )
   const begun = Date.now()
-  await watch.poll()
-  expect(watch.state).toMatchObject({ isLost: false, view: { node: 'n2' } })
+  await poller.poll()
+  expect(poller.state).toMatchObject({ isDisconnected: false, view: { node: 'n2' } })
   expect(Date.now() - begun).toBeLessThan(2000)
 })

@@ -1,5 +1,5 @@
-// Looks at the cluster again and again while the page is seen, and keeps what was seen last.
-// Invariant: a node that does not answer leads nothing in `state`.
+// Polls the cluster while the page is visible, and keeps the latest state.
+// Invariant: a node that does not respond is never a leader in `state`.
 import type { AdminResponse } from '../../api/schemas.ts'
 import { Observable } from '../../protocol/observable.ts'
 import type { Store } from '../../ui/store.ts'
@@ -9,65 +9,65 @@ import { LeaderHistory } from './leader-history.ts'
 import type { ClusterView, LeaderChange, MetricsSample, NodeView } from './types.ts'
 
 const POLL_EVERY_MS = 600
-/** Questions under way: a node that hangs holds up answers for a moment, and the next look does not wait for it. */
-const LOOKS_MAX = 3
+/** Limits concurrent polls. An unresponsive node delays responses briefly, and the next poll does not wait for them. */
+const POLLS_IN_FLIGHT_MAX = 3
 const METRICS_EVERY_MS = 5000
-/** As long as no leader changes, the history is only asked for now and then. */
+/** While no leader changes, the history is fetched at this interval. */
 const HISTORY_EVERY_MS = 10_000
-/** After a change of leaders the nodes need a moment until they agree on when it was. */
+/** After a leader change, the nodes need a moment to agree on its time. */
 const HISTORY_SETTLES_MS = 2000
 
 export interface ClusterState {
   view: ClusterView | null
-  /** When the view was answered, by the nodes' clocks. */
+  /** The time when the view was received, by the cluster's clock. */
   seenAt: number
   /** The node that served the page. */
   home: string | null
-  /** Nobody answers: `view` is what was seen last. */
-  isLost: boolean
-  doors: readonly FallbackNode[]
+  /** No node responds, so `view` is the last known state. */
+  isDisconnected: boolean
+  fallbacks: readonly FallbackNode[]
   changes: readonly LeaderChange[]
-  /** The nodes tell who led when; without it, the page has only what it saw itself. */
+  /** The nodes report their leader history. If false, the page has only the changes that it observed. */
   hasHistory: boolean
-  figures: Readonly<Record<string, readonly MetricsSample[]>>
-  /** Since when each node that is down has been so, as far as it is known. */
+  metrics: Readonly<Record<string, readonly MetricsSample[]>>
+  /** The time when each node went down, if it is known. */
   downSince: Readonly<Record<string, number>>
 }
 
-const BEGINNING: ClusterState = {
+const INITIAL_STATE: ClusterState = {
   view: null,
   seenAt: 0,
   home: null,
-  isLost: false,
-  doors: [],
+  isDisconnected: false,
+  fallbacks: [],
   changes: [],
   hasHistory: true,
-  figures: {},
+  metrics: {},
   downSince: {},
 }
 
 export class ClusterPoller extends Observable<ClusterState> implements Store<ClusterState> {
-  readonly operators: AdminClient
-  state = BEGINNING
+  readonly client: AdminClient
+  state = INITIAL_STATE
   readonly #onLogout: () => void
-  readonly #seen = new LeaderHistory()
+  readonly #observed = new LeaderHistory()
   #timers: ReturnType<typeof setInterval>[] = []
-  #looks = 0
-  #asked = 0
-  #answered = 0
+  #pollsInFlight = 0
+  #lastStarted = 0
+  #lastApplied = 0
   #historyAt = 0
 
-  constructor(operators: AdminClient, onLogout: () => void) {
+  constructor(client: AdminClient, onLogout: () => void) {
     super()
-    this.operators = operators
+    this.client = client
     this.#onLogout = onLogout
   }
 
   start(): void {
-    const isSeen = () => document.visibilityState === 'visible'
+    const isVisible = () => document.visibilityState === 'visible'
     this.#timers = [
-      setInterval(() => isSeen() && void this.poll(), POLL_EVERY_MS),
-      setInterval(() => isSeen() && void this.#pollMetrics(), METRICS_EVERY_MS),
+      setInterval(() => isVisible() && void this.poll(), POLL_EVERY_MS),
+      setInterval(() => isVisible() && void this.#pollMetrics(), METRICS_EVERY_MS),
     ]
     document.addEventListener('visibilitychange', this.#pollAgain)
     void this.poll().then(() => this.#pollMetrics())
@@ -88,41 +88,41 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
     this.notify(() => this.state)
   }
 
-  /** Asks now. Also after something was done, so that it is seen at once. */
+  /** Polls immediately. It is also called after an action, so that the result appears without delay. */
   async poll(): Promise<void> {
-    if (this.#looks >= LOOKS_MAX) return
-    this.#looks++
-    const number = ++this.#asked
+    if (this.#pollsInFlight >= POLLS_IN_FLIGHT_MAX) return
+    this.#pollsInFlight++
+    const number = ++this.#lastStarted
     try {
-      const view = await this.operators.request<ClusterView>('cluster')
-      // An answer that was overtaken by a later one is old.
-      if (number > this.#answered) {
-        this.#answered = number
+      const view = await this.client.request<ClusterView>('cluster')
+      // A response is stale if a later poll has already finished.
+      if (number > this.#lastApplied) {
+        this.#lastApplied = number
         this.#applyView(view)
       }
     } catch (error) {
       if (error instanceof AdminApiError && error.status === 401) this.#onLogout()
-      else if (error instanceof UnreachableError && number > this.#answered) this.#handleUnreachable()
+      else if (error instanceof UnreachableError && number > this.#lastApplied) this.#handleUnreachable()
     } finally {
       this.#looks--
     }
   }
 
-  #applyView(told: ClusterView) {
-    const now = this.operators.now()
-    const view = withoutDeadLeaders(withoutUnresponsive(told))
-    const hasChanged = this.#seen.record(view.shards, now)
-    const home = this.operators.base === this.operators.own ? view.node : this.state.home
-    const known = fallbackNodes(view.nodes, home, new URL(this.operators.own))
-    this.operators.setFallbackNodes(known)
+  #applyView(reported: ClusterView) {
+    const now = this.client.now()
+    const view = withoutDeadLeaders(withoutUnresponsive(reported))
+    const hasChanged = this.#observed.record(view.shards, now)
+    const home = this.client.base === this.client.ownUrl ? view.node : this.state.home
+    const fallbacks = fallbackNodes(view.nodes, home, new URL(this.client.ownUrl))
+    this.client.setFallbackNodes(fallbacks)
     this.#set({
       view,
       seenAt: now,
-      isLost: false,
+      isDisconnected: false,
       home,
-      doors: known,
+      fallbacks,
       downSince: downSince(view, this.state, now),
-      ...(this.state.hasHistory ? {} : { changes: [...this.#seen.changes] }),
+      ...(this.state.hasHistory ? {} : { changes: [...this.#observed.changes] }),
     })
     if (hasChanged || now - this.#historyAt > HISTORY_EVERY_MS) {
       this.#historyAt = hasChanged ? now - HISTORY_EVERY_MS + HISTORY_SETTLES_MS : now
@@ -130,62 +130,65 @@ export class ClusterPoller extends Observable<ClusterState> implements Store<Clu
     }
   }
 
-  /** Nobody answers. What was seen last stays, but for the nodes that were asked. */
+  /** Keeps the last known state when no node responds, but marks the nodes that were tried as down. */
   #handleUnreachable() {
-    const { view, isLost, home, doors } = this.state
-    if (!view || isLost) return this.#set({ isLost: true })
-    const asked = [view.node, home, ...doors.flatMap(door => (door.isPrivate && door.url ? door.node : []))]
-    const nodes = view.nodes.map(node => (asked.includes(node.node) ? { ...node, up: false } : node))
-    this.#set({ isLost: true, view: withoutDeadLeaders({ ...view, nodes }) })
+    const { view, isDisconnected, home, fallbacks } = this.state
+    if (!view || isDisconnected) return this.#set({ isDisconnected: true })
+    const tried = [view.node, home, ...fallbacks.flatMap(fallback => (fallback.isPrivate && fallback.url ? fallback.node : []))]
+    const nodes = view.nodes.map(node => (tried.includes(node.node) ? { ...node, up: false } : node))
+    this.#set({ isDisconnected: true, view: withoutDeadLeaders({ ...view, nodes }) })
   }
 
   async #pollHistory() {
     if (!this.state.hasHistory) return
     try {
-      const { changes } = await this.operators.request<AdminResponse<'LeaderChanges'>>('history/leaders')
+      const { changes } = await this.client.request<AdminResponse<'LeaderChanges'>>('history/leaders')
       const { view } = this.state
       this.#set({ changes })
-      if (view) this.#set({ downSince: downSince(view, this.state, this.operators.now()) })
+      if (view) this.#set({ downSince: downSince(view, this.state, this.client.now()) })
     } catch (error) {
       if (error instanceof AdminApiError && error.status === 404) {
-        this.#set({ hasHistory: false, changes: [...this.#seen.changes] })
+        this.#set({ hasHistory: false, changes: [...this.#observed.changes] })
       }
     }
   }
 
   async #pollMetrics() {
-    if (this.state.isLost) return
+    if (this.state.isDisconnected) return
     const up = this.state.view?.nodes.filter(node => node.up) ?? []
-    const told = await Promise.all(
+    const samples = await Promise.all(
       up.map(async ({ node }) => {
-        const answer = await this.operators
+        const response = await this.client
           .request<AdminResponse<'NodeFigures'>>(`nodes/${node}/figures`)
           .catch(() => null)
-        return answer ? [[node, answer.figures] as const] : []
+        return response ? [[node, response.figures] as const] : []
       }),
     )
-    this.#set({ figures: { ...this.state.figures, ...Object.fromEntries(told.flat()) } })
+    this.#set({ metrics: { ...this.state.metrics, ...Object.fromEntries(samples.flat()) } })
   }
 }
 
-/** A node that hangs says nothing of its replicas, seconds before the others give up on it. One that still leads is only slow. */
+/**
+ * Marks hung nodes as down. They stop reporting on their replicas seconds before the other nodes detect the failure. A
+ * node that still leads a shard is only slow.
+ */
 export function withoutUnresponsive(view: ClusterView): ClusterView {
   const isSilent = (name: string) => {
-    const own = view.shards.flatMap(shard => shard.replicas.filter(replica => replica.node === name))
+    const replicas = view.shards.flatMap(shard => shard.replicas.filter(replica => replica.node === name))
     const leads = view.shards.some(shard => shard.leader === name)
-    return name !== view.node && !leads && own.length > 0 && own.every(replica => replica.applied === null)
+    return name !== view.node && !leads && replicas.length > 0 && replicas.every(replica => replica.applied === null)
   }
   return { ...view, nodes: view.nodes.map(node => (isSilent(node.node) ? { ...node, up: false } : node)) }
 }
 
-/** A leader that does not answer serves nobody, whatever the others remember. */
+/** Removes leaders that are down, even if other nodes still report them. */
 export function withoutDeadLeaders(view: ClusterView): ClusterView {
   const down = new Set(view.nodes.filter(node => !node.up).map(node => node.node))
   const shards = view.shards.map(shard => (down.has(shard.leader ?? '') ? { ...shard, leader: null } : shard))
   return { ...view, shards }
 }
 
-/** Since when each node that is down has been so, as far as the page saw it or the shards that it led tell. */
+/** Estimates when each node went down, from the page's own polls or from the end of its last leadership. */
 function downSince(view: ClusterView, before: ClusterState, now: number): Record<string, number> {
   const since = ({ node }: NodeView) => {
     if (before.downSince[node]) return before.downSince[node]
@@ -194,5 +197,5 @@ function downSince(view: ClusterView, before: ClusterState, now: number): Record
     return ends.length > 0 ? Math.max(...ends) : null
   }
   const down = view.nodes.filter(node => !node.up).map(node => [node.node, since(node)] as const)
-  return Object.fromEntries(down.flatMap(([node, at]) => (at === null ? [] : [[node, at]])))
+  return Object.fromEntries(down.flatMap(([node, time_ms]) => (time_ms === null ? [] : [[node, time_ms]])))
 }

@@ -12,7 +12,7 @@ export type ShardView = Override<
   { replicas: ReplicaView[] }
 >
 
-/** What a warning is about. Later versions may know more than these. */
+/** The cause of a warning. Later versions may send other causes. */
 export type WarningCause = AdminSchema<'Warning'> & AdminResponse<'WarningView', 'text' | 'node'>
 
 export type ClusterView = Override<
@@ -29,5 +29,5 @@ type Health = Override<AdminResponse<'Verdict', 'warnings' | 'causes'>, { causes
 /** A node began to lead a shard. */
 export type LeaderChange = AdminResponse<'LeaderChange'>
 
-/** What a node did in five seconds. */
+/** A node's metrics for a five-second interval. */
 export type MetricsSample = AdminResponse<'NodeFigure'>

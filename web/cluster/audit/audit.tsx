@@ -5,15 +5,15 @@ import { useAction } from '../components/use-resource.ts'
 import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-/** What operators did. */
+/** The audit log of operator actions. */
 export function Audit() {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem } = useAction()
   return (
     <Section title={say('audit.title')} about={say('audit.operators')}>
       <ErrorMessage problem={problem} />
-      <AuditLog read={query => operators.request<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
+      <AuditLog read={query => client.request<AuditPage>(`audit?${query}`)} act={act} nameOf={who => who} />
     </Section>
   )
 }

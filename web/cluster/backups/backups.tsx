@@ -13,24 +13,24 @@ type BackupView = Override<AdminSchema<'BackupView'>, { error?: string; took_ms?
 
 const RATE_MAX = 100_000
 
-/** The newest backup of the node that answers, and a new one. */
+/** Shows the latest backup of the connected node, and a form to start a new one. */
 export function Backups() {
   const say = useWords()
-  const { operators } = useClusterSession().watch
-  const answer = useResource<Override<AdminSchema<'LastBackup'>, { backup: BackupView | null }>>('backups', 1000)
+  const { client } = useClusterSession().poller
+  const resource = useResource<Override<AdminSchema<'LastBackup'>, { backup: BackupView | null }>>('backups', 1000)
   const { act, problem, isBusy } = useAction()
   const [to, setTo] = useState('')
   const [rate, setRate] = useState('')
   const isAdmin = useHasRole('admin')
-  const isRunning = answer.value?.backup?.state === 'running'
+  const isRunning = resource.value?.backup?.state === 'running'
   const start = async () => {
     const body = { to: to.trim(), ...(rate ? { rate_mib_s: Number(rate) } : {}) }
-    await act(() => operators.request('backups', { method: 'POST', body }))
-    await answer.load()
+    await act(() => client.request('backups', { method: 'POST', body }))
+    await resource.load()
   }
   return (
     <Section title={say('backup.title')} about={say('backup.about')}>
-      <AsyncContent from={answer}>
+      <AsyncContent from={resource}>
         {({ backup }) => (backup ? <Backup backup={backup} /> : <p class="lead-line">{say('backup.none')}</p>)}
       </AsyncContent>
       {isAdmin && (

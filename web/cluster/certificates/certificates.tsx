@@ -9,45 +9,45 @@ import { useWords } from '../words.ts'
 
 type Certificates = AdminResponse<'Certificates'>
 
-const LOOK_EVERY_MS = 2000
+const POLL_MS = 2000
 
 const renew: Planner = (_, say) => ({
   title: say('cert.ask'),
   text: say('cert.ask_why'),
   refusal: null,
-  go: say('cert.renew'),
+  confirmLabel: say('cert.renew'),
   path: 'certificates/renew',
-  asked: { method: 'POST' },
+  request: { method: 'POST' },
 })
 
-/** By which authority each node is known to the others, and a new one. */
+/** Shows the certificate authority of each node, and lets an admin renew it. */
 export function Certificates() {
   const say = useWords()
-  const answer = useResource<Certificates>('certificates', LOOK_EVERY_MS)
+  const resource = useResource<Certificates>('certificates', POLL_MS)
   const isAdmin = useHasRole('admin')
-  const [isAsked, setAsked] = useState(false)
+  const [isConfirming, setConfirming] = useState(false)
   return (
     <Section
       title={say('cert.title')}
       about={say('cert.about')}
-      does={
+      actions={
         isAdmin && (
-          <button type="button" class="btn" onClick={() => setAsked(true)}>
+          <button type="button" class="btn" onClick={() => setConfirming(true)}>
             {say('cert.renew')}
           </button>
         )
       }
     >
-      <AsyncContent from={answer}>
+      <AsyncContent from={resource}>
         {({ authorities, nodes }) => {
           const newest = Math.max(...authorities.map(({ authority }) => authority))
-          const late = nodes.filter(({ authority }) => authority !== newest).map(({ node }) => node)
+          const outdated = nodes.filter(({ authority }) => authority !== newest).map(({ node }) => node)
           return (
             <>
               <p class="lead-line" role="status">
-                {authorities.length === 1 && late.length === 0
+                {authorities.length === 1 && outdated.length === 0
                   ? say('cert.whole')
-                  : say('cert.under_way', { nodes: late.join(', ') || say('cert.soon') })}
+                  : say('cert.under_way', { nodes: outdated.join(', ') || say('cert.soon') })}
               </p>
               <div>
                 <table class="list">
@@ -71,7 +71,7 @@ export function Certificates() {
           )
         }}
       </AsyncContent>
-      {isAsked && <PlanDialog planner={renew} onClose={() => setAsked(false)} onDone={() => void answer.load()} />}
+      {isConfirming && <PlanDialog planner={renew} onClose={() => setConfirming(false)} onDone={() => void resource.load()} />}
     </Section>
   )
 }

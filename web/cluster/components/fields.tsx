@@ -35,7 +35,7 @@ export function SelectField<Value extends string>({ label, hint, value, options,
   )
 }
 
-/** What an input takes besides. */
+/** Other attributes of the input element. */
 interface Attributes {
   type?: 'text' | 'number'
   required?: boolean
@@ -45,19 +45,19 @@ interface Attributes {
   max?: number
   step?: number
   placeholder?: string
-  /** The id of what is offered. */
+  /** The ID of a `datalist` with suggestions. */
   list?: string
 }
 
 type TextProps = FieldProps & { value: string; onText: (text: string) => void } & Attributes
 
-export function TextField({ label, hint, value, onText, ...more }: TextProps) {
+export function TextField({ label, hint, value, onText, ...attributes }: TextProps) {
   const id = useId()
   return (
     <div class="field">
       <label for={id}>{label}</label>
       <input
-        {...(more as ComponentProps<'input'>)}
+        {...(attributes as ComponentProps<'input'>)}
         id={id}
         class="in"
         value={value}

@@ -11,29 +11,29 @@ import { useAction } from './use-resource.ts'
 interface PlanProps {
   planner: Planner
   onClose: () => void
-  /** What the node answered. */
-  onDone?: (answer: unknown) => void
-  /** False while something above the buttons is still to fill in. */
+  /** Called with the node's response. */
+  onDone?: (response: unknown) => void
+  /** False while a required field is not filled in. */
   isReady?: boolean
-  /** What can be chosen, above the buttons. */
+  /** Form fields, shown above the buttons. */
   children?: ComponentChildren
 }
 
-/** Says what an act will do before it is done. What the cluster cannot bear, cannot be pressed. */
+/** Explains an action and asks for confirmation. The button is disabled if the action is unsafe for the cluster. */
 export function PlanDialog({ planner, onClose, onDone, isReady = true, children }: PlanProps) {
   const say = useWords()
   const { view } = useCluster()
-  const { watch } = useClusterSession()
+  const { poller } = useClusterSession()
   const { act, problem, isBusy } = useAction()
   if (!view) return null
   const plan = planner(view, say)
-  const go = async () => {
+  const submit = async () => {
     if (plan.refusal || !isReady) return
     await act(async () => {
-      const answer = await watch.operators.request(plan.path, plan.asked)
-      await watch.poll()
+      const response = await poller.client.request(plan.path, plan.request)
+      await poller.poll()
       onClose()
-      onDone?.(answer)
+      onDone?.(response)
     })
   }
   return (
@@ -58,9 +58,9 @@ export function PlanDialog({ planner, onClose, onDone, isReady = true, children 
           type="button"
           class={`btn ${plan.isDanger ? 'danger' : 'main'}`}
           aria-disabled={isBusy || !isReady || plan.refusal !== null}
-          onClick={() => void go()}
+          onClick={() => void submit()}
         >
-          {plan.go}
+          {plan.confirmLabel}
         </button>
       </p>
     </Modal>

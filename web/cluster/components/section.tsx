@@ -6,19 +6,19 @@ import type { Resource } from './use-resource.ts'
 interface SectionProps {
   title: string
   about: string
-  /** What can be done there. */
-  does?: ComponentChildren
+  /** Buttons next to the title. */
+  actions?: ComponentChildren
   children: ComponentChildren
 }
 
-/** A page of its own, with what it is for. */
-export function Section({ title, about, does, children }: SectionProps) {
+/** A page with a title and a description. */
+export function Section({ title, about, actions, children }: SectionProps) {
   return (
     <>
       <header class="title">
         <h1>{title}</h1>
         <span class="gap" />
-        {does}
+        {actions}
       </header>
       <p class="about">{about}</p>
       {children}
@@ -26,7 +26,7 @@ export function Section({ title, about, does, children }: SectionProps) {
   )
 }
 
-/** What was asked for; if it does not come, what to do. */
+/** Renders a resource, with an error and a retry button if loading fails. */
 export function AsyncContent<Value>({
   from,
   children,

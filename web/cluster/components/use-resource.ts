@@ -3,24 +3,24 @@ import { useClusterSession } from '../use-cluster.ts'
 
 export interface Resource<Value> {
   value: Value | null
-  /** Why it is not there, or is old. */
+  /** The error of the latest request. If it is set, `value` is missing or stale. */
   problem: unknown
   load: () => Promise<void>
 }
 
-/** What a path of the API answers; again every `every_ms`, if given. */
+/** Fetches an API path, and polls it if `every_ms` is given. */
 export function useResource<Value>(path: string, every_ms?: number): Resource<Value> {
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const [value, setValue] = useState<Value | null>(null)
   const [problem, setProblem] = useState<unknown>(null)
   const load = useCallback(async () => {
     try {
-      setValue(await operators.request<Value>(path))
+      setValue(await client.request<Value>(path))
       setProblem(null)
     } catch (error) {
       setProblem(error)
     }
-  }, [operators, path])
+  }, [client, path])
   useEffect(() => {
     void load()
     if (!every_ms) return
@@ -30,16 +30,16 @@ export function useResource<Value>(path: string, every_ms?: number): Resource<Va
   return { value, problem, load }
 }
 
-/** Does something once at a time, and keeps why it failed. */
+/** Runs one action at a time, and keeps its error if it fails. */
 export function useAction() {
   const [problem, setProblem] = useState<unknown>(null)
   const [isBusy, setBusy] = useState(false)
-  const act = async (what: () => Promise<unknown>) => {
+  const act = async (work: () => Promise<unknown>) => {
     if (isBusy) return false
     setBusy(true)
     setProblem(null)
     try {
-      await what()
+      await work()
       return true
     } catch (error) {
       setProblem(error)

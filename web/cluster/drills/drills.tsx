@@ -13,18 +13,18 @@ type Kind = AdminSchema<'DrillKind'>
 type Report = AdminResponse<'DrillReport'>
 
 const KINDS: readonly Kind[] = ['leader', 'link', 'disk']
-/** The node answers a second after the fault has ended. */
-const REPORT_WITHIN_MS = 10_000
+/** The node responds a second after the fault has ended. */
+const REPORT_TIMEOUT_MS = 10_000
 
-/** Faults on purpose, and what they did to chats. */
+/** Injects faults, and reports their effect on conversations. */
 export function Drills() {
   const say = useWords()
-  const answer = useResource<AdminResponse<'Reports'>>('drills')
+  const resource = useResource<AdminResponse<'Reports'>>('drills')
   const isAdmin = useHasRole('admin')
   return (
     <Section title={say('drill.title')} about={say('drill.about')}>
-      {isAdmin && <NewDrill onDone={answer.load} />}
-      <AsyncContent from={answer}>
+      {isAdmin && <NewDrill onDone={resource.load} />}
+      <AsyncContent from={resource}>
         {({ drills }) => (
           <ol class="reports">
             {[...drills].reverse().map(report => (
@@ -40,7 +40,7 @@ export function Drills() {
 function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
   const say = useWords()
   const { view } = useCluster()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const nodes = view?.nodes.filter(node => node.up).map(node => node.node) ?? []
   const shards = view?.shards.map(shard => shard.shard) ?? []
@@ -52,11 +52,11 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
   const [delay, setDelay] = useState('50')
   const run = async () => {
     const for_ms = Math.round(Number(seconds) * 1000)
-    const what = { leader: { shard }, link: { node, peer }, disk: { node, delay_ms: Number(delay) } }[kind]
-    const asked = { method: 'POST', body: { kind, for_ms, ...what }, within_ms: for_ms + REPORT_WITHIN_MS } as const
-    if (await act(() => operators.request('drills', asked))) await onDone()
+    const target = { leader: { shard }, link: { node, peer }, disk: { node, delay_ms: Number(delay) } }[kind]
+    const request = { method: 'POST', body: { kind, for_ms, ...target }, timeout_ms: for_ms + REPORT_TIMEOUT_MS } as const
+    if (await act(() => client.request('drills', request))) await onDone()
   }
-  const named = (names: string[]) => names.map(name => [name, name] as const)
+  const toOptions = (names: string[]) => names.map(name => [name, name] as const)
   return (
     <form
       class="form"
@@ -73,13 +73,13 @@ function NewDrill({ onDone }: { onDone: () => Promise<void> }) {
       />
       <div class="two">
         {kind === 'leader' && (
-          <SelectField label={say('shard.one')} value={shard} options={named(shards)} onPick={setShard} />
+          <SelectField label={say('shard.one')} value={shard} options={toOptions(shards)} onPick={setShard} />
         )}
         {kind !== 'leader' && (
-          <SelectField label={say('drill.node')} value={node} options={named(nodes)} onPick={setNode} />
+          <SelectField label={say('drill.node')} value={node} options={toOptions(nodes)} onPick={setNode} />
         )}
         {kind === 'link' && (
-          <SelectField label={say('drill.peer')} value={peer} options={named(nodes)} onPick={setPeer} />
+          <SelectField label={say('drill.peer')} value={peer} options={toOptions(nodes)} onPick={setPeer} />
         )}
         {kind === 'disk' && (
           <TextField

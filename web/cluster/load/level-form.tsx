@@ -13,7 +13,7 @@ type Mode = (typeof MODES)[number]
 /** Pins the level on all nodes, or lets them measure it. */
 export function LevelForm() {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const setting = useResource<AdminResponse<'SettingView'>>(PATH)
   const { act, problem, isBusy } = useAction()
   const [picked, setPicked] = useState<Mode | null>(null)
@@ -22,7 +22,7 @@ export function LevelForm() {
   const saved = MODES.find(mode => mode === setting.value?.value) ?? 'unset'
   const value = picked ?? saved
   const save = async () => {
-    await operators.request(PATH, value === 'unset' ? { method: 'DELETE' } : { method: 'PUT', body: { value } })
+    await client.request(PATH, value === 'unset' ? { method: 'DELETE' } : { method: 'PUT', body: { value } })
     await setting.load()
   }
   return (

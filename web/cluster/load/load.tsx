@@ -36,7 +36,7 @@ export function Load() {
 
 function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
   const say = useWords()
-  const at = useCluster().view?.nodes.findIndex(({ node }) => node === load.node) ?? 0
+  const index = useCluster().view?.nodes.findIndex(({ node }) => node === load.node) ?? 0
   const rows: [ClusterKey, string][] = [
     ['load.latency', load.latency_ms > 0 ? formatSpan(say, load.latency_ms) : '–'],
     ['load.memory', `${load.memory_percent}%`],
@@ -45,7 +45,7 @@ function LoadCard({ load }: { load: AdminResponse<'NodeLoad'> }) {
     ['load.search_lag', formatNumber(say, load.search_lag)],
   ]
   return (
-    <li class={`card node ${colorOf(at)}`}>
+    <li class={`card node ${colorOf(index)}`}>
       <header>
         <i class="sq" />
         <h2>{load.node}</h2>

@@ -6,7 +6,7 @@ import { type Failover, failovers } from './failovers.ts'
 
 const SHOWN_FIRST = 5
 
-/** Which shards changed their leader when, and how long they had none. */
+/** Lists the leader changes, and how long the shards had no leader. */
 export function FailoverList() {
   const say = useWords()
   const { changes, hasHistory } = useCluster()

@@ -1,29 +1,32 @@
-// Changes of leaders, put together to what an operator calls one fail-over.
+// Groups related leader changes into failovers.
 import type { LeaderChange } from '../api/types.ts'
 
-/** Shards whose leaders leave a node within this time left it for the same reason. */
-const TOGETHER_MS = 10_000
+/** Leader changes away from one node within this time are assumed to have the same cause. */
+const GROUP_WINDOW_MS = 10_000
 
 export interface Failover {
   at_ms: number
   /** The node that led before. */
   from: string
   moves: { shard: string; to: string }[]
-  /** The longest time that one of the shards had no leader; null when no node remembers. */
+  /** The longest time that one of the shards had no leader, or null if it is unknown. */
   gap_ms: number | null
 }
 
-/** Newest first. Leaders that came back to the same node after a restart count, too: nobody led meanwhile. */
+/**
+ * Returns the failovers, newest first. A node that leads again after a restart also counts, because the shard had no
+ * leader in between.
+ */
 export function failovers(changes: readonly LeaderChange[]): Failover[] {
   const last = new Map<string, LeaderChange>()
   const found: Failover[] = []
   for (const change of changes) {
-    const before = last.get(change.shard)
+    const previous = last.get(change.shard)
     last.set(change.shard, change)
-    if (!before || (before.node === change.node && !change.gap_ms)) continue
+    if (!previous || (previous.node === change.node && !change.gap_ms)) continue
     const { shard, node: to, from_ms, gap_ms } = change
-    const same = found.find(each => each.from === before.node && from_ms - each.at_ms < TOGETHER_MS)
-    if (!same) found.unshift({ at_ms: from_ms, from: before.node, moves: [{ shard, to }], gap_ms })
+    const same = found.find(each => each.from === previous.node && from_ms - each.at_ms < GROUP_WINDOW_MS)
+    if (!same) found.unshift({ at_ms: from_ms, from: previous.node, moves: [{ shard, to }], gap_ms })
     else {
       same.moves.push({ shard, to })
       if (gap_ms !== null) same.gap_ms = Math.max(same.gap_ms ?? 0, gap_ms)

@@ -7,29 +7,29 @@ import { useWords } from '../words.ts'
 import { summarizeHealth } from './health.ts'
 import { warningsOf } from './warnings.ts'
 
-/** The first thing to read: how the cluster is, and what to do. */
+/** Summarizes the cluster's health and the recommended action. */
 export function HealthBanner() {
   const say = useWords()
   const state = useCluster()
-  const { view, home, isLost, doors, seenAt } = state
-  const said = summarizeHealth(state, say)
+  const { view, home, isDisconnected, fallbacks, seenAt } = state
+  const summary = summarizeHealth(state, say)
   const isHomeDown = view?.nodes.some(node => node.node === home && !node.up)
   return (
     <>
       <div role="status">
-        {said && (
-          <section class={`health ${said.tone}`}>
-            <Icon path={said.tone === 'good' ? check : warn} />
+        {summary && (
+          <section class={`health ${summary.tone}`}>
+            <Icon path={summary.tone === 'good' ? check : warn} />
             <div>
-              <b>{said.title}</b>
-              <p>{said.text}</p>
-              {isLost && <FallbackLinks doors={doors} />}
-              {isLost && view && <p>{say('health.old', { time: formatTime(say, seenAt) })}</p>}
+              <b>{summary.title}</b>
+              <p>{summary.text}</p>
+              {isDisconnected && <FallbackLinks fallbacks={fallbacks} />}
+              {isDisconnected && view && <p>{say('health.old', { time: formatTime(say, seenAt) })}</p>}
             </div>
           </section>
         )}
       </div>
-      {view && home && home !== view.node && isHomeDown && !isLost && (
+      {view && home && home !== view.node && isHomeDown && !isDisconnected && (
         <p class="about">{say('health.moved_on', { home, node: view.node })}</p>
       )}
       {view && view.health.warnings.length > 0 && (
@@ -46,11 +46,11 @@ export function HealthBanner() {
   )
 }
 
-/** Where else this page can be opened, or with which tunnel it goes on. */
-function FallbackLinks({ doors }: { doors: readonly FallbackNode[] }) {
+/** Lists the other URLs of this page, and the tunnel commands for nodes that need one. */
+function FallbackLinks({ fallbacks }: { fallbacks: readonly FallbackNode[] }) {
   const say = useWords()
-  const links = doors.flatMap(({ node, url }) => (url ? [{ node, url }] : []))
-  const tunnels = doors.flatMap(({ node, tunnel }) => (tunnel ? [{ node, tunnel }] : []))
+  const links = fallbacks.flatMap(({ node, url }) => (url ? [{ node, url }] : []))
+  const tunnels = fallbacks.flatMap(({ node, tunnel }) => (tunnel ? [{ node, tunnel }] : []))
   return (
     <>
       {links.length > 0 && <p>{say('health.open')}</p>}

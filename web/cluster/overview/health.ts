@@ -1,4 +1,5 @@
-// How the cluster is, in one sentence. Invariant: "every chat goes on" is said only while every shard has a leader that answers.
+// Summarizes the cluster's health in one sentence.
+// Invariant: conversations are reported as unaffected only while every shard that stores them has a responding leader.
 import type { ClusterState } from '../api/poller.ts'
 import { formatSpan, joinSentences, joinWithAnd, joinWithOr } from '../format.ts'
 import type { ClusterTranslator } from '../words.ts'
@@ -8,17 +9,17 @@ import { hasQuorum } from './quorum.ts'
 export interface HealthSummary {
   tone: 'good' | 'warn' | 'bad'
   title: string
-  /** What to do, or what became of it. */
+  /** The recommended action, or the outcome of a failover. */
   text: string
 }
 
 const META = 'g0'
 
 export function summarizeHealth(state: ClusterState, say: ClusterTranslator): HealthSummary | null {
-  const { view, isLost } = state
-  if (!view) return isLost ? { tone: 'warn', title: say('enter.nobody'), text: '' } : null
+  const { view, isDisconnected } = state
+  if (!view) return isDisconnected ? { tone: 'warn', title: say('enter.nobody'), text: '' } : null
   const list = (items: readonly string[]) => joinWithAnd(say, items)
-  if (isLost) return { tone: 'warn', title: say('health.lost', { node: view.node }), text: say('health.lost_why') }
+  if (isDisconnected) return { tone: 'warn', title: say('health.lost', { node: view.node }), text: say('health.lost_why') }
   const down = view.nodes.filter(node => !node.up).map(node => node.node)
   const leaderless = view.shards.filter(shard => shard.leader === null)
   const stuck = leaderless.filter(shard => !hasQuorum(shard, view.nodes))
@@ -52,10 +53,10 @@ export function summarizeHealth(state: ClusterState, say: ClusterTranslator): He
   return { tone: 'good', title: say('health.good'), text: say('health.up', { n: length }) }
 }
 
-/** Where the shards of nodes that are down have gone, and how long that took. */
+/** Describes how many shards moved off the nodes that are down, and how long that took. */
 function describeFailovers(state: ClusterState, down: readonly string[], say: ClusterTranslator): string {
-  const isOfThese = ({ from, at_ms }: Failover) => down.includes(from) && at_ms >= (state.downSince[from] ?? 0) - 5000
-  const found = failovers(state.changes).filter(isOfThese)
+  const isRelevant = ({ from, at_ms }: Failover) => down.includes(from) && at_ms >= (state.downSince[from] ?? 0) - 5000
+  const found = failovers(state.changes).filter(isRelevant)
   const moves = found.flatMap(each => each.moves)
   const gap = Math.max(0, ...found.map(each => each.gap_ms ?? 0))
   const next = say('health.next', { nodes: joinWithAnd(say, down) })

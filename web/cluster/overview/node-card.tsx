@@ -5,27 +5,27 @@ import { useCluster, useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 import { Sparkline } from './sparkline.tsx'
 
-/** A node has one colour everywhere, by its place among the nodes. */
-export const colorOf = (at: number) => `n-${(at % 4) + 1}`
+/** A node has the same color everywhere, chosen by its index in the node list. */
+export const colorOf = (index: number) => `n-${(index % 4) + 1}`
 
-export function NodeCard({ node, at }: { node: NodeView; at: number }) {
+export function NodeCard({ node, index }: { node: NodeView; index: number }) {
   const say = useWords()
-  const { view, figures } = useCluster()
-  const all = figures[node.node] ?? []
+  const { view, metrics } = useCluster()
+  const all = metrics[node.node] ?? []
   const last = node.up ? all.at(-1) : undefined
-  const pages = all.map(figure => figure.sockets)
-  const [least, most] = [Math.min(...pages), Math.max(...pages)]
+  const connections = all.map(sample => sample.sockets)
+  const [min, max] = [Math.min(...connections), Math.max(...connections)]
   const leads = view?.shards.filter(shard => shard.leader === node.node).length ?? 0
   const https = view?.https?.find(each => each.node === node.node)
   return (
-    <li class={`card node ${colorOf(at)} ${node.up ? '' : 'down'}`}>
+    <li class={`card node ${colorOf(index)} ${node.up ? '' : 'down'}`}>
       <header>
         <i class="sq" />
         <h2>{node.node}</h2>
         <span class="quiet cut">{node.zone}</span>
         <span class="gap" />
         <StateTag node={node} />
-        <NodeMenu node={node} pages={last?.sockets ?? null} />
+        <NodeMenu node={node} connections={last?.sockets ?? null} />
       </header>
       <dl class="main-figures">
         <div>
@@ -41,7 +41,7 @@ export function NodeCard({ node, at }: { node: NodeView; at: number }) {
           <dd>{formatNumber(say, leads)}</dd>
         </div>
       </dl>
-      {last && <MoreMetrics figures={all} last={last} />}
+      {last && <MoreMetrics metrics={all} last={last} />}
       {https && (https.acme || https.expires_ms) && (
         <p class="quiet https" title={https.domains.join(', ')}>
           {https.expires_ms
@@ -56,34 +56,34 @@ export function NodeCard({ node, at }: { node: NodeView; at: number }) {
       )}
       <Sparkline
         class="spark"
-        figures={all}
-        of={figure => figure.sockets}
+        metrics={all}
+        select={sample => sample.sockets}
         isUp={node.up}
-        label={say('node.chart', { node: node.node, least: formatNumber(say, least), most: formatNumber(say, most) })}
+        label={say('node.chart', { node: node.node, least: formatNumber(say, min), most: formatNumber(say, max) })}
       />
     </li>
   )
 }
 
-/** The others in a row, each over its own line. */
-function MoreMetrics({ figures, last }: { figures: readonly MetricsSample[]; last: MetricsSample }) {
+/** A row of secondary metrics, each with its own sparkline. */
+function MoreMetrics({ metrics, last }: { metrics: readonly MetricsSample[]; last: MetricsSample }) {
   const say = useWords()
-  const shown: [string, (figure: MetricsSample) => number | null, (value: number) => string][] = [
-    [say('node.ack'), figure => figure.ack_p99_ms, value => formatSpan(say, value)],
-    [say('node.cpu'), figure => figure.cpu_cores, value => formatNumber(say, value)],
-    [say('node.memory'), figure => figure.memory_bytes, value => formatBytes(say, value)],
-    [say('node.disk'), figure => figure.disk_free_bytes, value => formatBytes(say, value)],
+  const shown: [string, (sample: MetricsSample) => number | null, (value: number) => string][] = [
+    [say('node.ack'), sample => sample.ack_p99_ms, value => formatSpan(say, value)],
+    [say('node.cpu'), sample => sample.cpu_cores, value => formatNumber(say, value)],
+    [say('node.memory'), sample => sample.memory_bytes, value => formatBytes(say, value)],
+    [say('node.disk'), sample => sample.disk_free_bytes, value => formatBytes(say, value)],
   ]
   return (
     <dl class="more-figures">
-      {shown.map(([name, of, write]) => {
-        const value = of(last)
+      {shown.map(([name, select, format]) => {
+        const value = select(last)
         return (
           <div key={name}>
             <dt>{name}</dt>
             <dd>
-              {value === null ? '–' : write(value)}
-              <Sparkline class="small-spark" figures={figures} of={of} isUp />
+              {value === null ? '–' : format(value)}
+              <Sparkline class="small-spark" metrics={metrics} select={select} isUp />
             </dd>
           </div>
         )
@@ -94,12 +94,12 @@ function MoreMetrics({ figures, last }: { figures: readonly MetricsSample[]; las
 
 function StateTag({ node }: { node: NodeView }) {
   const say = useWords()
-  const { downSince, isLost } = useCluster()
-  const { watch } = useClusterSession()
-  if (!node.up && isLost) return <span class="tag warn">{say('node.silent')}</span>
+  const { downSince, isDisconnected } = useCluster()
+  const { poller } = useClusterSession()
+  if (!node.up && isDisconnected) return <span class="tag warn">{say('node.silent')}</span>
   if (!node.up) {
     const since = downSince[node.node]
-    const time = since && formatDuration(watch.operators.now() - since)
+    const time = since && formatDuration(poller.client.now() - since)
     return <span class="tag warn num">{time ? say('node.down_for', { time }) : say('node.down')}</span>
   }
   if (node.state === 'draining') return <span class="tag info">{say('node.draining')}</span>

@@ -8,7 +8,7 @@ import './overview.css'
 import { HealthBanner } from './health-banner.tsx'
 import { ShardTable } from './shard-table.tsx'
 
-/** Whether every chat goes on, each node, and who leads which shard. */
+/** Shows the cluster's health, its nodes and the leader of each shard. */
 export function Overview() {
   const say = useWords()
   const { view } = useCluster()
@@ -23,8 +23,8 @@ export function Overview() {
       {view && (
         <>
           <ul class="nodes">
-            {view.nodes.map((node, at) => (
-              <NodeCard key={node.node} node={node} at={at} />
+            {view.nodes.map((node, index) => (
+              <NodeCard key={node.node} node={node} index={index} />
             ))}
           </ul>
           <ShardTable view={view} />

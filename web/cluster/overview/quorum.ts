@@ -1,4 +1,4 @@
-// Whether shards keep a majority of their voters. A shard without one serves nobody until it has one again.
+// Checks whether shards have a majority of their voters. A shard without a quorum cannot serve requests.
 import type { NodeView, ReplicaView, ShardView } from '../api/types.ts'
 
 function upVoters(shard: ShardView, nodes: readonly NodeView[], without?: string): { up: number; all: number } {
@@ -16,7 +16,7 @@ export function hasQuorum(shard: ShardView, nodes: readonly NodeView[], without?
 
 /** The shards that would have no majority if this node stopped now. */
 export function shardsLosingQuorum(node: string, shards: readonly ShardView[], nodes: readonly NodeView[]): string[] {
-  const isLost = (shard: ShardView) =>
+  const losesQuorum = (shard: ShardView) =>
     !hasQuorum(shard, nodes, node) && shard.replicas.some(replica => replica.node === node)
-  return shards.filter(isLost).map(shard => shard.shard)
+  return shards.filter(losesQuorum).map(shard => shard.shard)
 }

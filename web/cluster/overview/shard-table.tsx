@@ -10,39 +10,39 @@ import { colorOf } from './node-card.tsx'
 import { hasQuorum } from './quorum.ts'
 import { WINDOW_MS } from './sparkline.tsx'
 
-/** With more nodes, the columns show only who leads and who is behind. */
+/** With more nodes than this, the columns show only the leader and the lagging replicas. */
 const COLUMNS_MAX = 5
-/** With more shards, those that did not change fold into one line. */
+/** With more shards than this, the unchanged ones collapse into one row. */
 const ROWS_MAX = 24
-/** Fewer entries are under way all the time. */
+/** A smaller lag is normal, because some log entries are always in flight. */
 const LAG_MIN = 20
-/** Shorter parts of the line have no room for the node's name, or for how long it took. */
-const NAMED_SHARE_MIN = 0.03
-const TOLD_SHARE_MIN = 0.13
-/** So long a new leader is marked. */
+/** Shorter timeline segments have no room for the node's name, or for the failover time. */
+const NAME_LABEL_SHARE_MIN = 0.03
+const GAP_LABEL_SHARE_MIN = 0.13
+/** A new leader is highlighted for this long. */
 const FRESH_MS = 120_000
 const AXIS = [10, 8, 6, 4, 2]
-/** The mark of a node that has just gone down stays inside. */
-const FELL_SHARE_MAX = 0.96
-const FELL_WIDTH = 0.08
+/** Keeps the marker of a node that has just gone down inside the timeline. */
+const OUTAGE_SHARE_MAX = 0.96
+const OUTAGE_WIDTH = 0.08
 
-/** One row a shard: who leads it now, and on the same line who led it in the last ten minutes. */
+/** One row for each shard, with its current leader and its leaders in the last ten minutes. */
 export function ShardTable({ view }: { view: ClusterView }) {
   const say = useWords()
-  const { changes, isLost } = useCluster()
-  const now = useClusterSession().watch.operators.now()
+  const { changes, isDisconnected } = useCluster()
+  const now = useClusterSession().poller.client.now()
   const [showsAll, showAll] = useState(false)
   const hasColumns = view.nodes.length <= COLUMNS_MAX
-  const isOfNote = (shard: ShardView) =>
+  const isNotable = (shard: ShardView) =>
     !shard.leader ||
     changes.some(
       change => change.shard === shard.shard && change.gap_ms !== null && change.from_ms > now - WINDOW_MS,
     ) ||
     shard.replicas.some(replica => replica.copy || (replica.lag ?? 0) >= LAG_MIN)
-  // What stands still comes first. An election is over before anybody could look for it.
+  // Shards without a quorum come first. An election ends too quickly to be worth reordering the rows.
   const isStuck = (shard: ShardView) => !shard.leader && !hasQuorum(shard, view.nodes)
   const sorted = [...view.shards].sort((a, b) => Number(isStuck(b)) - Number(isStuck(a)))
-  const shown = showsAll || view.shards.length <= ROWS_MAX ? sorted : sorted.filter(isOfNote)
+  const shown = showsAll || view.shards.length <= ROWS_MAX ? sorted : sorted.filter(isNotable)
   const folded = sorted.length - shown.length
   return (
     <div class="card shards">
@@ -61,15 +61,15 @@ export function ShardTable({ view }: { view: ClusterView }) {
         </thead>
         <tbody>
           {shown.map(shard => (
-            <tr key={shard.shard} class={shard.leader || isLost ? '' : 'leaderless'}>
+            <tr key={shard.shard} class={shard.leader || isDisconnected ? '' : 'leaderless'}>
               <th scope="row">
                 <ShardMenu shard={shard} />
                 {shard.shard === 'g0' && <span class="quiet"> {say('shard.meta')}</span>}
               </th>
               {hasColumns ? (
-                view.nodes.map((node, at) => (
+                view.nodes.map((node, index) => (
                   <td key={node.node}>
-                    <Replica shard={shard} node={node} at={at} now={now} />
+                    <Replica shard={shard} node={node} index={index} now={now} />
                   </td>
                 ))
               ) : (
@@ -91,19 +91,19 @@ export function ShardTable({ view }: { view: ClusterView }) {
   )
 }
 
-/** The minutes above the lines, and where a node went down. */
+/** The time axis, with a marker for each node that went down. */
 function Axis({ now }: { now: number }) {
   const say = useWords()
-  const falls = useOutages(now)
-  const isFree = (share: number) => falls.every(fall => Math.abs(fall.share - share) > FELL_WIDTH)
+  const outages = useOutages(now)
+  const isFree = (share: number) => outages.every(outage => Math.abs(outage.share - share) > OUTAGE_WIDTH)
   return (
     <span class="axis" aria-hidden="true">
       {AXIS.map(minutes => (
         <span key={minutes}>{isFree(1 - minutes / 10) && formatShortTime(say, now - minutes * 60_000)}</span>
       ))}
       <span>{say('shard.now')}</span>
-      {falls.map(({ node, share }) => (
-        <span key={node} class="tag danger fell" style={{ insetInlineStart: percent(Math.min(share, FELL_SHARE_MAX)) }}>
+      {outages.map(({ node, share }) => (
+        <span key={node} class="tag danger fell" style={{ insetInlineStart: percent(Math.min(share, OUTAGE_SHARE_MAX)) }}>
           {say('shard.fell', { node })}
         </span>
       ))}
@@ -111,11 +111,11 @@ function Axis({ now }: { now: number }) {
   )
 }
 
-/** Nodes that are down, and where on the line they went down. */
+/** Returns the nodes that are down, with the timeline position at which each went down. */
 function useOutages(now: number) {
   const { downSince } = useCluster()
-  const falls = Object.entries(downSince).map(([node, at]) => ({ node, share: (at - now + WINDOW_MS) / WINDOW_MS }))
-  return falls.filter(({ share }) => share > 0)
+  const outages = Object.entries(downSince).map(([node, since]) => ({ node, share: (since - now + WINDOW_MS) / WINDOW_MS }))
+  return outages.filter(({ share }) => share > 0)
 }
 
 const percent = (share: number) => `${(100 * share).toFixed(2)}%`
@@ -123,22 +123,22 @@ const percent = (share: number) => `${(100 * share).toFixed(2)}%`
 interface ReplicaProps {
   shard: ShardView
   node: NodeView
-  at: number
+  index: number
   now: number
 }
 
-/** What a node does for a shard: leads, follows, is behind, or nothing. */
-function Replica({ shard, node, at, now }: ReplicaProps) {
+/** Shows a node's state in a shard: leader, follower, lagging or no replica. */
+function Replica({ shard, node, index, now }: ReplicaProps) {
   const say = useWords()
   const { changes } = useCluster()
   const replica = shard.replicas.find(each => each.node === node.node)
   if (shard.leader === node.node) {
     const newest = findLast(changes, change => change.shard === shard.shard)
     const isFresh = newest?.node === node.node && newest.gap_ms !== null && newest.from_ms > now - FRESH_MS
-    return <span class={`lead ${colorOf(at)} ${isFresh ? 'fresh' : ''}`}>{say('shard.leads')}</span>
+    return <span class={`lead ${colorOf(index)} ${isFresh ? 'fresh' : ''}`}>{say('shard.leads')}</span>
   }
-  if (!replica) return <EmptyCell told={say('shard.none')} />
-  if (!node.up) return <EmptyCell told={say('shard.down')} />
+  if (!replica) return <EmptyCell label={say('shard.none')} />
+  if (!node.up) return <EmptyCell label={say('shard.down')} />
   if (replica.copy) return <span class="behind num">{copyText(replica.copy, say)}</span>
   if (replica.voter === false) return <span class="follows">{say('shard.joins')}</span>
   if ((replica.lag ?? 0) >= LAG_MIN)
@@ -152,23 +152,23 @@ function copyText(copy: NonNullable<ReplicaView['copy']>, say: ClusterTranslator
   return say('shard.copying', { percent: Math.floor((100 * copy.sent_bytes) / Math.max(copy.total_bytes, 1)) })
 }
 
-const EmptyCell = ({ told }: { told: string }) => (
+const EmptyCell = ({ label }: { label: string }) => (
   <span class="follows">
     <span aria-hidden="true">–</span>
-    <span class="sr">{told}</span>
+    <span class="sr">{label}</span>
   </span>
 )
 
 function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly NodeView[] }) {
   const say = useWords()
-  const at = nodes.findIndex(node => node.node === shard.leader)
-  const node = nodes[at]
+  const index = nodes.findIndex(node => node.node === shard.leader)
+  const node = nodes[index]
   const behind = shard.replicas.filter(replica => replica.copy || (replica.lag ?? 0) >= LAG_MIN)
   return (
     <>
       <td>
         {node ? (
-          <span class={`lead ${colorOf(at)}`}>{node.node}</span>
+          <span class={`lead ${colorOf(index)}`}>{node.node}</span>
         ) : (
           <span class="tag danger">{say('shard.no_leader')}</span>
         )}
@@ -184,8 +184,8 @@ function LeaderAndLag({ shard, nodes }: { shard: ShardView; nodes: readonly Node
 
 function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: readonly NodeView[] }) {
   const say = useWords()
-  const { changes, isLost } = useCluster()
-  const falls = useOutages(now)
+  const { changes, isDisconnected } = useCluster()
+  const outages = useOutages(now)
   return (
     <div class="lane">
       {laneSegments(shard, changes, now, WINDOW_MS).map(({ node, from, until, gap_ms }) => (
@@ -194,16 +194,16 @@ function Lane({ shard, now, nodes }: { shard: ShardView; now: number; nodes: rea
           class={`stretch ${colorOf(nodes.findIndex(each => each.node === node))}`}
           style={{ insetInlineStart: percent(from), width: percent(until - from) }}
         >
-          {until - from > NAMED_SHARE_MIN &&
-            (gap_ms && from > 0 && until - from > TOLD_SHARE_MIN
+          {until - from > NAME_LABEL_SHARE_MIN &&
+            (gap_ms && from > 0 && until - from > GAP_LABEL_SHARE_MIN
               ? say('shard.after', { node, time: formatSpan(say, gap_ms) })
               : node)}
         </span>
       ))}
       {!shard.leader && (
-        <span class={`tag now ${isLost ? '' : 'danger'}`}>{say(isLost ? 'shard.unknown' : 'shard.no_leader')}</span>
+        <span class={`tag now ${isDisconnected ? '' : 'danger'}`}>{say(isDisconnected ? 'shard.unknown' : 'shard.no_leader')}</span>
       )}
-      {falls.map(({ node, share }) => (
+      {outages.map(({ node, share }) => (
         <i key={node} class="fall" style={{ insetInlineStart: percent(share) }} />
       ))}
     </div>

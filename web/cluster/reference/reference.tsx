@@ -5,14 +5,14 @@ import { useResource } from '../components/use-resource.ts'
 import { useClusterSession } from '../use-cluster.ts'
 import { useWords } from '../words.ts'
 
-/** From the beginning of the routes, `/admin/v1/`. */
+/** The path is relative to `/admin/v1/`. */
 const PATH = '../../openapi.json'
 
-/** The operators' API, to read and to try. */
+/** The interactive reference of the admin API. */
 export function Reference() {
   const say = useWords()
-  const { operators } = useClusterSession().watch
-  const base = operators.base.replace(/\/$/, '')
+  const { client } = useClusterSession().poller
+  const base = client.base.replace(/\/$/, '')
   return (
     <Section title={say('api.title')} about={say('api.operators')}>
       <AsyncContent from={useResource<Document>(PATH)}>
@@ -21,7 +21,7 @@ export function Reference() {
             document={document}
             base={base}
             source={`${base}/openapi.json`}
-            send={(...asked) => operators.send(...asked)}
+            send={(...args) => client.send(...args)}
           />
         )}
       </AsyncContent>

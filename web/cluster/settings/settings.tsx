@@ -9,7 +9,7 @@ import { type ClusterKey, useWords } from '../words.ts'
 
 type SettingView = AdminResponse<'SettingView'>
 
-/** Settings of the cluster that this page can explain in the reader's language. */
+/** The cluster settings that have a translated description. */
 const ABOUT: Record<string, ClusterKey> = {
   copy_mib_per_s: 'set.copy_mib_per_s',
   dead_after_s: 'set.dead_after_s',
@@ -31,17 +31,17 @@ const ABOUT: Record<string, ClusterKey> = {
   shed_3_memory_percent: 'set.shed_memory_percent',
 }
 
-/** What holds on all nodes, from the moment when it is saved. */
+/** The cluster-wide settings. A change applies to all nodes as soon as it is saved. */
 export function Settings() {
   const say = useWords()
-  const answer = useResource<AdminResponse<'Settings'>>('settings')
+  const resource = useResource<AdminResponse<'Settings'>>('settings')
   return (
     <Section title={say('set.title')} about={say('set.about')}>
-      <AsyncContent from={answer}>
+      <AsyncContent from={resource}>
         {({ settings }) => (
           <ul class="settings">
             {settings.map(setting => (
-              <SettingRow key={`${setting.name} ${setting.value}`} setting={setting} onSaved={answer.load} />
+              <SettingRow key={`${setting.name} ${setting.value}`} setting={setting} onSaved={resource.load} />
             ))}
           </ul>
         )}
@@ -52,7 +52,7 @@ export function Settings() {
 
 function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () => Promise<void> }) {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const mayWrite = useHasRole('operator')
   const { name, value, type, least, most } = setting
@@ -61,8 +61,8 @@ function SettingRow({ setting, onSaved }: { setting: SettingView; onSaved: () =>
   const about = ABOUT[name]
   const bounds = least !== null && most !== null ? { type: 'number' as const, min: least, max: most } : {}
   const save = async () => {
-    const asked = text === '' ? { method: 'DELETE' as const } : { method: 'PUT' as const, body: { value: text } }
-    if (await act(() => operators.request(path, asked))) await onSaved()
+    const request = text === '' ? { method: 'DELETE' as const } : { method: 'PUT' as const, body: { value: text } }
+    if (await act(() => client.request(path, request))) await onSaved()
   }
   return (
     <li>

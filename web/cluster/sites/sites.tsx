@@ -11,11 +11,11 @@ import { useWords } from '../words.ts'
 
 type Site = AdminResponse<'SiteView'>
 
-/** What one request erased, and where the next one goes on. */
+/** The number of conversations that one request erased, and the cursor for the next request. */
 type EraseResult = AdminResponse<'SiteErased'>
 
-/** A request erases some hundred conversations. */
-const ERASE_WITHIN_MS = 60_000
+/** Each request erases several hundred conversations. */
+const ERASE_TIMEOUT_MS = 60_000
 const pathOf = (name: string) => `sites/${encodeURIComponent(name)}`
 
 const openOrClose =
@@ -24,9 +24,9 @@ const openOrClose =
     title: say(closed ? 'site.ask_open' : 'site.ask_close', { name }),
     text: say(closed ? 'site.open_why' : 'site.close_why'),
     refusal: null,
-    go: say(closed ? 'site.open' : 'site.close'),
+    confirmLabel: say(closed ? 'site.open' : 'site.close'),
     path: `${pathOf(name)}/closed`,
-    asked: { method: 'PUT', body: { closed: !closed } },
+    request: { method: 'PUT', body: { closed: !closed } },
   })
 
 const erase =
@@ -35,51 +35,51 @@ const erase =
     title: say('site.ask_erase', { name }),
     text: say('site.erase_why'),
     refusal: null,
-    go: say('site.erase'),
+    confirmLabel: say('site.erase'),
     isDanger: true,
     path: pathOf(name),
-    asked: { method: 'DELETE', within_ms: ERASE_WITHIN_MS },
+    request: { method: 'DELETE', timeout_ms: ERASE_TIMEOUT_MS },
   })
 
-/** What an admin is about to do to a site. */
+/** An action on a site that is waiting for confirmation. */
 interface PendingAction {
   site: Site
-  isErased: boolean
+  isErasing: boolean
 }
 
-/** The sites of the cluster: closed, opened again, or erased with all that they hold. */
+/** Lists the cluster's sites. An admin can close a site, reopen it, or erase it with all its data. */
 export function Sites() {
   const say = useWords()
-  const { operators } = useClusterSession().watch
-  const answer = useResource<AdminResponse<'Sites'>>('sites?limit=1000')
+  const { client } = useClusterSession().poller
+  const resource = useResource<AdminResponse<'Sites'>>('sites?limit=1000')
   const isAdmin = useHasRole('admin')
   const { act, problem, isBusy } = useAction()
-  const [asked, setAsked] = useState<PendingAction | null>(null)
-  const [erased, setErased] = useState<{ of: { name: string; n: number }; isWhole: boolean } | null>(null)
+  const [pending, setPending] = useState<PendingAction | null>(null)
+  const [erased, setErased] = useState<{ progress: { name: string; n: number }; isComplete: boolean } | null>(null)
   const [typed, setTyped] = useState('')
-  const ask = (site: Site, isErased: boolean) => {
+  const requestAction = (site: Site, isErasing: boolean) => {
     setTyped('')
-    setAsked({ site, isErased })
+    setPending({ site, isErasing })
   }
   const eraseRest = async (name: string, { erased: count, next }: EraseResult) => {
-    setErased({ of: { name, n: count }, isWhole: next === null })
+    setErased({ progress: { name, n: count }, isComplete: next === null })
     if (next === null) return
     const path = `${pathOf(name)}?after=${next}`
-    const more = await operators.request<EraseResult>(path, { method: 'DELETE', within_ms: ERASE_WITHIN_MS })
+    const more = await client.request<EraseResult>(path, { method: 'DELETE', timeout_ms: ERASE_TIMEOUT_MS })
     await eraseRest(name, { erased: count + more.erased, next: more.next })
   }
-  const finish = async ({ site, isErased }: PendingAction, told: unknown) => {
-    if (isErased) await eraseRest(site.name, told as EraseResult)
-    await answer.load()
+  const finish = async ({ site, isErasing }: PendingAction, response: unknown) => {
+    if (isErasing) await eraseRest(site.name, response as EraseResult)
+    await resource.load()
   }
   return (
     <Section title={say('site.title')} about={say('site.about')}>
       <ErrorMessage problem={problem} />
       <p class="lead-line" role="status">
-        {erased?.isWhole && say('site.erased', erased.of)}
-        {erased && !erased.isWhole && isBusy && say('site.erasing', erased.of)}
+        {erased?.isComplete && say('site.erased', erased.progress)}
+        {erased && !erased.isComplete && isBusy && say('site.erasing', erased.progress)}
       </p>
-      <AsyncContent from={answer}>
+      <AsyncContent from={resource}>
         {({ sites }) => (
           <ul class="reports">
             {sites.map(site => (
@@ -93,7 +93,7 @@ export function Sites() {
                       type="button"
                       class="btn"
                       aria-label={say(site.closed ? 'site.open_one' : 'site.close_one', { name: site.name })}
-                      onClick={() => ask(site, false)}
+                      onClick={() => requestAction(site, false)}
                     >
                       {say(site.closed ? 'site.open' : 'site.close')}
                     </button>
@@ -102,7 +102,7 @@ export function Sites() {
                       class="btn danger"
                       aria-label={say('site.erase_one', { name: site.name })}
                       aria-disabled={isBusy}
-                      onClick={() => !isBusy && ask(site, true)}
+                      onClick={() => !isBusy && requestAction(site, true)}
                     >
                       {say('site.erase')}
                     </button>
@@ -113,15 +113,15 @@ export function Sites() {
           </ul>
         )}
       </AsyncContent>
-      {asked && (
+      {pending && (
         <PlanDialog
-          planner={asked.isErased ? erase(asked.site.name) : openOrClose(asked.site)}
-          onClose={() => setAsked(null)}
-          onDone={told => void act(() => finish(asked, told))}
-          isReady={!asked.isErased || typed.trim() === asked.site.name}
+          planner={pending.isErasing ? erase(pending.site.name) : openOrClose(pending.site)}
+          onClose={() => setPending(null)}
+          onDone={response => void act(() => finish(pending, response))}
+          isReady={!pending.isErasing || typed.trim() === pending.site.name}
         >
-          {asked.isErased && (
-            <TextField label={say('site.type', { name: asked.site.name })} value={typed} onText={setTyped} />
+          {pending.isErasing && (
+            <TextField label={say('site.type', { name: pending.site.name })} value={typed} onText={setTyped} />
           )}
         </PlanDialog>
       )}

@@ -19,26 +19,26 @@ async function open(state = 'healthy'): Promise<Page> {
 }
 
 /** Speed depends on the machine, so only `MEASURE=1` asserts it. */
-const SEEN = { timeout: process.env.MEASURE ? 2000 : 15_000 }
+const WAIT_OPTIONS = { timeout: process.env.MEASURE ? 2000 : 15_000 }
 
 const focused = (page: Page) => page.evaluate(() => document.activeElement?.getAttribute('aria-label'))
 
-it('a node that dies is shown as down, and leads nothing', async () => {
+it('a dead node is shown as down and leads no shard', async () => {
   const page = await open()
   await page.evaluate(() => (window as unknown as Window).cluster.kill('n2'))
-  await page.waitForSelector('.health.warn', SEEN)
+  await page.waitForSelector('.health.warn', WAIT_OPTIONS)
   await expect.poll(() => page.textContent('.node.down h2')).toBe('n2')
   await expect.poll(() => page.locator('tbody .lead.n-2').count()).toBe(0)
 })
 
-it('the page goes on when its own node dies, and tells through which one', async () => {
+it('the page names its new node when the home node dies', async () => {
   const page = await open()
   await page.evaluate(() => {
     const { cluster } = window as unknown as Window
     cluster.kill('n1')
     cluster.unreachable.add('n1')
   })
-  await page.getByText('This page is now connected to n2.').waitFor(SEEN)
+  await page.getByText('This page is now connected to n2.').waitFor(WAIT_OPTIONS)
 })
 
 it('a node is drained by keyboard', async () => {
@@ -63,14 +63,14 @@ it('a node is drained by keyboard', async () => {
     .toEqual([{ method: 'PUT', path: 'nodes/n3/state', body: { state: 'draining' } }])
 })
 
-it('what would cost a majority cannot be pressed', async () => {
+it('a drain that would lose quorum cannot be confirmed', async () => {
   const page = await open('drain-refused')
   await page.getByRole('button', { name: 'Drain n3', exact: true }).press('Enter')
   await page.waitForTimeout(300)
   expect(await page.evaluate(() => (window as unknown as Window).cluster.calls)).toEqual([])
 })
 
-it('who may only watch is offered nothing to change', async () => {
+it('the monitor role is offered no actions', async () => {
   const page = await open('monitor')
   expect(await page.locator('main button').count()).toBe(0)
   expect(await page.getByRole('link', { name: 'API tokens' }).count()).toBe(0)

@@ -13,11 +13,11 @@ const WIDE = { viewport: { width: 1280, height: 860 } }
 const NARROW = { viewport: { width: 320, height: 568 }, hasTouch: true, isMobile: true }
 const names = Object.keys(states)
 
-it.each(WIDE_VARIANTS)('no screen has a barrier that axe knows (%s, %s)', async (theme, locale) => {
+it.each(WIDE_VARIANTS)('no screen has axe violations (%s, %s)', async (theme, locale) => {
   expect(await screens.onEach(names, { ...WIDE, shown: { theme, locale } }, barriers)).toEqual({})
 })
 
-it('screens fit the narrowest phone, without barriers', async () => {
-  const look = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
-  expect(await screens.onEach(names, NARROW, look)).toEqual({})
+it('screens fit the narrowest phone without axe violations', async () => {
+  const findViolations = async (page: Page) => [...(await barriers(page)), ...(await tooWideEitherWay(page))]
+  expect(await screens.onEach(names, NARROW, findViolations)).toEqual({})
 })

@@ -1,12 +1,12 @@
-// Each screen of the page about the cluster, and how it comes about.
+// Every screen of the cluster page, and the steps that lead to it.
 import type { FakeCluster } from '../testing/fake-cluster.ts'
 
 export interface State {
-  /** Of the address; the first one if left out. */
+  /** The section to open. Default: the first one. */
   section?: string
-  /** What happened before the page was opened. */
-  before?: (cluster: FakeCluster) => void
-  /** What happens while it is open. */
+  /** Changes the cluster before the page loads. */
+  prepare?: (cluster: FakeCluster) => void
+  /** Runs after the page has loaded. */
   act?: (cluster: FakeCluster) => void | Promise<void>
 }
 
@@ -17,30 +17,30 @@ const click = (selector: string) => document.querySelector<HTMLElement>(selector
 export const states: Readonly<Record<string, State>> = {
   login: {},
   healthy: {},
-  'node-down': { before: cluster => cluster.kill('n2', 1.5 * MINUTE_MS) },
+  'node-down': { prepare: cluster => cluster.kill('n2', 1.5 * MINUTE_MS) },
   'no-majority': {
-    before: cluster => {
+    prepare: cluster => {
       cluster.kill('n2', 3 * MINUTE_MS)
       cluster.kill('n3', MINUTE_MS)
     },
   },
   electing: {
-    before: cluster => {
+    prepare: cluster => {
       const [, , shard] = cluster.view.shards
       if (shard) cluster.lead(shard, null, 800)
     },
   },
   behind: {
-    before: cluster => {
+    prepare: cluster => {
       const replica = cluster.view.shards[4]?.replicas[0]
       if (replica) replica.lag = 212
       cluster.warn({ node: 'n2', text: 'n2: the clock is 4s ahead', about: 'clock', ahead_ms: 4200, of_two: false })
     },
   },
-  copying: { before: cluster => cluster.startCopy() },
+  copying: { prepare: cluster => cluster.startCopy() },
   'older-node': {
-    before: cluster => {
-      cluster.unknown = new Set(['history/leaders', 'nodes/N/figures', 'me'])
+    prepare: cluster => {
+      cluster.unsupported = new Set(['history/leaders', 'nodes/N/figures', 'me'])
       cluster.kill('n2')
     },
   },
@@ -52,7 +52,7 @@ export const states: Readonly<Record<string, State>> = {
     },
   },
   'lost-tunnel': {
-    before: cluster => {
+    prepare: cluster => {
       for (const node of cluster.view.nodes) node.admin = '127.0.0.1:9080'
     },
     act: async cluster => {
@@ -70,13 +70,13 @@ export const states: Readonly<Record<string, State>> = {
   'shard-menu': { act: () => click('.shard-name') },
   drain: { act: () => pick('.node:nth-child(3) .menu-root button', 1) },
   'drain-refused': {
-    before: cluster => cluster.kill('n2', MINUTE_MS),
+    prepare: cluster => cluster.kill('n2', MINUTE_MS),
     act: () => pick('.node:nth-child(3) .menu-root button', 1),
   },
   remove: { act: () => pick('.node:nth-child(3) .menu-root button', 2) },
   lead: { act: () => pick('tr:nth-child(2) .shard-name', 1) },
   move: {
-    before: cluster => {
+    prepare: cluster => {
       const [first] = cluster.view.nodes
       if (first) cluster.view.nodes.push({ ...first, node: 'n4', zone: 'rack 4', admin: '10.0.0.4:9080' })
     },
@@ -98,7 +98,7 @@ export const states: Readonly<Record<string, State>> = {
   trace: {
     section: 'trace',
     act: async () => {
-      await write('[list]', 's7f3k')
+      await fill('[list]', 's7f3k')
       click('main [type=submit]')
       await until(() => document.querySelector('.way'))
     },
@@ -114,7 +114,7 @@ export const states: Readonly<Record<string, State>> = {
   },
   backups: { section: 'backups' },
   upgrade: { section: 'upgrade' },
-  settings: { section: 'settings', act: () => write('.settings .in', '12') },
+  settings: { section: 'settings', act: () => fill('.settings .in', '12') },
   sites: {
     section: 'sites',
     act: async () => {
@@ -125,7 +125,7 @@ export const states: Readonly<Record<string, State>> = {
   tokens: {
     section: 'tokens',
     act: async () => {
-      await write('main .in', 'deploy')
+      await fill('main .in', 'deploy')
       click('main [type=submit]')
       await until(() => document.querySelector('.command'))
     },
@@ -136,7 +136,7 @@ export const states: Readonly<Record<string, State>> = {
   audit: { section: 'audit', act: () => until(() => document.querySelector('.audit')) },
   api: { section: 'api', act: openRoute },
   monitor: {
-    before: cluster => {
+    prepare: cluster => {
       cluster.role = 'monitor'
     },
   },
@@ -149,7 +149,7 @@ async function openRoute() {
   await until(() => document.querySelector('.api form'))
 }
 
-async function write(field: string, text: string) {
+async function fill(field: string, text: string) {
   await until(() => document.querySelector(field))
   const input = document.querySelector<HTMLInputElement>(field)
   if (!input) return
@@ -166,6 +166,6 @@ async function pick(button: string, entry: number) {
   await until(() => document.querySelector('dialog'))
 }
 
-async function until(isThere: () => unknown) {
-  while (!isThere()) await new Promise(resolve => setTimeout(resolve, 20))
+async function until(condition: () => unknown) {
+  while (!condition()) await new Promise(resolve => setTimeout(resolve, 20))
 }

@@ -1,12 +1,12 @@
-// A cluster in memory that answers as nodes do below `/admin/v1/`: for the page of states and for tests.
+// An in-memory cluster that serves the routes under `/admin/v1/`, for the states page and for tests.
 
 import { sample } from '../../ui/api-reference/sample.ts'
 import { findLast } from '../../ui/list.ts'
 import type { ClusterView, LeaderChange, MetricsSample, NodeView, ShardView, WarningCause } from '../api/types.ts'
 import { responsesAt } from './responses.ts'
 
-const EVERY_MS = 5000
-const KEPT = 120
+const SAMPLE_INTERVAL_MS = 5000
+const SAMPLE_COUNT = 120
 
 interface Call {
   method: string
@@ -15,42 +15,42 @@ interface Call {
 }
 
 export class FakeCluster {
-  /** The time of everything in it. */
+  /** The reference time for all timestamps in the cluster. */
   now = Date.now()
   view: ClusterView
   changes: LeaderChange[] = []
   readonly health = { warnings: [] as string[], causes: [] as WarningCause[] }
   role = 'admin'
-  /** Paths that an older build does not know. */
-  unknown = new Set<string>()
-  /** Nodes that the page cannot reach, though others may. */
+  /** Paths that return 404, to simulate an older build. */
+  unsupported = new Set<string>()
+  /** Nodes that the page cannot reach, although other nodes may. */
   unreachable = new Set<string>()
-  /** Why whatever is written is refused. */
+  /** If set, every write is rejected with this message. */
   refusal: string | null = null
-  /** What else is asked for, by its path. */
-  readonly answers = responsesAt(this.now)
+  /** The responses to all other requests, by method and path. */
+  readonly responses = responsesAt(this.now)
   readonly calls: Call[] = []
 
   constructor(nodeCount = 3, shardCount = 6) {
-    const name = (at: number) => `n${at + 1}`
-    const nodes: NodeView[] = Array.from({ length: nodeCount }, (_, at) => ({
-      node: name(at),
-      peer: `10.0.0.${at + 1}:7080`,
-      client: `10.0.0.${at + 1}:8080`,
-      admin: `10.0.0.${at + 1}:9080`,
+    const name = (index: number) => `n${index + 1}`
+    const nodes: NodeView[] = Array.from({ length: nodeCount }, (_, index) => ({
+      node: name(index),
+      peer: `10.0.0.${index + 1}:7080`,
+      client: `10.0.0.${index + 1}:8080`,
+      admin: `10.0.0.${index + 1}:9080`,
       up: true,
       state: 'active',
       dead: false,
-      zone: `rack ${at + 1}`,
+      zone: `rack ${index + 1}`,
     }))
     const leaders = ['n1', 'n3', 'n2', 'n1', 'n3', 'n2', 'n1']
-    const shards: ShardView[] = Array.from({ length: shardCount + 1 }, (_, at) => ({
-      shard: `g${at}`,
-      leader: leaders[at % leaders.length] ?? 'n1',
+    const shards: ShardView[] = Array.from({ length: shardCount + 1 }, (_, index) => ({
+      shard: `g${index}`,
+      leader: leaders[index % leaders.length] ?? 'n1',
       epoch: 4,
-      replicas: [0, 1, 2].map(place => ({
-        replica: `r${3 * at + place + 1}`,
-        node: name(place),
+      replicas: [0, 1, 2].map(slot => ({
+        replica: `r${3 * index + slot + 1}`,
+        node: name(slot),
         voter: true,
         lag: 0,
       })),
@@ -77,7 +77,7 @@ export class FakeCluster {
     this.warn({ node: null, text: 'Do not stop n1 or n2', about: 'nodes_required', nodes: ['n1', 'n2'] })
   }
 
-  /** Ends a node, `ago_ms` before now. Its shards get new leaders if they still have a majority. */
+  /** Stops a node `ago_ms` before now. Its shards get new leaders if they still have a majority. */
   kill(name: string, ago_ms = 0, gap_ms = 47): void {
     for (const node of this.view.nodes) if (node.node === name) node.up = false
     const up = this.view.nodes.filter(node => node.up).map(node => node.node)
@@ -109,11 +109,11 @@ export class FakeCluster {
   }
 
   figures(name: string): MetricsSample[] {
-    const at = this.view.nodes.findIndex(node => node.node === name)
-    return Array.from({ length: KEPT }, (_, index) => {
-      const wave = Math.sin(index / 7 + at) + Math.sin(index / 2.3) / 2
+    const offset = this.view.nodes.findIndex(node => node.node === name)
+    return Array.from({ length: SAMPLE_COUNT }, (_, index) => {
+      const wave = Math.sin(index / 7 + offset) + Math.sin(index / 2.3) / 2
       return {
-        at_ms: this.now - (KEPT - index - 1) * EVERY_MS,
+        at_ms: this.now - (SAMPLE_COUNT - index - 1) * SAMPLE_INTERVAL_MS,
         sockets: Math.round(4100 + 140 * wave),
         acks_per_s: 398 + 20 * wave,
         ack_p50_ms: 1.8,
@@ -126,12 +126,12 @@ export class FakeCluster {
     })
   }
 
-  /** What operators change. Null: that is nothing this cluster does by itself. */
+  /** Applies a node state change or a leader transfer. Returns null for any other write. */
   #write(path: string, body: { state?: NodeView['state']; to?: string } | null): object | null {
     const [, name] = /^nodes\/(n\d+)\/state$/.exec(path) ?? []
     const node = this.view.nodes.find(each => each.node === name)
-    const [, led] = /^shards\/(g\d+)\/leader$/.exec(path) ?? []
-    const shard = this.view.shards.find(each => each.shard === led)
+    const [, shardName] = /^shards\/(g\d+)\/leader$/.exec(path) ?? []
+    const shard = this.view.shards.find(each => each.shard === shardName)
     if (node && body?.state) {
       node.state = body.state
       for (const each of this.view.shards) {
@@ -142,7 +142,7 @@ export class FakeCluster {
     }
     if (shard && body?.to) {
       this.lead(shard, body.to)
-      return { shard: led, leader: body.to }
+      return { shard: shardName, leader: body.to }
     }
     return null
   }
@@ -152,20 +152,20 @@ export class FakeCluster {
     const [, path = ''] = /\/admin\/v1\/(.*)$/.exec(url.pathname) ?? []
     if (url.pathname === '/openapi.json') return jsonResponse(sample)
     const method = init.method ?? 'GET'
-    const asked = this.view.nodes.find(node => node.admin === url.host)?.node ?? 'n1'
-    if (this.unreachable.has(asked)) throw new TypeError('Failed to fetch')
+    const target = this.view.nodes.find(node => node.admin === url.host)?.node ?? 'n1'
+    if (this.unreachable.has(target)) throw new TypeError('Failed to fetch')
     if (method !== 'GET') this.calls.push({ method, path, body: JSON.parse(String(init.body ?? 'null')) })
-    if (this.unknown.has(path.replace(/n\d+/, 'N'))) return jsonResponse({ title: 'Not Found' }, 404)
-    if (path === 'cluster') return jsonResponse({ ...this.view, node: asked, health: this.health })
-    if (path === 'me') return jsonResponse({ role: this.role, node: asked })
+    if (this.unsupported.has(path.replace(/n\d+/, 'N'))) return jsonResponse({ title: 'Not Found' }, 404)
+    if (path === 'cluster') return jsonResponse({ ...this.view, node: target, health: this.health })
+    if (path === 'me') return jsonResponse({ role: this.role, node: target })
     if (path === 'history/leaders') return jsonResponse({ changes: this.changes, nodes: [] })
     const [, node] = /^nodes\/(n\d+)\/figures$/.exec(path) ?? []
     if (node) return jsonResponse({ node, figures: this.figures(node) })
     if (method !== 'GET' && this.refusal) return jsonResponse({ title: 'Forbidden', detail: this.refusal }, 403)
     const done = method !== 'GET' && this.#write(path, JSON.parse(String(init.body ?? 'null')))
     if (done) return jsonResponse(done)
-    const known = this.answers[`${method} ${path}`]
-    return known === undefined ? jsonResponse({ title: 'Not Found' }, 404) : jsonResponse(known)
+    const response = this.responses[`${method} ${path}`]
+    return response === undefined ? jsonResponse({ title: 'Not Found' }, 404) : jsonResponse(response)
   }
 }
 

@@ -1,4 +1,4 @@
-// What the cluster in memory answers besides its nodes and shards: backups, drills, settings, tokens, a message's way.
+// The fake cluster's fixed responses, such as backups, drills, settings, tokens and a message trace.
 
 export function responsesAt(now: number): Record<string, unknown> {
   const setting = (name: string, value: string | null, fallback: string | null, most: number | null) => ({
@@ -51,17 +51,17 @@ export function responsesAt(now: number): Record<string, unknown> {
       ],
     },
     'GET load': {
-      nodes: [0, 2, 0].map((level, at) => ({
-        node: `n${at + 1}`,
+      nodes: [0, 2, 0].map((level, index) => ({
+        node: `n${index + 1}`,
         level,
         latency_ms: 15 + 140 * level,
-        memory_percent: 41 + at,
+        memory_percent: 41 + index,
         allocator: { fragmentation: 0.07 },
         compaction_debt_bytes: level * 9e8,
         search_lag: level * 24_000,
         cpu: [
           { site: 'site1', agent: null, seconds: 412, cores: 0.11 },
-          { site: 'site1', agent: `a${at + 1}`, seconds: 9, cores: 0.004 },
+          { site: 'site1', agent: `a${index + 1}`, seconds: 9, cores: 0.004 },
         ],
       })),
     },
@@ -74,8 +74,8 @@ export function responsesAt(now: number): Record<string, unknown> {
     },
     'GET encryption': {
       state: 'rewriting',
-      nodes: [0, 3e9, 0].map((left, at) => ({
-        node: `n${at + 1}`,
+      nodes: [0, 3e9, 0].map((left, index) => ({
+        node: `n${index + 1}`,
         state: left ? 'rewriting' : 'encrypted',
         cipher: 'aes',
         encrypted_bytes: 8e9 - left,

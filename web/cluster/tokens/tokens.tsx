@@ -21,21 +21,21 @@ const revoke =
     title: say('token.ask', { name }),
     text: say('token.ask_why'),
     refusal: null,
-    go: say('token.revoke'),
+    confirmLabel: say('token.revoke'),
     isDanger: true,
     path: `api-tokens/${encodeURIComponent(name)}`,
-    asked: { method: 'DELETE' },
+    request: { method: 'DELETE' },
   })
 
-/** Who and what may use the operators' API besides the admin password. */
+/** The tokens that can use the admin API instead of the admin password. */
 export function Tokens() {
   const say = useWords()
-  const answer = useResource<AdminResponse<'Tokens'>>('api-tokens')
-  const [leaving, setLeaving] = useState<string | null>(null)
+  const resource = useResource<AdminResponse<'Tokens'>>('api-tokens')
+  const [revoking, setRevoking] = useState<string | null>(null)
   return (
     <Section title={say('token.title')} about={say('token.about')}>
-      <NewToken names={answer.value?.tokens.map(token => token.name) ?? []} onDone={answer.load} />
-      <AsyncContent from={answer}>
+      <NewToken names={resource.value?.tokens.map(token => token.name) ?? []} onDone={resource.load} />
+      <AsyncContent from={resource}>
         {({ tokens }) => (
           <ul class="reports">
             {tokens.map(({ name, role, expires_ms, expired }) => (
@@ -52,7 +52,7 @@ export function Tokens() {
                   type="button"
                   class="btn danger"
                   aria-label={say('token.revoke_one', { name })}
-                  onClick={() => setLeaving(name)}
+                  onClick={() => setRevoking(name)}
                 >
                   {say('token.revoke')}
                 </button>
@@ -62,8 +62,8 @@ export function Tokens() {
         )}
       </AsyncContent>
       <Totp />
-      {leaving && (
-        <PlanDialog planner={revoke(leaving)} onClose={() => setLeaving(null)} onDone={() => void answer.load()} />
+      {revoking && (
+        <PlanDialog planner={revoke(revoking)} onClose={() => setRevoking(null)} onDone={() => void resource.load()} />
       )}
     </Section>
   )
@@ -71,15 +71,15 @@ export function Tokens() {
 
 function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => Promise<void> }) {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [name, setName] = useState('')
   const [role, setRole] = useState<Role>('monitor')
   const [days, setDays] = useState('')
-  const [made, setMade] = useState<{ name: string; token: string } | null>(null)
+  const [created, setCreated] = useState<{ name: string; token: string } | null>(null)
   const create = async () => {
     const body = { name, role, ...(days ? { expires_in_s: Number(days) * DAY_S } : {}) }
-    const isDone = await act(async () => setMade(await operators.request('api-tokens', { method: 'POST', body })))
+    const isDone = await act(async () => setCreated(await client.request('api-tokens', { method: 'POST', body })))
     if (!isDone) return
     setName('')
     await onDone()
@@ -124,10 +124,10 @@ function NewToken({ names, onDone }: { names: readonly string[]; onDone: () => P
         {say('token.go')}
       </button>
       <div role="status">
-        {made && names.includes(made.name) && (
+        {created && names.includes(created.name) && (
           <>
-            <p>{say('token.once', { name: made.name })}</p>
-            <code class="command">{made.token}</code>
+            <p>{say('token.once', { name: created.name })}</p>
+            <code class="command">{created.token}</code>
           </>
         )}
       </div>

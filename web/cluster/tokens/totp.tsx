@@ -20,10 +20,10 @@ const disable: Planner = (_, say) => ({
   title: say('factor.ask'),
   text: say('factor.ask_why'),
   refusal: null,
-  go: say('factor.turn_off'),
+  confirmLabel: say('factor.turn_off'),
   isDanger: true,
   path: 'totp',
-  asked: { method: 'DELETE' },
+  request: { method: 'DELETE' },
 })
 
 /** Turns the second factor for the admin password on and off. */
@@ -68,12 +68,12 @@ export function Totp() {
 function Enable({ onEnabled }: { onEnabled: (recoveryCodes: readonly string[]) => void }) {
   const say = useWords()
   const saySignIn = useSignInWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [prepared, setPrepared] = useState<AdminResponse<'TotpPrepared'> | null>(null)
   const submit = async (code: string) => {
-    if (prepared) onEnabled(await enableTotp(operators, prepared.setup, code))
-    else setPrepared(await operators.request('totp/setup', { method: 'POST' }))
+    if (prepared) onEnabled(await enableTotp(client, prepared.setup, code))
+    else setPrepared(await client.request('totp/setup', { method: 'POST' }))
   }
   return (
     <form

@@ -12,27 +12,27 @@ import './trace.css'
 
 type MessageTrace = AdminResponse<'MessageTrace'>
 
-const OFFERED_MAX = 20
+const SUGGESTIONS_MAX = 20
 
-/** The way of a message: each step, at which node, and when. */
+/** Traces a message, with the node and the time of each step. */
 export function Trace() {
   const say = useWords()
-  const { operators } = useClusterSession().watch
+  const { client } = useClusterSession().poller
   const { act, problem, isBusy } = useAction()
   const [session, setSession] = useState('')
   const [seq, setSeq] = useState('')
-  const { value: newest } = useResource<AdminResponse<'Sessions'>>(`sessions?limit=${OFFERED_MAX}`)
+  const { value: newest } = useResource<AdminResponse<'Sessions'>>(`sessions?limit=${SUGGESTIONS_MAX}`)
   const choose = (text: string) => {
     setSession(text)
     const known = newest?.sessions.find(each => each.session === text)
     if (known) setSeq(`${known.head}`)
   }
   const [found, setFound] = useState<MessageTrace | null>(null)
-  const look = () =>
+  const lookUp = () =>
     act(async () => {
       setFound(null)
       const path = `sessions/${encodeURIComponent(session.trim())}/messages/${Number(seq)}/trace`
-      setFound(await operators.request<MessageTrace>(path))
+      setFound(await client.request<MessageTrace>(path))
     })
   return (
     <Section title={say('trace.title')} about={say('trace.about')}>
@@ -40,7 +40,7 @@ export function Trace() {
         class="form"
         onSubmit={event => {
           event.preventDefault()
-          void look()
+          void lookUp()
         }}
       >
         <TextField
@@ -71,9 +71,9 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
   const say = useWords()
   const { view } = useCluster()
   const first = steps[0]?.at_ms ?? ts_ms
-  // Reading takes as long as people do. The line is for what the cluster does.
+  // The time until a message is read depends on people, so the scale covers only the cluster's steps.
   const last = Math.max(first + 1, ...steps.filter(step => step.step !== 'read').map(step => step.at_ms))
-  const share = (at: number) => Math.min(1, Math.max(0, (at - first) / (last - first)))
+  const share = (time_ms: number) => Math.min(1, Math.max(0, (time_ms - first) / (last - first)))
   const entry = steps.find(step => step.index !== null)
   return (
     <section class="card report" aria-labelledby="way">
@@ -83,7 +83,7 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
       </h2>
       {steps.length === 0 && <p class="about">{say('trace.forgotten')}</p>}
       <ol class="way">
-        {steps.map(({ step, node, at_ms, party }, at) => (
+        {steps.map(({ step, node, at_ms, party }, index) => (
           <li key={`${step} ${node} ${party}`} class={colorOf(view?.nodes.findIndex(each => each.node === node) ?? 0)}>
             <i class="sq" />
             <span>{say(`trace.${step}`)}</span>
@@ -91,8 +91,8 @@ function TraceSteps({ trace: { shard, seq, ts_ms, from, steps } }: { trace: Mess
             <span class="bar-of">
               <i
                 style={{
-                  insetInlineStart: `${100 * share(steps[at - 1]?.at_ms ?? first)}%`,
-                  width: `${100 * (share(at_ms) - share(steps[at - 1]?.at_ms ?? first))}%`,
+                  insetInlineStart: `${100 * share(steps[index - 1]?.at_ms ?? first)}%`,
+                  width: `${100 * (share(at_ms) - share(steps[index - 1]?.at_ms ?? first))}%`,
                 }}
               />
             </span>

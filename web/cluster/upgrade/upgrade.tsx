@@ -15,23 +15,23 @@ const finalize =
     title: say('up.ask', { version: `${next}` }),
     text: say('up.forever'),
     refusal: null,
-    go: say('up.go'),
+    confirmLabel: say('up.go'),
     isDanger: true,
     path: 'upgrade/finalize',
-    asked: { method: 'POST' },
+    request: { method: 'POST' },
   })
 
-/** Which versions the nodes speak, and the last step of an upgrade. */
+/** Shows the format versions that each node supports, and lets an admin finalize an upgrade. */
 export function Upgrade() {
   const say = useWords()
   const { view } = useCluster()
-  const answer = useResource<UpgradeView>('upgrade', 2000)
-  const [isAsking, ask] = useState(false)
+  const resource = useResource<UpgradeView>('upgrade', 2000)
+  const [isConfirming, setConfirming] = useState(false)
   const isAdmin = useHasRole('admin')
-  const down = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
+  const isDown = (name: string) => view?.nodes.some(node => node.node === name && !node.up)
   return (
     <Section title={say('up.title')} about={say('up.about')}>
-      <AsyncContent from={answer}>
+      <AsyncContent from={resource}>
         {({ version, next, nodes }) => (
           <>
             <p class="lead-line">
@@ -39,12 +39,12 @@ export function Upgrade() {
               {next === null ? say('up.no_next') : say('up.next', { version: `${next}` })}
             </p>
             {next !== null && isAdmin && (
-              <button type="button" class="btn main start" onClick={() => ask(true)}>
+              <button type="button" class="btn main start" onClick={() => setConfirming(true)}>
                 {say('up.go')}
               </button>
             )}
-            {isAsking && next !== null && (
-              <PlanDialog planner={finalize(next)} onClose={() => ask(false)} onDone={() => void answer.load()} />
+            {isConfirming && next !== null && (
+              <PlanDialog planner={finalize(next)} onClose={() => setConfirming(false)} onDone={() => void resource.load()} />
             )}
             <table class="list">
               <thead>
@@ -57,7 +57,7 @@ export function Upgrade() {
                 {nodes.map(({ node, min, max }) => (
                   <tr key={node}>
                     <th scope="row">
-                      {node} {down(node) && <span class="tag warn">{say('node.down')}</span>}
+                      {node} {isDown(node) && <span class="tag warn">{say('node.down')}</span>}
                     </th>
                     <td class="num">{max === null ? '–' : min === max ? max : `${min ?? ''}–${max}`}</td>
                   </tr>
