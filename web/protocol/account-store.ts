@@ -17,7 +17,7 @@ export class AccountStore {
     this.#backup = backup
   }
 
-  /** The stored account, or else the host page's copy. Only for the start of a page: the copy is not updated. */
+  /** Returns the stored account, or else the host page's copy. Call it only at startup: the copy is not updated. */
   async restore(): Promise<Account | undefined> {
     const copy = parseAccount(this.#backup?.saved)
     this.#sharedToken = copy?.token

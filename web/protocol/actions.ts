@@ -1,48 +1,48 @@
-// What screens may do with a chat, and its limits.
+// The actions that views can perform on a chat, and their limits.
 import type { ChatState, Facts, SuggestionEntry } from './state.ts'
 
-/** Messages above this many bytes of UTF-8 are not taken. Show a counter from 15,000 on. */
+/** The size limit of a message, in UTF-8 bytes. Views should show a counter from 15,000 bytes. */
 export const TEXT_BYTES_MAX = 16_384
 export const FILES_MAX = 8
 
-/** What the screens call. `Chat` does it for real; previews and tests of screens bring their own. */
+/** The interface that views call. `Chat` implements it, and previews and view tests supply their own. */
 export interface ChatActions {
   readonly state: ChatState
-  /** Called with each new state, not with the one that is there. Returns how to stop. */
+  /** Calls `listener` with each new state, but not with the current one. Returns a function that unsubscribes. */
   subscribe(listener: (state: ChatState) => void): () => void
 
   /**
-   * Sends a text, perhaps with the `done` uploads of these keys, perhaps as the answer to the message with seq `replyTo`.
-   * It is in `items` at once and goes by itself when there is a network. Returns its key; null when there is nothing to
-   * send, or it is too long (then nothing is lost: the text is still the composer's).
+   * Sends a message. `files` are keys of `done` uploads, and `replyTo` is the seq of the message that it replies to.
+   * The message appears in `items` immediately and is sent when the network is available. Returns its key, or null if
+   * it is empty or too long. The composer then keeps the text.
    */
   send(text: string, more?: { files?: readonly string[]; replyTo?: number }): string | null
   /** Sends a `failed` message again, as a new one. */
   retry(key: string): void
-  /** Takes a `failed` message off the list. */
+  /** Removes a `failed` message from the list. */
   discard(key: string): void
 
-  /** Begins to upload, shown in `uploads`. Returns its key. */
+  /** Starts an upload, which appears in `uploads`. Returns its key. */
   upload(file: File): string
-  /** Ends an upload, or takes a file that is `done` out of `uploads`. */
+  /** Cancels an upload, or removes a `done` file from `uploads`. */
   cancelUpload(key: string): void
 
-  /** Call at each change of the composer; an empty text says that the visitor has stopped. Agents see the draft. */
+  /** Call it whenever the composer changes. An empty draft means that typing has stopped. Agents see the draft. */
   typing(draft: string): void
   /** Marks the items up to this seq as read (default: all). Call it while they are on the screen. */
   read(upTo?: number): void
 
   react(seq: number, emoji: string, on: boolean): void
-  /** Possible for 15 minutes, see `canEdit`. */
+  /** Allowed for 15 minutes. See `canEdit`. */
   edit(seq: number, text: string): void
-  /** Takes a message back: possible for 2 minutes, see `canRecall`. */
+  /** Unsends a message. Allowed for 2 minutes. See `canRecall`. */
   recall(seq: number): void
-  /** 1 (bad) to 5 (great). The last one counts. */
+  /** Rates the conversation from 1 (bad) to 5 (great). The latest rating replaces earlier ones. */
   rate(score: number, comment?: string): void
   endConversation(): void
   /** Asks the bot that has the conversation to hand it off to an agent. */
   handOff(): void
-  /** Closes the card; declines when it is an agent's invitation. */
+  /** Closes the card. If it is an agent's invitation, this also declines it. */
   dismissCard(): void
 
   /** The questions that may be suggested while the visitor types. Rejects when there is no connection. */
@@ -51,15 +51,15 @@ export interface ChatActions {
   /** Loads the page of `items` before the first one. */
   loadEarlier(): Promise<void>
 
-  /** What the page or its form knows of the visitor (`name`, `email`, ...), added to what was said before. Say it before the first message. */
+  /** Adds facts about the visitor (`name`, `email`, ...) to the existing ones. Call it before the first message. */
   about(facts: Facts): void
-  /** Who shall answer from the next conversation on. Null: whoever the site's rules say. */
+  /** Selects the team for future conversations. With null, the site's routing rules decide. */
   setTeam(team: string | null): void
 
-  /** What was said, as a page to print or save, or as data. Rejects when there is no connection. */
+  /** Returns the transcript as a printable page or as JSON. Rejects when there is no connection. */
   transcript(format: 'html' | 'json'): Promise<Blob>
   /** Whether the site sends email and the visitor has a verified address. Rejects when there is no connection. */
   canMailTranscript(): Promise<boolean>
-  /** Sends it to the visitor's verified address. */
+  /** Emails the transcript to the visitor's verified address. */
   mailTranscript(): Promise<'sent' | 'no_address' | 'later'>
 }

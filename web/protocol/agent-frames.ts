@@ -1,4 +1,4 @@
-// What an agent's client says and hears beyond a visitor's, as docs/PROTOCOL.md has it.
+// The frames that only agents send and receive. See docs/PROTOCOL.md.
 
 export interface Seat {
   state: 'online' | 'busy' | 'away'
@@ -10,19 +10,19 @@ export interface Seat {
 export interface Offer {
   session: string
   offer: number
-  /** In ms since 1970, by the server's clock: then it goes to somebody else. */
+  /** When the offer passes to another agent, in Unix milliseconds on the server's clock. */
   until: number
 }
 
 export type SessionState = 'open' | 'waiting' | 'bot' | 'snoozed' | 'closed'
 
-/** One conversation as lists show it: the one that is open in a session, or was last. */
+/** An inbox row. It describes the session's open conversation, or else its last one. */
 export interface LineView {
   session: string
   visitor: string
   state: SessionState
   conversation: number | null
-  /** Whose it is, or was last. */
+  /** The current or last assignee. */
   agent: string | null
   team: string | null
   labels: readonly string[]
@@ -38,7 +38,7 @@ export interface LineView {
   waits_since_ms: number | null
   unread: number
   score: number | null
-  /** What the visitor said with the rating. */
+  /** The comment of the visitor's rating. */
   comment: string | null
   snoozed_until_ms: number | null
   /** Present while a reply is due under the site's SLA. */
@@ -49,7 +49,7 @@ export interface LineView {
 
 export interface InboxChanges {
   lines: readonly LineView[]
-  /** Sessions that no list has any more. */
+  /** Sessions that were removed from all lists. */
   gone?: readonly string[]
 }
 

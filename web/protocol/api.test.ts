@@ -10,7 +10,7 @@ const portal = (status = 200) =>
     headers: { 'Content-Type': 'text/html' },
   })
 
-test("a captive portal's page is no node's answer, whatever its status", async () => {
+test("a captive portal's page is a temporary error with any status", async () => {
   for (const status of [200, 403, 404]) {
     vi.stubGlobal('fetch', async () => portal(status))
     await expect(new VisitorApi(['http://a/'], 'demo').visitor()).rejects.toMatchObject({ isTemporary: true })
@@ -18,24 +18,24 @@ test("a captive portal's page is no node's answer, whatever its status", async (
   }
 })
 
-test('a transcript is a page', async () => {
+test('an HTML response is accepted for a transcript', async () => {
   vi.stubGlobal('fetch', async () => portal())
   const transcript = await new VisitorApi(['http://a/'], 'demo').transcript('vt_1', 'html')
   expect(await transcript.text()).toContain('<!doctype html>')
 })
 
-test('the node that answered last is asked first', async () => {
-  const asked: string[] = []
+test('the node that responded last is tried first', async () => {
+  const hosts: string[] = []
   vi.stubGlobal('fetch', async (url: string) => {
-    asked.push(new URL(url).host)
-    if (asked.at(-1) === 'dead') throw new TypeError('network')
+    hosts.push(new URL(url).host)
+    if (hosts.at(-1) === 'dead') throw new TypeError('network')
     return Response.json({})
   })
   for (let i = 0; i < 2; i++) await requestAnyNode(['http://dead/', 'http://b/'], 'sites/demo')
-  expect(asked).toEqual(['dead', 'b', 'b'])
+  expect(hosts).toEqual(['dead', 'b', 'b'])
 })
 
-test('pictures come from the node that answered', async () => {
+test('picture URLs point to the node that responded', async () => {
   vi.stubGlobal('fetch', async (url: string) => {
     if (new URL(url).host === 'dead') throw new TypeError('network')
     return Response.json({ agents: [{ agent: 'a1', name: 'Fern', picture: '/v1/pictures/a1/9f86' }] })

@@ -1,8 +1,8 @@
-// What is asked over HTTP: what the site is like.
+// HTTP requests with failover between nodes, and the request for a site's public settings.
 import type { Challenge } from 'altcha-lib'
 import type { Agent, SiteInfo } from './state.ts'
 
-const ANSWER_WITHIN_MS = 10_000
+const REQUEST_TIMEOUT_MS = 10_000
 
 export const UNKNOWN_SITE: SiteInfo = {
   isLoaded: false,
@@ -27,82 +27,82 @@ export interface ProblemBody {
 
 export const retryAfterMs = (problem: ProblemBody) => problem.retry_after_ms ?? problem.error?.retry_after_ms
 
-/** A node's refusal; `status` 0: no node answered. */
+/** An error response from a node. `status` is 0 if no node responded. */
 export class ApiError extends Error {
   readonly status: number
-  /** With the problem in its body. */
-  readonly answer: Response | undefined
-  constructor(status: number, answer?: Response) {
+  /** The response, whose body describes the problem. */
+  readonly response: Response | undefined
+  constructor(status: number, response?: Response) {
     super(`the node answered ${status}`)
     this.status = status
-    this.answer = answer
+    this.response = response
   }
   /** Empty if the response has no JSON body. */
   async problem(): Promise<ProblemBody> {
-    const body = this.answer?.clone().json()
+    const body = this.response?.clone().json()
     return (await body?.catch(() => null)) ?? {}
   }
-  /** The same may be asked again later. */
+  /** Whether the request can be retried later. */
   get isTemporary(): boolean {
     return this.status === 0 || this.status === 429 || this.status >= 500
   }
 }
 
-/** The node that answered last is asked first: to wait for a dead one once is enough. */
-let alive: string | undefined
+/** The node that responded last. It is tried first, so that a dead node delays only one request. */
+let lastResponder: string | undefined
 
-/** Asks each node in turn until one answers; rejects with `ApiError`. */
+/** Tries each node in turn until one responds. Rejects with `ApiError`. */
 export async function requestAnyNode(
   nodes: readonly string[],
   path: string,
   init: RequestInit = {},
 ): Promise<Response> {
-  let refused = new ApiError(0)
-  for (const base of [...nodes].sort((a, b) => +(b === alive) - +(a === alive))) {
-    const ending = new AbortController()
-    const timer = setTimeout(() => ending.abort(), ANSWER_WITHIN_MS)
-    const answer = await fetch(`${base}v1/${path}`, { ...init, signal: ending.signal }).catch(() => null)
+  let lastError = new ApiError(0)
+  for (const base of [...nodes].sort((a, b) => +(b === lastResponder) - +(a === lastResponder))) {
+    const controller = new AbortController()
+    const timer = setTimeout(() => controller.abort(), REQUEST_TIMEOUT_MS)
+    const response = await fetch(`${base}v1/${path}`, { ...init, signal: controller.signal }).catch(() => null)
     clearTimeout(timer)
-    // Captive portals and proxies answer in a node's stead, with a page.
-    if (!answer || (isPage(answer) && !/\btranscript(?!\/)/.test(path))) continue
-    alive = base
-    if (answer.ok) return answer
-    refused = new ApiError(answer.status, answer)
-    if (!refused.isTemporary) break
+    // An HTML page comes from a captive portal or a proxy, unless it is a transcript.
+    if (!response || (isHtml(response) && !/\btranscript(?!\/)/.test(path))) continue
+    lastResponder = base
+    if (response.ok) return response
+    lastError = new ApiError(response.status, response)
+    if (!lastError.isTemporary) break
   }
-  throw refused
+  throw lastError
 }
 
-const isPage = ({ headers }: Response) => headers.get('Content-Type')?.startsWith('text/html')
+const isHtml = ({ headers }: Response) => headers.get('Content-Type')?.startsWith('text/html')
 
-/** Nodes name pictures from the top of their own paths, which a proxy may have below a path of its own. */
+/** Resolves a picture's path. Paths are relative to the node's root, which a proxy may serve under a subpath. */
 export function resolveUrl(base: string | undefined, path: string | null | undefined): string | null {
   return path ? `${base ?? '/'}${path.replace(/^\//, '')}` : null
 }
 
-/** Nodes of before the appearance tell only whether the site is open. */
+/** Loads the site's settings. Older nodes have no widget route, and report only whether the site is open. */
 export async function loadSite(nodes: readonly string[], site: string, init: RequestInit = {}): Promise<SiteInfo> {
   const path = `sites/${encodeURIComponent(site)}`
-  const answer = await requestAnyNode(nodes, `${path}/widget`, init).catch(error => {
+  const response = await requestAnyNode(nodes, `${path}/widget`, init).catch(error => {
     if (error.status === 404) return requestAnyNode(nodes, path)
     throw error
   })
-  const told = await answer.json()
+  const settings = await response.json()
   return {
     isLoaded: true,
-    isOpen: told.open !== false,
-    opens: told.opens ?? null,
-    appearance: { ...told.appearance, logo: resolveUrl(alive, told.appearance?.logo) },
-    teams: told.teams ?? [],
-    agents: (told.agents ?? []).map((agent: Agent) => ({ ...agent, picture: resolveUrl(alive, agent.picture) })),
-    replyMinutes: told.reply_minutes ?? null,
-    isAvailable: told.available,
-    hasBot: told.bot,
-    isEncrypted: told.end_to_end,
-    hasTriggers: told.triggers,
-    hasGreetingExperiments: told.greeting_experiments,
-    canChooseTeam: told.choose_team,
-    emailsReplies: told.email_replies,
-    emailsTranscripts: told.email_transcripts,
+    isOpen: settings.open !== false,
+    opens: settings.opens ?? null,
+    appearance: { ...settings.appearance, logo: resolveUrl(lastResponder, settings.appearance?.logo) },
+    teams: settings.teams ?? [],
+    agents: (settings.agents ?? []).map((agent: Agent) => ({ ...agent, picture: resolveUrl(lastResponder, agent.picture) })),
+    replyMinutes: settings.reply_minutes ?? null,
+    isAvailable: settings.available,
+    hasBot: settings.bot,
+    isEncrypted: settings.end_to_end,
+    hasTriggers: settings.triggers,
+    hasGreetingExperiments: settings.greeting_experiments,
+    canChooseTeam: settings.choose_team,
+    emailsReplies: settings.email_replies,
+    emailsTranscripts: settings.email_transcripts,
   }
 }

@@ -17,8 +17,8 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-/** A visitor who has asked a question. */
-async function begin() {
+/** Creates a chat in which the visitor has asked a question. */
+async function setup() {
   const cluster = new FakeCluster(seededRandom(1))
   vi.stubGlobal('fetch', cluster.fetch)
   const chat = new Chat({ base: 'http://node/', site: 'demo', store: memoryStore(), connect: cluster.connect })
@@ -46,7 +46,7 @@ async function begin() {
 }
 
 test('a bot has the conversation from its first typing frame', async () => {
-  const { chat, type, answer } = await begin()
+  const { chat, type, answer } = await setup()
   expect(chat.state.conversation?.state).toBe('waiting')
   await type('Within')
   expect(chat.state).toMatchObject({ conversation: { state: 'bot', bot }, botDraft: { text: 'Within' } })
@@ -58,7 +58,7 @@ test('a bot has the conversation from its first typing frame', async () => {
 })
 
 test('after a handoff the queue position is shown, even if a late frame arrives', async () => {
-  const { chat, answer, append, type, place } = await begin()
+  const { chat, answer, append, type, place } = await setup()
   await answer('Within 30 days.')
   await append({ kind: 'queued' })
   await place(3)
@@ -68,7 +68,7 @@ test('after a handoff the queue position is shown, even if a late frame arrives'
 })
 
 test('the next conversation does not inherit the bot', async () => {
-  const { chat, type, answer, append } = await begin()
+  const { chat, type, answer, append } = await setup()
   await type('Within')
   await answer('Within 30 days.')
   await append({ kind: 'closed', by: from })
@@ -79,7 +79,7 @@ test('the next conversation does not inherit the bot', async () => {
 })
 
 test('a handoff requested while offline is sent once, after the unsent messages', async () => {
-  const { chat, cluster, answer } = await begin()
+  const { chat, cluster, answer } = await setup()
   await answer('Within 30 days.')
   cluster.isReachable = false
   for (const socket of cluster.sockets) socket.break(true)

@@ -5,7 +5,7 @@ import { FakeCluster, NO_FAULTS } from './testing/fake-cluster.ts'
 import { seededRandom } from './testing/random.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 60)
-const BAD_WEATHER = { lost: 0.03, refused: 0.1, doubled: 0.2, broken: 0.05 }
+const NETWORK_FAULTS = { lost: 0.03, refused: 0.1, doubled: 0.2, broken: 0.05 }
 
 let cluster: FakeCluster
 let store: Store
@@ -20,7 +20,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-function begin(seed: number) {
+function setup(seed: number) {
   const random = seededRandom(seed)
   cluster = new FakeCluster(random)
   vi.stubGlobal('fetch', cluster.fetch)
@@ -34,13 +34,13 @@ async function openTab(): Promise<Chat> {
   return chat
 }
 
-/** Messages of all sessions: a visitor who was made for a tab that closed meanwhile has none. */
+/** The events of all sessions. A session is empty if its tab closed while the visitor was being created. */
 const events = () => [...cluster.sessions.values()].flatMap(({ events }) => events)
 const texts = () => events().flatMap(({ kind, text }) => (kind === 'message' ? [text] : []))
 const messages = (chat: Chat) => chat.state.items.filter((item): item is MessageItem => item.kind === 'message')
 
-test('a visitor is made by the first message, and not before', async () => {
-  begin(1)
+test('the visitor is not created until the first message', async () => {
+  setup(1)
   const chat = await openTab()
   await vi.advanceTimersByTimeAsync(5000)
   expect(cluster.sessions.size).toBe(0)
@@ -57,7 +57,7 @@ test.each([
   ['text that is typed while the saved draft loads is kept', 'Typed', 'Typed'],
   ['the saved draft is restored when nothing is typed', '', 'Saved'],
 ])('%s', async (_, typed, expected) => {
-  begin(9)
+  setup(9)
   await store.write([[['draft', 'demo'], 'Saved']])
   const { get } = store
   const chat = new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect })
@@ -71,8 +71,8 @@ test.each([
   chat.stop()
 })
 
-test('two tabs are one visitor, and each has what the other said', async () => {
-  begin(2)
+test("two tabs share one visitor and see each other's messages", async () => {
+  setup(2)
   const [first, second] = [await openTab(), await openTab()]
   first.send('from the first')
   await vi.advanceTimersByTimeAsync(1000)
@@ -85,8 +85,8 @@ test('two tabs are one visitor, and each has what the other said', async () => {
   }
 })
 
-test('a dead node is left within 3 s when something is awaited', async () => {
-  begin(3)
+test('a dead node is detected within 3 s if a request is pending', async () => {
+  setup(3)
   const chat = await openTab()
   chat.send('Hello')
   await vi.advanceTimersByTimeAsync(10_000)
@@ -101,8 +101,8 @@ test('a dead node is left within 3 s when something is awaited', async () => {
   chat.stop()
 })
 
-test('a silent connection is noticed by its pings when nothing is awaited', async () => {
-  begin(4)
+test('pings detect a dead connection if no request is pending', async () => {
+  setup(4)
   const chat = await openTab()
   chat.send('Hello')
   await vi.advanceTimersByTimeAsync(10_000)
@@ -113,40 +113,40 @@ test('a silent connection is noticed by its pings when nothing is awaited', asyn
   chat.stop()
 })
 
-test('a long talk is loaded page by page, without a gap', async () => {
-  begin(5)
+test('a long history loads page by page without gaps', async () => {
+  setup(5)
   const chat = await openTab()
   chat.send('0')
   await vi.advanceTimersByTimeAsync(1000)
   chat.stop()
   const [session] = cluster.sessions.values()
-  if (!session) throw new Error('no session was made')
+  if (!session) throw new Error('no session was created')
   const from = { kind: 'agent', id: 'a1' } as const
   for (let i = 1; i < 250; i++) cluster.append(session, { kind: 'message', from, text: String(i) })
   cluster.append(session, { kind: 'closed', by: { kind: 'system' } })
-  const again = await openTab()
+  const reloaded = await openTab()
   await vi.advanceTimersByTimeAsync(1000)
-  expect(again.state.hasEarlier).toBe(true)
-  expect(messages(again)).toHaveLength(99)
+  expect(reloaded.state.hasEarlier).toBe(true)
+  expect(messages(reloaded)).toHaveLength(99)
   for (const hasEarlier of [true, false]) {
-    void again.loadEarlier()
+    void reloaded.loadEarlier()
     await vi.advanceTimersByTimeAsync(500)
-    expect(again.state.hasEarlier).toBe(hasEarlier)
+    expect(reloaded.state.hasEarlier).toBe(hasEarlier)
   }
-  expect(messages(again).map(({ text }) => text)).toEqual(texts())
-  again.stop()
+  expect(messages(reloaded).map(({ text }) => text)).toEqual(texts())
+  reloaded.stop()
 })
 
-test('a logged-out visitor is a new one with the next message', async () => {
-  begin(6)
+test('the first message after a logout creates a new visitor', async () => {
+  setup(6)
   const chat = await openTab()
   chat.send('Hello')
   await vi.advanceTimersByTimeAsync(1000)
   void chat.logout()
   await vi.advanceTimersByTimeAsync(1000)
   expect(chat.state).toMatchObject({ items: [], visitor: null, connection: 'idle' })
-  for (const kept of ['account', 'unsent', 'draft', 'about', 'visit', 'begun'])
-    expect(await store.list([kept]), kept).toEqual([])
+  for (const name of ['account', 'unsent', 'draft', 'about', 'visit', 'begun'])
+    expect(await store.list([name]), name).toEqual([])
   chat.send('Somebody else')
   await vi.advanceTimersByTimeAsync(1000)
   expect(cluster.sessions.size).toBe(2)
@@ -154,8 +154,8 @@ test('a logged-out visitor is a new one with the next message', async () => {
   chat.stop()
 })
 
-test('a visitor who proves who they are has one session, and what was sent before stays where it was sent', async () => {
-  begin(8)
+test('identify switches sessions without moving earlier messages', async () => {
+  setup(8)
   const chat = await openTab()
   const ada = { hmac: { user: 'ada', hash: '00' } }
   chat.send('Before')
@@ -171,21 +171,21 @@ test('a visitor who proves who they are has one session, and what was sent befor
   const [before, own] = [...cluster.sessions.values()].map(({ events }) => events.map(({ text }) => text))
   expect([before, own]).toEqual([['Before', 'Meanwhile'], ['After']])
   expect(messages(chat).map(({ text }) => text)).toEqual(['After'])
-  // The next page says the same again: that costs no request.
+  // The next page identifies the same user, which needs no request.
   chat.stop()
-  const again = await openTab()
-  await again.identify(ada)
+  const reloaded = await openTab()
+  await reloaded.identify(ada)
   await vi.advanceTimersByTimeAsync(1000)
-  expect(messages(again).map(({ text }) => text)).toEqual(['After'])
+  expect(messages(reloaded).map(({ text }) => text)).toEqual(['After'])
   expect(cluster.sessions.size).toBe(2)
-  again.stop()
+  reloaded.stop()
 })
 
 test.each([
   [{}, 'https://shop.example/cart'],
   [{ page: 'checkout' }, 'checkout'],
 ])('the fact page arrives before the opening message, with facts %o', async (facts, expected) => {
-  begin(10)
+  setup(10)
   const chat = await openTab()
   chat.about(facts)
   for (const path of ['tents', 'cart', 'help']) {
@@ -208,7 +208,7 @@ describe('facts that are set while identify is pending', () => {
   }
 
   async function openAsAnn(): Promise<Chat> {
-    begin(11)
+    setup(11)
     const chat = await openTab()
     void chat.identify(identityOf('ann'))
     chat.about({ email: 'ann@shop.example' })
@@ -312,7 +312,7 @@ describe('facts that are set while identify is pending', () => {
 })
 
 test('the host page keeps only an anonymous visitor that was created on it', async () => {
-  begin(12)
+  setup(12)
   const open = async (device: Store, saved: string | null) => {
     const backup = {
       saved,
@@ -340,8 +340,8 @@ test('the host page keeps only an anonymous visitor that was created on it', asy
   for (const { chat } of [first, otherPage, afterQuit, damaged]) chat.stop()
 })
 
-test('a page may call a team by its name before the site has said which teams it has', async () => {
-  begin(10)
+test("a team can be set by name before the site's teams have loaded", async () => {
+  setup(10)
   const chat = await openTab()
   chat.setTeam('nobody knows')
   chat.setTeam(' sales')
@@ -352,8 +352,8 @@ test('a page may call a team by its name before the site has said which teams it
   chat.stop()
 })
 
-test('a conversation has the team that was chosen when it began, until it is given back', async () => {
-  begin(9)
+test('a conversation keeps its initial team until it is requeued', async () => {
+  setup(9)
   const chat = await openTab()
   chat.setTeam('t1')
   chat.send('Hello')
@@ -362,63 +362,63 @@ test('a conversation has the team that was chosen when it began, until it is giv
   expect(chat.state.conversation?.team).toBe('t1')
   chat.send('Anybody there?')
   chat.stop()
-  const again = await openTab()
+  const reloaded = await openTab()
   await vi.advanceTimersByTimeAsync(1000)
-  expect(again.state.conversation?.team).toBe('t1')
+  expect(reloaded.state.conversation?.team).toBe('t1')
   const [session] = cluster.sessions.values()
-  if (!session) throw new Error('no session was made')
+  if (!session) throw new Error('no session was created')
   cluster.append(session, { kind: 'queued', by: { kind: 'agent', id: 'a1' } })
   await vi.advanceTimersByTimeAsync(1000)
-  expect(again.state.conversation?.team).toBeNull()
+  expect(reloaded.state.conversation?.team).toBeNull()
   cluster.append(session, { kind: 'closed', by: { kind: 'system' } })
   await vi.advanceTimersByTimeAsync(1000)
-  again.send('Me again')
+  reloaded.send('Me again')
   await vi.advanceTimersByTimeAsync(1000)
-  expect(again.state.conversation?.team).toBe('t2')
-  again.stop()
+  expect(reloaded.state.conversation?.team).toBe('t2')
+  reloaded.stop()
 })
 
-test('what a node refuses for good is shown as failed, and what follows it still arrives', async () => {
-  begin(7)
+test('a rejected message is marked failed and later ones are sent', async () => {
+  setup(7)
   const chat = await openTab()
-  cluster.refuses = 'casino'
+  cluster.rejectedWord = 'casino'
   for (const text of ['one', 'a casino', 'two']) chat.send(text)
   await vi.advanceTimersByTimeAsync(3000)
   expect(texts()).toEqual(['one', 'two'])
   const failed = messages(chat).find(({ delivery }) => delivery === 'failed')
   expect(failed).toMatchObject({ text: 'a casino', failure: 'refused' })
-  cluster.refuses = ''
+  cluster.rejectedWord = ''
   chat.retry(failed?.key ?? '')
   await vi.advanceTimersByTimeAsync(1000)
   expect(texts()).toEqual(['one', 'two', 'a casino'])
   chat.stop()
 })
 
-describe('whatever the network does', () => {
+describe('with network faults', () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
-    test(`nothing is lost, doubled or out of order (seed ${seed})`, async () => {
-      const random = begin(seed)
-      cluster.faults = BAD_WEATHER
+    test(`no message is lost, duplicated or reordered (seed ${seed})`, async () => {
+      const random = setup(seed)
+      cluster.faults = NETWORK_FAULTS
       let chat = await openTab()
       const sent: string[] = []
       for (let step = 0; step < 40; step++) {
-        const dice = random()
-        if (dice < 0.6) sent.push(String(sent.length)) && chat.send(String(sent.length - 1))
-        else if (dice < 0.7 && chat.state.visitor) {
+        const roll = random()
+        if (roll < 0.6) sent.push(String(sent.length)) && chat.send(String(sent.length - 1))
+        else if (roll < 0.7 && chat.state.visitor) {
           const session = cluster.sessions.get(chat.state.visitor.session)
           if (session)
             cluster.append(session, { kind: 'message', from: { kind: 'agent', id: 'a1' }, text: `reply ${step}` })
-        } else if (dice < 0.75) {
+        } else if (roll < 0.75) {
           chat.stop()
           chat = await openTab()
-        } else if (dice < 0.8) cluster.isReachable = !cluster.isReachable
+        } else if (roll < 0.8) cluster.isReachable = !cluster.isReachable
         await vi.advanceTimersByTimeAsync(random() * 1500)
       }
       cluster.faults = NO_FAULTS
       cluster.isReachable = true
       await vi.advanceTimersByTimeAsync(60_000)
-      const said = texts().filter(text => !text?.startsWith('reply'))
-      expect(said).toEqual(sent)
+      const delivered = texts().filter(text => !text?.startsWith('reply'))
+      expect(delivered).toEqual(sent)
       expect(messages(chat).map(({ text }) => text)).toEqual(texts())
       expect(messages(chat).filter(({ delivery }) => delivery === 'sending' || delivery === 'failed')).toEqual([])
       expect(await store.list(['unsent'])).toEqual([])
@@ -426,14 +426,14 @@ describe('whatever the network does', () => {
     })
   }
 
-  // Without Web Locks, as here, a page that opens takes the unsent messages of living ones for left behind.
+  // These tests have no Web Locks, so a new tab also adopts the unsent messages of tabs that are still open.
   for (let seed = 1; seed <= SEEDS; seed++) {
     test(`two tabs send everything once (seed ${seed})`, async () => {
-      const random = begin(seed)
+      const random = setup(seed)
       const first = await openTab()
       first.send('0:0')
       await vi.advanceTimersByTimeAsync(1000)
-      cluster.faults = BAD_WEATHER
+      cluster.faults = NETWORK_FAULTS
       const tabs = [first, await openTab()]
       const sent = ['0:0']
       for (let step = 0; step < 30; step++) {

@@ -1,5 +1,5 @@
-// The visitor's chat, as pages use it: a state to draw and things to do. What is sent is safe in the outbox at once; the talk
-// with the nodes is in online.ts, which comes a moment later.
+// The visitor's chat: the state that views render and the actions that they call. Messages are saved in the outbox
+// immediately. The network code is in online.ts, which is loaded lazily.
 
 import { type ChatActions, FILES_MAX, TEXT_BYTES_MAX } from './actions.ts'
 import { loadSite, UNKNOWN_SITE } from './api.ts'
@@ -18,25 +18,30 @@ export * from './actions.ts'
 export * from './state.ts'
 
 export interface ChatOptions {
-  /** Where the node is, with the sub-path of a proxy: `https://chat.example/desk/`. */
+  /** The node's URL, including a proxy's subpath: `https://chat.example/desk/`. */
   base: string
   site: string
-  /** Other nodes to go on with when this one does not answer. */
+  /** Fallback nodes, used when this one does not respond. */
   nodes?: readonly string[]
   /** More nodes, which any host page may have chosen: see host-nodes.ts. */
   hostNodes?: readonly string[]
   locale?: string
   /** The site's fingerprint. With it, the chat is end-to-end encrypted or does not work at all. */
   fingerprint?: string
-  /** `device` keeps what is needed to go on after a reload; `memory` keeps nothing. Falls back to `memory` where browsers forbid it. */
+  /**
+   * `device` stores the state that is needed after a reload, and `memory` stores nothing. Falls back to `memory` if the
+   * browser blocks storage.
+   */
   storage?: 'device' | 'memory'
-  /** Connects before the visitor acts, so that triggers and invitations reach them. Default: if the site has triggers. */
+  /** Connects early, so that triggers and invitations reach the visitor. Default: true if the site has triggers. */
   isProactive?: boolean
   /** A second copy of an anonymous visitor's account, for browsers that clear the store. */
   backup?: AccountBackup
-  /** Set when an earlier page did not finish a logout. The chat finishes it before it reads the store, then calls this. */
+  /**
+   * Set if an earlier page left a logout unfinished. The chat finishes it before reading the store, then calls this.
+   */
   onLogoutFinished?: () => void
-  /** Another way to the node, another place to keep things. */
+  /** Overrides for the transport and the store. */
   connect?: Connect
   store?: Store
 }
@@ -48,15 +53,15 @@ export interface AccountBackup {
   save(account: string | null | undefined): void
 }
 
-/** Messages that may wait for a network. */
+/** The maximum number of unsent messages. */
 const UNSENT_MAX = 500
-const TYPING_EVERY_MS = 1000
-const AGAIN_MS = 2000
+const TYPING_INTERVAL_MS = 1000
+const RETRY_MS = 2000
 const SITE_STALE_MS = 60_000
 const TIMER_MS_MAX = 2 ** 31 - 1
 
-/** Before anything is known. */
-const BLANK = {
+/** The state before anything has loaded. */
+const INITIAL_STATE = {
   connection: 'idle',
   refused: null,
   isUnavailable: false,
@@ -77,7 +82,7 @@ const BLANK = {
 } as const
 
 export class Chat extends Observable<ChatState> implements ChatActions {
-  /** Hears of what happens in the session from now on, once each. */
+  /** Called once for each new event in the session. History is not reported. */
   onLive: (event: SessionEvent) => void = () => {}
   /** The device's store did not open, so a logout cannot delete what it holds. */
   isStoreUnavailable = false
@@ -86,7 +91,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #store: Store
   #outbox: Outbox
   #online: Online | null = null
-  /** Resolves when there is a way to the nodes. */
+  /** Resolves when the network code has loaded. */
   #whenOnline: Promise<Online>
   #setOnline: (online: Online) => void = () => {}
   #state: ChatState | null = null
@@ -95,15 +100,15 @@ export class Chat extends Observable<ChatState> implements ChatActions {
   #isStopped = false
   #site = UNKNOWN_SITE
   #hasSite = true
-  #siteAt = 0
+  #siteLoadedAt = 0
   #enrollment: 'wanted' | 'started' | undefined
   #greeting: Translations | undefined
-  /** The team that the page wants, until its id is known. */
+  /** The team that the host page selected, until its ID is known. */
   #team: string | null | undefined
   #draft = ''
   #typingTimer: ReturnType<typeof setTimeout> | undefined
   #siteTimer: ReturnType<typeof setTimeout> | undefined
-  #stopWaking = () => {}
+  #removeWakeListener = () => {}
 
   constructor(options: ChatOptions) {
     super()
@@ -114,18 +119,18 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       this.isStoreUnavailable = true
     }
     const open = async (name?: string) => (storage === 'memory' ? memoryStore() : openStore(onFallback, name))
-    const choose = async (named: readonly string[]) => {
-      const [chosen, allowed] = await (await loadOnline()).chooseStore(site, named, open)
+    const choose = async (requested: readonly string[]) => {
+      const [chosen, allowed] = await (await loadOnline()).chooseStore(site, requested, open)
       this.#nodes.push(...allowed)
       return chosen
     }
     const device = store ?? deferredStore(hostNodes?.length ? choose(hostNodes) : open())
-    const forgetting =
+    const pendingLogout =
       onLogoutFinished &&
       loadOnline()
         .then(({ clearVisitor }) => clearVisitor(device, this.#nodes, site))
         .then(onLogoutFinished)
-    this.#store = forgetting ? deferredStore(forgetting.then(() => device)) : device
+    this.#store = pendingLogout ? deferredStore(pendingLogout.then(() => device)) : device
     this.#whenOnline = new Promise(resolve => {
       this.#setOnline = resolve
     })
@@ -138,19 +143,19 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (locale) this.about({ language: locale })
   }
 
-  /** Reads what the device keeps, asks what the site is like, and connects if the visitor is known. */
+  /** Restores the stored state, loads the site's settings, and connects if the visitor already exists. */
   async start(): Promise<void> {
-    this.#stopWaking = onWake(() => this.#wake())
+    this.#removeWakeListener = onWake(() => this.#wake())
     void this.#loadSite()
     const { Online } = await loadOnline()
-    const parts = {
+    const onlineOptions = {
       ...this.#options,
       nodes: this.#nodes,
       store: this.#store,
       outbox: this.#outbox,
       siteInfo: () => this.#site,
     }
-    const online = new Online(parts, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
+    const online = new Online(onlineOptions, { onChange: () => this.#changed(), onLive: event => this.#handleLiveEvent(event) })
     const savedDraft = await this.#store.get<string>(this.#draftKey).catch(() => undefined)
     // A separate statement, because the draft may be set during the read.
     this.#draft ||= savedDraft ?? ''
@@ -161,22 +166,22 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (this.#options.isProactive) void online.connectEarly()
   }
 
-  /** Ends everything; the state stays as it is. */
+  /** Stops all timers and connections. The state is left unchanged. */
   stop(): void {
     this.#isStopped = true
-    this.#stopWaking()
+    this.#removeWakeListener()
     this.#online?.stop()
     clearTimeout(this.#typingTimer)
     clearTimeout(this.#siteTimer)
   }
 
-  /** Does it now, or as soon as there is a way to the nodes. */
+  /** Runs the action now, or as soon as the network code has loaded. */
   #withOnline(action: (online: Online) => void) {
     if (this.#online) action(this.#online)
     else void this.#whenOnline.then(action)
   }
 
-  // --- the state
+  // --- State
 
   get state(): ChatState {
     if (this.#isStale || !this.#state) {
@@ -202,7 +207,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     const agentOf = (id: string): Agent =>
       site.agents.find(({ agent }) => agent === id) ?? { agent: id, name: null, picture: null }
     const state = {
-      ...BLANK,
+      ...INITIAL_STATE,
       ...this.#online?.computeState(agentOf),
       site,
       draft: this.#draft,
@@ -211,7 +216,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     return this.#hasSite ? state : { ...state, refused: 'no_site' }
   }
 
-  // --- what screens do
+  // --- Actions
 
   send(text: string, { files = [], replyTo }: { files?: readonly string[]; replyTo?: number } = {}): string | null {
     const isTooLong = new TextEncoder().encode(text).length > TEXT_BYTES_MAX
@@ -262,15 +267,15 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     if (draft === this.#draft) return
     this.#draft = draft
     this.#changed()
-    const tell = () => {
+    const flushDraft = () => {
       this.#typingTimer = undefined
       this.#store.write([[this.#draftKey, this.#draft || undefined]]).catch(() => {})
       this.#online?.sendTyping(this.#draft)
     }
-    if (draft) this.#typingTimer ??= setTimeout(tell, TYPING_EVERY_MS)
+    if (draft) this.#typingTimer ??= setTimeout(flushDraft, TYPING_INTERVAL_MS)
     else {
       clearTimeout(this.#typingTimer)
-      tell()
+      flushDraft()
     }
   }
 
@@ -322,7 +327,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#changed()
   }
 
-  /** By its id, or by its name in any letter case once the site has said which teams it has. */
+  /** Accepts a team ID or a case-insensitive name. A name is resolved once the site's teams have loaded. */
   setTeam(team: string | null): void {
     this.#team = team
     this.#applyTeam()
@@ -339,12 +344,12 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     this.#changed()
   }
 
-  /** The page that the visitor looks at now. */
+  /** Records the page that the visitor is viewing. */
   visit(page: Page): void {
     this.#withOnline(({ profile }) => profile.visit(page))
   }
 
-  /** How far that page was scrolled, 0 to 100. */
+  /** Records how far the page was scrolled, from 0 to 100. */
   scrolled(percent: number): void {
     this.#withOnline(({ profile }) => profile.triggers.scrolled(percent))
   }
@@ -361,20 +366,23 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     return (await this.#whenOnline).mailTranscript()
   }
 
-  /** The visitor proves who they are; what they said before is merged into their one session. Rejects when the proof is refused. */
+  /**
+   * Verifies the visitor's identity and merges their anonymous session into the user's. Rejects if the proof is
+   * invalid.
+   */
   async identify(identity: Identity): Promise<void> {
-    // Without a pause if possible, so that facts which the page sets next count for this visitor.
+    // Call it synchronously if possible, so that facts that the page sets next apply to this visitor.
     return (this.#online ?? (await this.#whenOnline)).identify(identity)
   }
 
-  /** Ends this device's access and forgets everything that it keeps. */
+  /** Revokes this device's token and deletes its stored data. */
   async logout(): Promise<void> {
     const online = await this.#whenOnline
     this.typing('')
     return online.logout()
   }
 
-  // --- the page and the site
+  // --- Host page and site
 
   /** Picks the visitor's greeting when the chat is opened. It does not change again on this page. */
   async enroll(): Promise<void> {
@@ -395,18 +403,18 @@ export class Chat extends Observable<ChatState> implements ChatActions {
     return (await this.#whenOnline).api.suggestionEntries()
   }
 
-  /** Loads the site's status past the browser's cache, because agents come and go. */
+  /** Reloads the site's status, bypassing the browser's cache, because agents go online and offline. */
   refreshSite(): void {
     if (this.#site.isLoaded) void this.#loadSite({ cache: 'no-cache' })
   }
 
   #wake() {
     this.#online?.wake()
-    if (Date.now() - this.#siteAt > SITE_STALE_MS) void this.#loadSite()
+    if (Date.now() - this.#siteLoadedAt > SITE_STALE_MS) void this.#loadSite()
   }
 
   #handleLiveEvent(event: SessionEvent) {
-    // Somebody new: their name and face came after this page.
+    // The assigned agent is not in the loaded list, so reload it to get their name and picture.
     const { agents } = this.#site
     if (event.kind === 'assigned' && agents.length && !agents.some(({ agent }) => agent === event.agent))
       void this.#loadSite()
@@ -415,7 +423,7 @@ export class Chat extends Observable<ChatState> implements ChatActions {
 
   async #loadSite(init?: RequestInit): Promise<void> {
     clearTimeout(this.#siteTimer)
-    this.#siteAt = Date.now()
+    this.#siteLoadedAt = Date.now()
     try {
       const isFirst = !this.#site.isLoaded
       this.#site = await loadSite(this.#nodes, this.#options.site, init)
@@ -428,12 +436,12 @@ export class Chat extends Observable<ChatState> implements ChatActions {
       if (opensIn > 0) this.#siteTimer = setTimeout(() => this.#loadSite(), Math.min(opensIn + 1000, TIMER_MS_MAX))
     } catch (error) {
       if ((error as { status?: number }).status === 404) this.#hasSite = false
-      else if (!this.#isStopped) this.#siteTimer = setTimeout(() => this.#loadSite(), AGAIN_MS)
+      else if (!this.#isStopped) this.#siteTimer = setTimeout(() => this.#loadSite(), RETRY_MS)
     }
     this.#changed()
   }
 }
 
-/** A part of this page is not to be had any more, or the network went away just now: what was sent is on the device. */
-const reload = () => new Promise<never>(() => setTimeout(() => location.reload(), AGAIN_MS))
+/** Reloads the page when a chunk fails to load after an upgrade or a network failure. Unsent messages are stored. */
+const reload = () => new Promise<never>(() => setTimeout(() => location.reload(), RETRY_MS))
 export const loadOnline = () => import('./online.ts').catch(reload)

@@ -41,10 +41,10 @@ function connectionTo(nodes: string[], connect: Connect) {
   return connection
 }
 
-const silence: Connect = () => ({ send() {}, close() {} })
+const silent: Connect = () => ({ send() {}, close() {} })
 
-test('the next node is tried when one does not answer within 3 s', async () => {
-  const connect: Connect = (base, events) => (base === 'dead' ? silence : cluster.connect)(base, events)
+test('the next node is tried after 3 s without a response', async () => {
+  const connect: Connect = (base, events) => (base === 'dead' ? silent : cluster.connect)(base, events)
   const connection = connectionTo(['dead', 'alive'], connect)
   await vi.advanceTimersByTimeAsync(3500)
   expect(tried).toEqual(['dead', 'alive'])
@@ -52,7 +52,7 @@ test('the next node is tried when one does not answer within 3 s', async () => {
   connection.close()
 })
 
-test('a node that goes away is left after the pause that it asks for', async () => {
+test('a drain frame switches to the next node after retry_ms', async () => {
   const connection = connectionTo(['one', 'two'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
   for (const socket of cluster.sockets) socket.push({ drain: { retry_ms: 500 } })
@@ -64,7 +64,7 @@ test('a node that goes away is left after the pause that it asks for', async () 
   connection.close()
 })
 
-test('short breaks are not told as offline, and long ones once', async () => {
+test('only a long outage is reported as offline, and only once', async () => {
   const connection = connectionTo(['one'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
   for (const socket of cluster.sockets) socket.break(true)
@@ -77,7 +77,7 @@ test('short breaks are not told as offline, and long ones once', async () => {
   connection.close()
 })
 
-test('a refused connection is not tried in a hot loop', async () => {
+test('a refused connection is retried with backoff', async () => {
   const refuse: Connect = (_, events: TransportEvents) => {
     setTimeout(() => events.onClose(), 1)
     return { send() {}, close() {} }
@@ -89,19 +89,19 @@ test('a refused connection is not tried in a hot loop', async () => {
   connection.close()
 })
 
-test('whoever waits for an answer hears that the connection was lost', async () => {
+test('pending requests fail when the connection is lost', async () => {
   const connection = connectionTo(['one'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
-  const answers: ServerFrame[] = []
+  const responses: ServerFrame[] = []
   for (const socket of cluster.sockets) socket.break(false)
-  expect(connection.request('ping', {}, answer => answers.push(answer))).toBe(true)
+  expect(connection.request('ping', {}, response => responses.push(response))).toBe(true)
   await vi.advanceTimersByTimeAsync(3000)
-  expect(answers).toMatchObject([{ error: { code: 'disconnected' } }])
+  expect(responses).toMatchObject([{ error: { code: 'disconnected' } }])
   connection.close()
   expect(connection.request('ping', {})).toBe(false)
 })
 
-test('behind a lost connection pings come after 3 s, and rarer with each pong', async () => {
+test('after a reconnect, the ping interval starts at 3 s and doubles', async () => {
   const connection = connectionTo(['one'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
   const pings = () => cluster.received.filter(({ ping }) => ping).length
@@ -116,7 +116,7 @@ test('behind a lost connection pings come after 3 s, and rarer with each pong', 
   connection.close()
 })
 
-test('a machine that slept for longer than nodes wait connects anew at once', async () => {
+test('waking from a long sleep reconnects immediately', async () => {
   const connection = connectionTo(['one'], cluster.connect)
   await vi.advanceTimersByTimeAsync(1000)
   for (const socket of cluster.sockets) socket.break(false)
@@ -127,7 +127,7 @@ test('a machine that slept for longer than nodes wait connects anew at once', as
   connection.close()
 })
 
-/** A connection whose first `count` frames with this verb get `rate_limited`. `sent` lists the bodies of all of them. */
+/** Opens a connection whose first `count` frames with this verb get `rate_limited`. `sent` lists all their bodies. */
 async function limitedConnection(verb: string, count: number) {
   const sent: unknown[] = []
   const connection = connectionTo(['one'], (base, events) => {
@@ -146,20 +146,20 @@ async function limitedConnection(verb: string, count: number) {
   return { connection, sent }
 }
 
-test.each(['history', 'cursor', 'about'] as const)('a limited %s is sent again after retry_after_ms', async verb => {
+test.each(['history', 'cursor', 'about'] as const)('a rate-limited %s is retried after retry_after_ms', async verb => {
   const { connection, sent } = await limitedConnection(verb, 2)
   const body = { session: 's1', received: 1, facts: {} }
-  const answers: ServerFrame[] = []
-  connection.request(verb, body, answer => answers.push(answer))
+  const responses: ServerFrame[] = []
+  connection.request(verb, body, response => responses.push(response))
   await vi.advanceTimersByTimeAsync(499)
   expect(sent).toEqual([body])
   await vi.advanceTimersByTimeAsync(5000)
   expect(sent).toEqual([body, body, body])
-  expect(answers).toMatchObject([{ ok: {} }])
+  expect(responses).toMatchObject([{ ok: {} }])
   connection.close()
 })
 
-test('a limited about is not sent again after a newer one', async () => {
+test('a rate-limited about is not retried after a newer one', async () => {
   const { connection, sent } = await limitedConnection('about', 1)
   for (const plan of ['old', 'new']) connection.request('about', { session: 's1', facts: { plan } })
   await vi.advanceTimersByTimeAsync(1000)
@@ -167,12 +167,12 @@ test('a limited about is not sent again after a newer one', async () => {
   connection.close()
 })
 
-test('a limited request ends with its connection', async () => {
+test('a rate-limited request fails when its connection closes', async () => {
   const { connection, sent } = await limitedConnection('history', 1)
-  const answers: ServerFrame[] = []
-  connection.request('history', { session: 's1' }, answer => answers.push(answer))
+  const responses: ServerFrame[] = []
+  connection.request('history', { session: 's1' }, response => responses.push(response))
   connection.restart()
-  expect(answers).toMatchObject([{ error: { code: 'disconnected' } }])
+  expect(responses).toMatchObject([{ error: { code: 'disconnected' } }])
   await vi.advanceTimersByTimeAsync(1000)
   expect(sent).toHaveLength(1)
   connection.close()

@@ -1,45 +1,45 @@
-// One living connection to some node: says hello, notices silence, and goes on with the next node. Knows frames, not what
-// they mean to a chat.
+// Maintains one connection to the cluster: sends `hello`, detects timeouts and fails over to the next node. It handles
+// frames without interpreting them as chat events.
 import { DISCONNECTED, encode, type Requests, type ServerFrame } from './frames.ts'
 import { heartbeatMsMax, isOffline } from './network.ts'
 import type { Connect, Transport } from './transport.ts'
 
-/** A node that is silent for so long while something is awaited is taken for dead. On slow networks it is more. */
+/** A node is considered dead after this much silence while a request is pending. Slow networks get longer. */
 export const SILENCE_MS = 3000
 const SILENCE_MS_MAX = 10_000
-const PAUSE_MS_MIN = 200
-const PAUSE_MS_MAX = 8000
-/** The first ping behind a lost connection. Each pong doubles the time to the next one. */
+const BACKOFF_MS_MIN = 200
+const BACKOFF_MS_MAX = 8000
+/** The delay of the first ping after a reconnect. Each pong doubles the delay of the next one. */
 const HEARTBEAT_MS_MIN = 3000
-/** A connection that held for so long was a good one: the next pause is the shortest again. */
-const GOOD_AFTER_MS = 5000
+/** A connection that lasted this long resets the backoff. */
+const STABLE_AFTER_MS = 5000
 
-/** Nodes end the connection of a client that was silent for so long. */
-const GIVEN_UP_AFTER_MS = 45_000
+/** Nodes close a connection after this much silence from the client. */
+const NODE_IDLE_TIMEOUT_MS = 45_000
 
 /** Requests that are sent again after `rate_limited`. The outbox retries messages itself, to keep their order. */
 const RETRIED = new Set<keyof Requests>(['history', 'cursor', 'about'])
 
 export interface ConnectionEvents {
-  /** Who speaks on the next connection, and what is there already. */
+  /** Returns the credentials and resume positions for the next connection. */
   hello(): Requests['hello']
   heads(): { session: string; seq: number }[]
   onWelcome(welcome: NonNullable<ServerFrame['welcome']>): void
   onPush(frame: ServerFrame): void
   /** Undefined if the frame needs no decryption. Later frames wait for the result. It must not reject. */
   decrypt?(frame: ServerFrame): Promise<ServerFrame> | undefined
-  /** The token is not, or no longer, good. The connection has ended and does not come back by itself. */
+  /** The token is invalid or revoked. The connection is closed and does not reconnect automatically. */
   onUnauthorized(): void
   onStatus(status: 'connecting' | 'online' | 'offline'): void
 }
 
 interface PendingRequest {
   at: number
-  onAnswer: ((frame: ServerFrame) => void) | undefined
+  onResponse: ((frame: ServerFrame) => void) | undefined
 }
 
 export class Connection {
-  /** The address of the node that is talked to, or tried next. */
+  /** The URL of the current node, or of the next one to try. */
   get base(): string {
     return this.#nodes[this.#node % this.#nodes.length] as string
   }
@@ -51,26 +51,26 @@ export class Connection {
   #transport: Transport | null = null
   #isReady = false
   #welcomedAt = 0
-  /** Connections in a row that came to nothing: a slow network needs more time to make one. */
-  #misses = 0
-  #pause = PAUSE_MS_MIN
+  /** Consecutive failed attempts. They extend the timeout, because a slow network needs more time to connect. */
+  #failedAttempts = 0
+  #backoff = BACKOFF_MS_MIN
   #nextId = 1
-  #asks = new Map<number, PendingRequest>()
+  #pending = new Map<number, PendingRequest>()
   /** Rate-limited requests, by the timer that sends them again. */
-  #delayed = new Map<ReturnType<typeof setTimeout>, PendingRequest['onAnswer']>()
+  #delayed = new Map<ReturnType<typeof setTimeout>, PendingRequest['onResponse']>()
   #lastAbout: unknown
   /** Resolves when all frames received so far have been handled. Null if none is waiting. */
   #backlog: Promise<void> | null = null
   #receivedAt = 0
   #roundTrip = 0
-  #pingEvery = 15_000
+  #pingInterval = 15_000
   #heartbeat = Number.POSITIVE_INFINITY
-  #isPinged = false
-  #isToRestart = false
-  #retry: ReturnType<typeof setTimeout> | undefined
-  #ping: ReturnType<typeof setTimeout> | undefined
-  #watch: ReturnType<typeof setTimeout> | undefined
-  #patience: ReturnType<typeof setTimeout> | undefined
+  #isAwaitingPong = false
+  #shouldRestart = false
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
+  #pingTimer: ReturnType<typeof setTimeout> | undefined
+  #timeoutTimer: ReturnType<typeof setTimeout> | undefined
+  #offlineTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(nodes: readonly string[], connect: Connect, events: ConnectionEvents) {
     this.#nodes = nodes
@@ -82,92 +82,92 @@ export class Connection {
     return this.#isReady
   }
 
-  /** Connects, unless it does already. */
+  /** Connects, unless already connected or connecting. */
   open(): void {
-    if (this.#transport || this.#retry) return
+    if (this.#transport || this.#retryTimer) return
     this.#reportOffline()
     this.#dial()
   }
 
-  /** Ends the connection until the next `open`. */
+  /** Closes the connection until the next `open`. */
   close(): void {
     this.#drop()
-    clearTimeout(this.#retry)
-    clearTimeout(this.#patience)
-    this.#retry = this.#patience = undefined
+    clearTimeout(this.#retryTimer)
+    clearTimeout(this.#offlineTimer)
+    this.#retryTimer = this.#offlineTimer = undefined
   }
 
-  /** A new connection to the same node at once, because somebody else speaks from now on. */
+  /** Reconnects to the same node immediately, for example because the sender has changed. */
   restart(): void {
     if (!this.#transport) return
     this.#drop()
     this.open()
   }
 
-  /** The same as soon as no answer is awaited: the connection works, and there is a better one. */
+  /** Reconnects once no request is pending. Used to move a working connection to a better transport. */
   restartWhenIdle(): void {
-    if (this.#asks.size) this.#isToRestart = true
+    if (this.#pending.size) this.#shouldRestart = true
     else this.restart()
   }
 
   /**
-   * The network or the page has come back: do not wait for timers, which browsers slow down or stop. `slept_ms`: the
-   * machine slept for so long.
+   * Call it when the network is back or the page is visible again. It does not wait for timers, which browsers throttle
+   * or suspend. `slept_ms` is how long the device was asleep.
    */
   wake(slept_ms = 0): void {
-    if (slept_ms > GIVEN_UP_AFTER_MS) this.restart()
+    if (slept_ms > NODE_IDLE_TIMEOUT_MS) this.restart()
     if (this.#isReady) this.#sendPing()
-    else if (this.#retry) {
-      clearTimeout(this.#retry)
-      this.#retry = undefined
-      this.#pause = PAUSE_MS_MIN
+    else if (this.#retryTimer) {
+      clearTimeout(this.#retryTimer)
+      this.#retryTimer = undefined
+      this.#backoff = BACKOFF_MS_MIN
       this.#dial()
     }
   }
 
-  /** False when there is no connection: nothing was sent, and `onAnswer` is not called. */
-  request<V extends keyof Requests>(verb: V, body: Requests[V], onAnswer?: (frame: ServerFrame) => void): boolean {
+  /** Returns false if there is no connection. Nothing is sent then, and `onResponse` is not called. */
+  request<V extends keyof Requests>(verb: V, body: Requests[V], onResponse?: (frame: ServerFrame) => void): boolean {
     if (!this.#isReady) return false
     if (verb === 'about') this.#lastAbout = body
     this.#write(verb, body, frame => {
       const wait = RETRIED.has(verb) && frame.error?.code === 'rate_limited' ? frame.error.retry_after_ms : undefined
-      if (wait === undefined) return onAnswer?.(frame)
+      if (wait === undefined) return onResponse?.(frame)
       const timer = setTimeout(() => {
         this.#delayed.delete(timer)
         // An older `about` must not overwrite a newer one.
-        if (verb === 'about' && body !== this.#lastAbout) onAnswer?.(frame)
-        else this.request(verb, body, onAnswer)
+        if (verb === 'about' && body !== this.#lastAbout) onResponse?.(frame)
+        else this.request(verb, body, onResponse)
       }, wait)
-      this.#delayed.set(timer, onAnswer)
+      this.#delayed.set(timer, onResponse)
     })
     return true
   }
 
-  #write<V extends keyof Requests>(verb: V, body: Requests[V], onAnswer?: (frame: ServerFrame) => void) {
+  #write<V extends keyof Requests>(verb: V, body: Requests[V], onResponse?: (frame: ServerFrame) => void) {
     const id = this.#nextId++
-    this.#asks.set(id, { at: Date.now(), onAnswer })
+    this.#pending.set(id, { at: Date.now(), onResponse })
     this.#transport?.send(encode(id, verb, body))
-    this.#watch ??= setTimeout(() => this.#checkTimeout(), this.#timeoutMs())
+    this.#timeoutTimer ??= setTimeout(() => this.#checkTimeout(), this.#timeoutMs())
   }
 
-  /** Short breaks are worth no word. */
+  /** Reports `connecting` first and `offline` only after a delay, so that short outages are not shown. */
   #reportOffline() {
-    if (this.#patience) return
+    if (this.#offlineTimer) return
     this.#events.onStatus('connecting')
-    this.#patience = setTimeout(() => this.#events.onStatus('offline'), isOffline() ? 0 : SILENCE_MS)
+    this.#offlineTimer = setTimeout(() => this.#events.onStatus('offline'), isOffline() ? 0 : SILENCE_MS)
   }
 
   #dial() {
-    const begun = Date.now()
-    let opened = begun
-    this.#receivedAt = begun
+    const startedAt = Date.now()
+    let openedAt = startedAt
+    this.#receivedAt = startedAt
     const transport = this.#connect(this.base, {
       onOpen: () => {
-        // Another transport that opens has its own time to answer.
-        opened = this.#receivedAt = Date.now()
-        if (this.#asks.size) return
+        // Each fallback transport that opens gets a full timeout.
+        openedAt = this.#receivedAt = Date.now()
+        if (this.#pending.size) return
         this.#write('hello', this.#events.hello(), frame => {
-          this.#roundTrip = Date.now() - opened
+          this.#roundTrip = Date.now() - openedAt
           this.#handleWelcome(frame)
         })
       },
@@ -175,24 +175,24 @@ export class Connection {
       onClose: () => this.#handleDisconnect(),
     })
     this.#transport = transport
-    // A network without a way to the node tells nothing at all.
-    this.#watch = setTimeout(() => this.#checkTimeout(begun), this.#timeoutMs())
+    // An unreachable node may produce no event at all.
+    this.#timeoutTimer = setTimeout(() => this.#checkTimeout(startedAt), this.#timeoutMs())
   }
 
   #timeoutMs() {
-    const wanted = this.#isReady ? 4 * this.#roundTrip : SILENCE_MS * (1 + this.#misses / this.#nodes.length)
-    return Math.min(Math.max(SILENCE_MS, wanted), SILENCE_MS_MAX)
+    const estimate = this.#isReady ? 4 * this.#roundTrip : SILENCE_MS * (1 + this.#failedAttempts / this.#nodes.length)
+    return Math.min(Math.max(SILENCE_MS, estimate), SILENCE_MS_MAX)
   }
 
-  /** `since` when the node was to answer, if nothing was asked yet. */
+  /** `since` is when the connection attempt started. It applies if no request has been sent yet. */
   #checkTimeout(since?: number) {
-    this.#watch = undefined
-    const [oldest] = this.#asks.values()
-    const awaited = oldest?.at ?? (this.#isReady ? undefined : since)
-    if (awaited === undefined) return
-    const left = Math.max(awaited, this.#receivedAt) + this.#timeoutMs() - Date.now()
-    if (left <= 0) this.#handleDisconnect()
-    else this.#watch = setTimeout(() => this.#checkTimeout(since), left)
+    this.#timeoutTimer = undefined
+    const [oldest] = this.#pending.values()
+    const waitingSince = oldest?.at ?? (this.#isReady ? undefined : since)
+    if (waitingSince === undefined) return
+    const remaining = Math.max(waitingSince, this.#receivedAt) + this.#timeoutMs() - Date.now()
+    if (remaining <= 0) this.#handleDisconnect()
+    else this.#timeoutTimer = setTimeout(() => this.#checkTimeout(since), remaining)
   }
 
   #receive(text: string) {
@@ -211,99 +211,99 @@ export class Connection {
   }
 
   #handleFrame(frame: ServerFrame) {
-    const ask = this.#asks.get(frame.id ?? -1)
-    if (frame.id !== undefined) this.#asks.delete(frame.id)
+    const request = this.#pending.get(frame.id ?? -1)
+    if (frame.id !== undefined) this.#pending.delete(frame.id)
     if (frame.error?.code === 'unauthorized') {
       this.close()
       this.#events.onUnauthorized()
     } else if (frame.drain) {
       this.#handleDisconnect(frame.drain.retry_ms * (1 + Math.random()))
-    } else if (ask) {
-      ask.onAnswer?.(frame)
+    } else if (request) {
+      request.onResponse?.(frame)
     } else {
       this.#events.onPush(frame)
     }
-    if (this.#isToRestart && this.#isReady) this.restartWhenIdle()
+    if (this.#shouldRestart && this.#isReady) this.restartWhenIdle()
   }
 
   #handleWelcome({ welcome, error }: ServerFrame) {
     if (!welcome) return this.#handleDisconnect(error?.retry_after_ms)
     this.#isReady = true
     this.#welcomedAt = this.#receivedAt
-    this.#misses = 0
-    clearTimeout(this.#patience)
-    this.#patience = undefined
-    this.#isPinged = false
-    this.#pingEvery = welcome.ping_s * 1000
+    this.#failedAttempts = 0
+    clearTimeout(this.#offlineTimer)
+    this.#offlineTimer = undefined
+    this.#isAwaitingPong = false
+    this.#pingInterval = welcome.ping_s * 1000
     this.#schedulePing()
     this.#events.onStatus('online')
     this.#events.onWelcome(welcome)
   }
 
   #schedulePing() {
-    const wait = Math.min(Math.max(this.#heartbeat, this.#timeoutMs()), heartbeatMsMax(this.#pingEvery))
-    clearTimeout(this.#ping)
-    this.#ping = setTimeout(() => {
-      // What the node pushes does not say that it hears us: only a pong does.
-      if (this.#isPinged) this.#handleDisconnect()
+    const wait = Math.min(Math.max(this.#heartbeat, this.#timeoutMs()), heartbeatMsMax(this.#pingInterval))
+    clearTimeout(this.#pingTimer)
+    this.#pingTimer = setTimeout(() => {
+      // A push does not prove that the node receives our frames. Only a pong does.
+      if (this.#isAwaitingPong) this.#handleDisconnect()
       else this.#sendPing()
     }, wait)
   }
 
   #sendPing() {
-    if (!this.#isPinged) {
-      this.#isPinged = true
-      const asked = Date.now()
+    if (!this.#isAwaitingPong) {
+      this.#isAwaitingPong = true
+      const sentAt = Date.now()
       this.#write('ping', { heads: this.#events.heads() }, frame => {
         if (frame.error) return
-        this.#isPinged = false
+        this.#isAwaitingPong = false
         this.#heartbeat *= 2
-        // From here, not from the timer before: browsers slow down chains of timers in hidden tabs to one a minute, and
-        // nodes end connections that are silent for 45 s.
+        // Schedule from the pong, not from the previous timer. In hidden tabs, browsers throttle chained timers to one
+        // per minute, and nodes close connections after 45 s of silence.
         this.#schedulePing()
-        this.#roundTrip = (this.#roundTrip + Date.now() - asked) / 2
+        this.#roundTrip = (this.#roundTrip + Date.now() - sentAt) / 2
         this.#events.onPush(frame)
       })
     }
     this.#schedulePing()
   }
 
-  /** Ends the transport and tells everybody who waits. */
+  /** Closes the transport and fails all pending requests. */
   #drop() {
-    const asks = this.#asks
+    const pending = this.#pending
     const delayed = this.#delayed
     this.#transport?.close()
     this.#transport = this.#backlog = null
-    this.#isReady = this.#isToRestart = false
-    this.#asks = new Map()
+    this.#isReady = this.#shouldRestart = false
+    this.#pending = new Map()
     this.#delayed = new Map()
-    clearTimeout(this.#ping)
-    clearTimeout(this.#watch)
-    this.#watch = undefined
-    for (const ask of asks.values()) ask.onAnswer?.({ error: DISCONNECTED })
-    for (const [timer, onAnswer] of delayed) {
+    clearTimeout(this.#pingTimer)
+    clearTimeout(this.#timeoutTimer)
+    this.#timeoutTimer = undefined
+    for (const request of pending.values()) request.onResponse?.({ error: DISCONNECTED })
+    for (const [timer, onResponse] of delayed) {
       clearTimeout(timer)
-      onAnswer?.({ error: DISCONNECTED })
+      onResponse?.({ error: DISCONNECTED })
     }
   }
 
   #handleDisconnect(wait?: number) {
     if (!this.#transport) return
     const now = Date.now()
-    const wasGood = this.#isReady && now - this.#welcomedAt > GOOD_AFTER_MS
+    const wasStable = this.#isReady && now - this.#welcomedAt > STABLE_AFTER_MS
     if (this.#isReady) this.#heartbeat = HEARTBEAT_MS_MIN
-    else this.#misses++
+    else this.#failedAttempts++
     this.#drop()
     this.#node++
-    if (wasGood) this.#pause = PAUSE_MS_MIN
+    if (wasStable) this.#backoff = BACKOFF_MS_MIN
     this.#reportOffline()
-    this.#retry = setTimeout(
+    this.#retryTimer = setTimeout(
       () => {
-        this.#retry = undefined
+        this.#retryTimer = undefined
         this.#dial()
       },
-      wait ?? this.#pause * (0.5 + Math.random() / 2),
+      wait ?? this.#backoff * (0.5 + Math.random() / 2),
     )
-    this.#pause = Math.min(this.#pause * 2, PAUSE_MS_MAX)
+    this.#backoff = Math.min(this.#backoff * 2, BACKOFF_MS_MAX)
   }
 }

@@ -4,13 +4,13 @@ import { ApiError } from './api.ts'
 import type { Online } from './online.ts'
 import type { Translations } from './state.ts'
 
-const GREETING_WITHIN_MS = 3000
+const GREETING_TIMEOUT_MS = 3000
 const CONVERSION_TRIES_MAX = 5
 const RETRY_MS = 2000
 
 /** Enrolls the visitor. Returns no texts, which selects the site's greeting, if that fails or takes too long. */
 export function loadGreeting(online: Online, mayCreateVisitor: boolean): Promise<Translations> {
-  const deadline = Date.now() + GREETING_WITHIN_MS
+  const deadline = Date.now() + GREETING_TIMEOUT_MS
   const enroll = async () => {
     if (mayCreateVisitor) await online.connectEarly()
     if (!(await online.currentAccount())) return {}
@@ -19,7 +19,7 @@ export function loadGreeting(online: Online, mayCreateVisitor: boolean): Promise
     return online.account && Date.now() < deadline ? online.api.enroll(online.account.token) : {}
   }
   return new Promise(resolve => {
-    setTimeout(resolve, GREETING_WITHIN_MS, {})
+    setTimeout(resolve, GREETING_TIMEOUT_MS, {})
     enroll().then(resolve, () => resolve({}))
   })
 }

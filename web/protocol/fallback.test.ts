@@ -6,7 +6,7 @@ import { seededRandom } from './testing/random.ts'
 import type { Connect } from './transport.ts'
 
 let cluster: FakeCluster
-/** What was tried: the transport, and the node. */
+/** Each attempt, as the transport's name and the node. */
 let tried: string[]
 let stored: Map<string, string>
 let mayStore: boolean
@@ -32,39 +32,39 @@ afterEach(() => {
 })
 
 const works: Connect = (base, events) => cluster.connect(base, events)
-/** A proxy refuses the upgrade, or nothing listens there. */
+/** A proxy refuses the upgrade, or the port is closed. */
 const refused: Connect = (_, events) => {
   const timer = setTimeout(events.onClose, 20)
   return { send() {}, close: () => clearTimeout(timer) }
 }
-/** Nothing ever comes back. */
+/** The connection neither opens nor fails. */
 const silent: Connect = () => ({ send() {}, close() {} })
-/** A proxy lets it open, and no frame comes through. */
-const swallowed: Connect = (_, events) => {
+/** A proxy lets the connection open, but drops all frames. */
+const dropsFrames: Connect = (_, events) => {
   const timer = setTimeout(events.onOpen, 20)
   return { send() {}, close: () => clearTimeout(timer) }
 }
 
-function begin(nodes: string[], behaviour: Record<TransportName, (base: string) => Connect>) {
+function setup(nodes: string[], behavior: Record<TransportName, (base: string) => Connect>) {
   const { token } = cluster.addSession()
-  const watched = (name: TransportName): [TransportName, Connect] => [
+  const recorded = (name: TransportName): [TransportName, Connect] => [
     name,
     (base, events) => {
       tried.push(`${name} ${base}`)
-      return behaviour[name](base)(base, events)
+      return behavior[name](base)(base, events)
     },
   ]
   const onBetter = vi.fn(() => connection.restartWhenIdle())
   const fallback = new Fallback({ mayStore: () => mayStore, onBetter }, [
-    watched('websocket'),
-    watched('sse'),
-    watched('polling'),
+    recorded('websocket'),
+    recorded('sse'),
+    recorded('polling'),
   ])
-  const begun = Date.now()
+  const startedAt = Date.now()
   const connection = new Connection(nodes, fallback.connect, {
     hello: () => ({ token, device: 'd-1' }),
     heads: () => [],
-    onWelcome: () => online.push(Date.now() - begun),
+    onWelcome: () => online.push(Date.now() - startedAt),
     onPush: () => {},
     onUnauthorized: () => {},
     onStatus: () => {},
@@ -76,23 +76,23 @@ function begin(nodes: string[], behaviour: Record<TransportName, (base: string) 
 const all = (connect: Connect) => () => connect
 
 test('a working WebSocket is the only transport that is tried', async () => {
-  const { connection } = begin(['a'], { websocket: all(works), sse: all(works), polling: all(works) })
+  const { connection } = setup(['a'], { websocket: all(works), sse: all(works), polling: all(works) })
   await vi.advanceTimersByTimeAsync(60_000)
   expect(tried).toEqual(['websocket a'])
   connection.close()
 })
 
-test('where upgrades are refused, Server-Sent Events follow at once', async () => {
-  const { connection, fallback } = begin(['a'], { websocket: all(refused), sse: all(works), polling: all(works) })
+test('a refused upgrade falls back to Server-Sent Events immediately', async () => {
+  const { connection, fallback } = setup(['a'], { websocket: all(refused), sse: all(works), polling: all(works) })
   await vi.advanceTimersByTimeAsync(500)
   expect(tried).toEqual(['websocket a', 'sse a'])
   expect(connection.isReady).toBe(true)
-  expect(fallback.known).toBe('sse')
+  expect(fallback.lastWorking).toBe('sse')
   connection.close()
 })
 
-test('a WebSocket that swallows frames is left within 2 s, and one hello counts', async () => {
-  const { connection } = begin(['a'], { websocket: all(swallowed), sse: all(works), polling: all(works) })
+test('a WebSocket that drops frames is replaced within 2 s, with one hello', async () => {
+  const { connection } = setup(['a'], { websocket: all(dropsFrames), sse: all(works), polling: all(works) })
   await vi.advanceTimersByTimeAsync(2000)
   expect(connection.isReady).toBe(true)
   expect(cluster.received.filter(({ hello }) => hello)).toHaveLength(1)
@@ -100,39 +100,39 @@ test('a WebSocket that swallows frames is left within 2 s, and one hello counts'
   connection.close()
 })
 
-test('where a proxy holds streams back, long-polling follows within 3 s', async () => {
-  for (const sse of [swallowed, silent]) {
-    const { connection, fallback } = begin(['a'], { websocket: all(refused), sse: all(sse), polling: all(works) })
+test('a buffered stream falls back to long-polling within 3 s', async () => {
+  for (const sse of [dropsFrames, silent]) {
+    const { connection, fallback } = setup(['a'], { websocket: all(refused), sse: all(sse), polling: all(works) })
     await vi.advanceTimersByTimeAsync(3000)
-    expect(fallback.known).toBe('polling')
+    expect(fallback.lastWorking).toBe('polling')
     expect(connection.isReady).toBe(true)
     connection.close()
   }
 })
 
-test('swallowed frames and a held stream together still leave long-polling', async () => {
-  const { connection } = begin(['a'], { websocket: all(swallowed), sse: all(silent), polling: all(works) })
+test('long-polling connects when both other transports are blocked', async () => {
+  const { connection } = setup(['a'], { websocket: all(dropsFrames), sse: all(silent), polling: all(works) })
   await vi.advanceTimersByTimeAsync(5000)
   expect(connection.isReady).toBe(true)
   connection.close()
 })
 
-test('a dead node is no blocked WebSocket, whether it refuses or is silent', async () => {
+test('a dead node is not mistaken for a blocked WebSocket', async () => {
   for (const dead of [refused, silent]) {
     const on = (base: string) => (base === 'dead' ? dead : works)
-    const { connection, fallback } = begin(['dead', 'b'], { websocket: on, sse: on, polling: on })
+    const { connection, fallback } = setup(['dead', 'b'], { websocket: on, sse: on, polling: on })
     await vi.advanceTimersByTimeAsync(4500)
     expect(connection.isReady).toBe(true)
     expect(connection.base).toBe('b')
-    expect(fallback.known).toBe('websocket')
+    expect(fallback.lastWorking).toBe('websocket')
     connection.close()
   }
 })
 
-test('when a node dies later, the next one is asked by the transport that worked', async () => {
+test('failover to the next node reuses the working transport', async () => {
   const dead = new Set<string>()
   const on = (base: string) => (dead.has(base) ? refused : works)
-  const { connection } = begin(['a', 'b'], { websocket: on, sse: on, polling: on })
+  const { connection } = setup(['a', 'b'], { websocket: on, sse: on, polling: on })
   await vi.advanceTimersByTimeAsync(10_000)
   dead.add('a')
   for (const socket of cluster.sockets) socket.break(true)
@@ -142,9 +142,9 @@ test('when a node dies later, the next one is asked by the transport that worked
   connection.close()
 })
 
-test('on a network that blocks what worked before, the others are tried soon', async () => {
+test('other transports are tried when the working one is blocked', async () => {
   let websocket = works
-  const { connection } = begin(['a'], { websocket: () => websocket, sse: all(works), polling: all(works) })
+  const { connection } = setup(['a'], { websocket: () => websocket, sse: all(works), polling: all(works) })
   await vi.advanceTimersByTimeAsync(10_000)
   websocket = refused
   for (const socket of cluster.sockets) socket.break(true)
@@ -154,9 +154,9 @@ test('on a network that blocks what worked before, the others are tried soon', a
   connection.close()
 })
 
-test('the WebSocket comes back behind a working connection, which nobody interrupts', async () => {
+test('a background probe restores the WebSocket once it works again', async () => {
   let websocket = refused
-  const { connection, fallback, onBetter } = begin(['a'], {
+  const { connection, fallback, onBetter } = setup(['a'], {
     websocket: () => websocket,
     sse: all(works),
     polling: all(works),
@@ -168,7 +168,7 @@ test('the WebSocket comes back behind a working connection, which nobody interru
   await vi.advanceTimersByTimeAsync(40_000)
   expect(onBetter).toHaveBeenCalledTimes(1)
   expect(online).toHaveLength(2)
-  expect(fallback.known).toBe('websocket')
+  expect(fallback.lastWorking).toBe('websocket')
   expect(cluster.sockets.size).toBe(1)
   const before = tried.length
   await vi.advanceTimersByTimeAsync(3_600_000)
@@ -176,18 +176,18 @@ test('the WebSocket comes back behind a working connection, which nobody interru
   connection.close()
 })
 
-test('a connection that ended is not followed by probes', async () => {
-  const { connection } = begin(['a'], { websocket: all(refused), sse: all(works), polling: all(works) })
+test('probing stops when the connection is closed', async () => {
+  const { connection } = setup(['a'], { websocket: all(refused), sse: all(works), polling: all(works) })
   await vi.advanceTimersByTimeAsync(1000)
   connection.close()
   await vi.advanceTimersByTimeAsync(3_600_000)
   expect(tried).toEqual(['websocket a', 'sse a'])
 })
 
-test('nothing is stored before the visitor acts, and the next page begins with what worked', async () => {
+test('the transport is stored for the next page once the visitor acts', async () => {
   mayStore = false
-  const behaviour = { websocket: all(refused), sse: all(works), polling: all(works) }
-  const { connection, fallback } = begin(['a'], behaviour)
+  const behavior = { websocket: all(refused), sse: all(works), polling: all(works) }
+  const { connection, fallback } = setup(['a'], behavior)
   await vi.advanceTimersByTimeAsync(1000)
   expect(stored.size).toBe(0)
   mayStore = true
@@ -195,7 +195,7 @@ test('nothing is stored before the visitor acts, and the next page begins with w
   expect([...stored.values()]).toEqual(['sse'])
   connection.close()
   tried = []
-  const next = begin(['a'], behaviour)
+  const next = setup(['a'], behavior)
   await vi.advanceTimersByTimeAsync(1000)
   expect(tried).toEqual(['sse a'])
   next.connection.close()
@@ -203,14 +203,14 @@ test('nothing is stored before the visitor acts, and the next page begins with w
   expect(stored.size).toBe(0)
 })
 
-test('while no node is there, tries grow rarer and nothing is taken for blocked', async () => {
+test('an outage causes backoff and marks no transport as blocked', async () => {
   let on = refused
-  const { connection, fallback } = begin(['a', 'b'], { websocket: () => on, sse: () => on, polling: () => on })
+  const { connection, fallback } = setup(['a', 'b'], { websocket: () => on, sse: () => on, polling: () => on })
   await vi.advanceTimersByTimeAsync(60_000)
   expect(tried.length).toBeLessThan(3 * 20)
   on = works
   await vi.advanceTimersByTimeAsync(10_000)
   expect(connection.isReady).toBe(true)
-  expect(fallback.known).toBe('websocket')
+  expect(fallback.lastWorking).toBe('websocket')
   connection.close()
 })

@@ -1,23 +1,25 @@
-// Chooses the transport: WebSocket, else Server-Sent Events, else long-polling. A transport counts as working when a frame
-// came back over it: some proxies let a WebSocket open and then swallow its frames, others hold a stream back.
+// Chooses the transport: WebSocket, then Server-Sent Events, then long-polling. A transport counts as working only when
+// it has delivered a frame, because some proxies let a WebSocket open and drop its frames, and others buffer streams.
 import { type Connect, connectWebSocket, type Transport, type TransportEvents } from './transport.ts'
 
 export type TransportName = 'websocket' | 'sse' | 'polling'
-/** Best first. */
+/** In order of preference. */
 export type Transports = readonly (readonly [TransportName, Connect])[]
 
-/** A transport that has brought nothing for so long gets company by the next one. The first that answers is taken. */
+/** After this long without a frame, the next transport is tried in parallel. The first to respond is used. */
 const NEXT_AFTER_MS = 1200
-/** The transport that worked last is tried alone so often: mostly a node has died, and not the way to the others. */
+/**
+ * How often the last working transport is tried alone. A failure usually means a dead node, not a blocked transport.
+ */
 const TRIES_ALONE = 2
 const FAILED_AFTER_MS = 3000
-/** When a better transport is tried again behind a working one: each time the pause is twice as long. */
+/** The delay before better transports are probed in the background. It doubles after each probe. */
 const PROBE_AFTER_MS = 15_000
 const PROBE_AFTER_MS_MAX = 15 * 60_000
-const PROBE_WITHIN_MS = 5000
+const PROBE_TIMEOUT_MS = 5000
 const KEY = 'everdesk.transport'
 
-/** The code of the other two comes when it is needed. */
+/** The HTTP transports are loaded on demand. */
 const lazyTransport =
   (name: 'connectEventStream' | 'connectPolling'): Connect =>
   (base, events) => {
@@ -45,15 +47,15 @@ const TRANSPORTS: Transports = [
 ]
 
 export interface FallbackEvents {
-  /** Whether something may be stored in this browser: not before the visitor has done something. */
+  /** Whether browser storage may be used. It may not until the visitor has acted. */
   mayStore(): boolean
-  /** A better transport works by now: connect anew when it disturbs nobody. */
+  /** A better transport works again. The caller should reconnect when it is idle. */
   onBetter(): void
 }
 
 export class Fallback {
   /** The transport that worked last. */
-  known: TransportName | undefined
+  lastWorking: TransportName | undefined
   #transports: Transports
   #events: FallbackEvents
   #failures = 0
@@ -65,19 +67,19 @@ export class Fallback {
     this.#transports = transports
     try {
       const stored = sessionStorage.getItem(KEY)
-      this.known = transports.find(([name]) => name === stored)?.[0]
+      this.lastWorking = transports.find(([name]) => name === stored)?.[0]
     } catch {
-      // Browsers may forbid it; then each page finds out for itself.
+      // Storage may be blocked. Each page then detects the transport again.
     }
   }
 
   connect: Connect = (base, events) => {
-    const isKnown = ([name]: Transports[number]) => name === this.known
-    const known = this.#transports.filter(isKnown)
-    const others = this.#transports.filter(each => !isKnown(each))
-    const isAlone = known.length > 0 && this.#failures < TRIES_ALONE
-    return new Attempt(base, isAlone ? known : [...known, ...others], events, {
-      onWorks: name => this.#markWorking(name, base),
+    const isLastWorking = ([name]: Transports[number]) => name === this.lastWorking
+    const lastWorking = this.#transports.filter(isLastWorking)
+    const others = this.#transports.filter(each => !isLastWorking(each))
+    const isAlone = lastWorking.length > 0 && this.#failures < TRIES_ALONE
+    return new Attempt(base, isAlone ? lastWorking : [...lastWorking, ...others], events, {
+      onSuccess: name => this.#markWorking(name, base),
       onFailed: () => this.#failures++,
       onEnd: () => this.#stopProbe(),
     })
@@ -86,9 +88,9 @@ export class Fallback {
   /** Remembers the transport for the next page of this tab, if anything may be stored. */
   store(): void {
     try {
-      if (this.known && this.#events.mayStore()) sessionStorage.setItem(KEY, this.known)
+      if (this.lastWorking && this.#events.mayStore()) sessionStorage.setItem(KEY, this.lastWorking)
     } catch {
-      // As above.
+      // Storage may be blocked.
     }
   }
 
@@ -96,23 +98,23 @@ export class Fallback {
     try {
       sessionStorage.removeItem(KEY)
     } catch {
-      // As above.
+      // Storage may be blocked.
     }
   }
 
   #markWorking(name: TransportName, base: string) {
-    if (name !== this.known) this.#probeAfter = PROBE_AFTER_MS
-    this.known = name
+    if (name !== this.lastWorking) this.#probeAfter = PROBE_AFTER_MS
+    this.lastWorking = name
     this.#failures = 0
     this.store()
     this.#scheduleProbe(base)
   }
 
-  /** Another network may let the better transports through. The working one goes on meanwhile. */
+  /** After a network change, a better transport may work. The current one stays in use while it is probed. */
   #scheduleProbe(base: string) {
     const better = this.#transports.slice(
       0,
-      this.#transports.findIndex(([name]) => name === this.known),
+      this.#transports.findIndex(([name]) => name === this.lastWorking),
     )
     this.#stopProbe()
     if (!better.length) return
@@ -121,7 +123,7 @@ export class Fallback {
         const works = await probeTransport(connect, base)
         if (this.#probe !== probe) return
         if (!works) continue
-        this.known = name
+        this.lastWorking = name
         return this.#events.onBetter()
       }
       this.#scheduleProbe(base)
@@ -136,7 +138,7 @@ export class Fallback {
   }
 }
 
-/** Whether frames come through both ways: a node answers a frame before the hello with an error. */
+/** Tests whether frames pass in both directions. A node responds with an error to any frame before `hello`. */
 function probeTransport(connect: Connect, base: string): Promise<boolean> {
   return new Promise(resolve => {
     const end = (works: boolean) => {
@@ -144,7 +146,7 @@ function probeTransport(connect: Connect, base: string): Promise<boolean> {
       transport.close()
       resolve(works)
     }
-    const timer = setTimeout(() => end(false), PROBE_WITHIN_MS)
+    const timer = setTimeout(() => end(false), PROBE_TIMEOUT_MS)
     const transport = connect(base, {
       onOpen: () => transport.send('{"id":1,"ping":{}}'),
       onFrame: () => end(true),
@@ -154,61 +156,61 @@ function probeTransport(connect: Connect, base: string): Promise<boolean> {
 }
 
 interface AttemptEvents {
-  onWorks(name: TransportName): void
-  /** Nothing came back over any transport. */
+  onSuccess(name: TransportName): void
+  /** No transport delivered a frame. */
   onFailed(): void
   onEnd(): void
 }
 
-/** One connection to one node, by the first of these transports that brings an answer. */
+/** A connection to one node, over whichever transport responds first. */
 class Attempt implements Transport {
   #base: string
-  #left: Transports
+  #remaining: Transports
   #events: TransportEvents
-  #tells: AttemptEvents
-  #begun = Date.now()
-  /** Those that have not failed yet, and whether they are open. */
-  #tried = new Map<Transport, boolean>()
+  #attemptEvents: AttemptEvents
+  #startedAt = Date.now()
+  /** The transports that have not failed yet, and whether each is open. */
+  #candidates = new Map<Transport, boolean>()
   #chosen: Transport | undefined
-  /** What was said before an answer came: each transport says it. */
-  #said: string[] = []
-  #next: ReturnType<typeof setTimeout> | undefined
+  /** Frames sent before a transport was chosen. They are replayed on each transport that opens. */
+  #sentFrames: string[] = []
+  #nextTimer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(base: string, transports: Transports, events: TransportEvents, tells: AttemptEvents) {
+  constructor(base: string, transports: Transports, events: TransportEvents, attemptEvents: AttemptEvents) {
     this.#base = base
-    this.#left = transports
+    this.#remaining = transports
     this.#events = events
-    this.#tells = tells
+    this.#attemptEvents = attemptEvents
     this.#tryNext()
   }
 
   send(frame: string): void {
-    if (!this.#chosen) this.#said.push(frame)
-    for (const [transport, isOpen] of this.#tried) if (isOpen) transport.send(frame)
+    if (!this.#chosen) this.#sentFrames.push(frame)
+    for (const [transport, isOpen] of this.#candidates) if (isOpen) transport.send(frame)
   }
 
   close(): void {
-    if (!this.#chosen && Date.now() - this.#begun >= FAILED_AFTER_MS) this.#tells.onFailed()
+    if (!this.#chosen && Date.now() - this.#startedAt >= FAILED_AFTER_MS) this.#attemptEvents.onFailed()
     this.#end()
   }
 
   #end() {
-    clearTimeout(this.#next)
-    for (const transport of this.#tried.keys()) transport.close()
-    this.#tried.clear()
-    this.#tells.onEnd()
+    clearTimeout(this.#nextTimer)
+    for (const transport of this.#candidates.keys()) transport.close()
+    this.#candidates.clear()
+    this.#attemptEvents.onEnd()
   }
 
   #tryNext() {
-    clearTimeout(this.#next)
-    const [next, ...left] = this.#left
+    clearTimeout(this.#nextTimer)
+    const [next, ...remaining] = this.#remaining
     if (!next) return
-    this.#left = left
+    this.#remaining = remaining
     const [name, connect] = next
     const transport = connect(this.#base, {
       onOpen: () => {
-        this.#tried.set(transport, true)
-        for (const frame of this.#said) transport.send(frame)
+        this.#candidates.set(transport, true)
+        for (const frame of this.#sentFrames) transport.send(frame)
         if (!this.#chosen) this.#events.onOpen()
       },
       onFrame: frame => {
@@ -217,24 +219,24 @@ class Attempt implements Transport {
       },
       onClose: () => this.#handleClose(transport),
     })
-    this.#tried.set(transport, false)
-    this.#next = setTimeout(() => this.#tryNext(), NEXT_AFTER_MS)
+    this.#candidates.set(transport, false)
+    this.#nextTimer = setTimeout(() => this.#tryNext(), NEXT_AFTER_MS)
   }
 
   #choose(name: TransportName, chosen: Transport) {
-    clearTimeout(this.#next)
-    for (const transport of this.#tried.keys()) if (transport !== chosen) transport.close()
-    this.#tried = new Map([[chosen, true]])
+    clearTimeout(this.#nextTimer)
+    for (const transport of this.#candidates.keys()) if (transport !== chosen) transport.close()
+    this.#candidates = new Map([[chosen, true]])
     this.#chosen = chosen
-    this.#said = []
-    this.#tells.onWorks(name)
+    this.#sentFrames = []
+    this.#attemptEvents.onSuccess(name)
   }
 
   #handleClose(transport: Transport) {
-    this.#tried.delete(transport)
-    if (!this.#chosen && this.#left.length) return this.#tryNext()
-    if (this.#tried.size) return
-    if (!this.#chosen) this.#tells.onFailed()
+    this.#candidates.delete(transport)
+    if (!this.#chosen && this.#remaining.length) return this.#tryNext()
+    if (this.#candidates.size) return
+    if (!this.#chosen) this.#attemptEvents.onFailed()
     this.#end()
     this.#events.onClose()
   }

@@ -1,4 +1,4 @@
-// What goes over the wire, as docs/PROTOCOL.md has it: the part of it that a visitor's client says and hears.
+// The frames that a visitor's client sends and receives. See docs/PROTOCOL.md.
 
 export type Party = { kind: 'visitor' | 'agent'; id: string } | { kind: 'system' }
 
@@ -41,7 +41,7 @@ export interface Encrypted {
   mentions?: readonly string[]
 }
 
-/** One thing that a `send` holds. */
+/** The content of a `send` frame: one message or one act. */
 export interface SendBody {
   text?: string
   encrypted?: Encrypted
@@ -52,7 +52,7 @@ export interface SendBody {
   react?: { of: number; emoji: string; on: boolean }
   rate?: { conversation: number; score: number; comment?: string }
   decline?: { of: number }
-  /** From here on: what agents do. */
+  /** Only agents send this field and the following ones. */
   note?: { text: string; mentions?: readonly string[] }
   label?: { label: string; on: boolean }
   snooze?: { conversation: number; until: number }
@@ -92,7 +92,7 @@ export interface WireFile {
   key?: string
 }
 
-/** An event of a session. Kinds that are not listed are counted and passed over. */
+/** An event in a session. Events of unknown kinds advance the seq and are otherwise ignored. */
 export interface SessionEvent {
   session: string
   seq: number
@@ -122,7 +122,7 @@ export interface SessionEvent {
   conversation?: number
   score?: number
   comment?: string
-  /** From here on: what only agents are told. */
+  /** Only agents receive this field and the following ones. */
   mentions?: readonly string[]
   label?: string
   reason?: string
@@ -154,10 +154,10 @@ export interface WireError {
   expected_n?: number
 }
 
-/** What the client itself answers an ask with when its connection was lost. */
+/** The error that the client generates for pending requests when the connection is lost. */
 export const DISCONNECTED: WireError = { code: 'disconnected', message: 'the connection was lost' }
 
-/** A frame from the node: answers carry the `id` of what was asked. Exactly one of the others is there. */
+/** A frame from the node. A response carries the `id` of its request. Exactly one other field is set. */
 export interface ServerFrame {
   id?: number
   welcome?: { node: string; ping_s: number; sessions: readonly { session: string; head: number }[] }
@@ -176,7 +176,7 @@ export interface ServerFrame {
   ok?: Record<string, never>
 }
 
-/** A frame as it is sent. */
+/** Serializes a request frame. */
 export function encode<V extends keyof Requests>(id: number, verb: V, body: Requests[V]): string {
   return JSON.stringify({ id, [verb]: body })
 }

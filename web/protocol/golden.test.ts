@@ -1,5 +1,5 @@
-// The frames of proto/golden/client are those that nodes and clients agree on: what the chat says has their form, and it
-// understands what they say.
+// Checks the chat against the frames in proto/golden/client, which define the protocol. The frames that it sends must
+// have the same shape, and it must understand the frames that nodes send.
 import { readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -19,16 +19,16 @@ function golden<T>(prefix: string): T[] {
     .map(line => JSON.parse(line))
 }
 
-/** Every place of a frame with the type of what stands there: `send.react.of number`. */
-function places(value: unknown, path = ''): string[] {
-  if (Array.isArray(value)) return value.flatMap(part => places(part, `${path}[]`))
+/** Lists each field path in a frame with its type, such as `send.react.of number`. */
+function fieldPaths(value: unknown, path = ''): string[] {
+  if (Array.isArray(value)) return value.flatMap(part => fieldPaths(part, `${path}[]`))
   if (typeof value !== 'object' || value === null) return [`${path} ${typeof value}`]
-  // Facts have names of the page's own.
-  if (path.endsWith('.facts')) return Object.values(value).flatMap(part => places(part, `${path}.*`))
-  return Object.entries(value).flatMap(([name, part]) => places(part, path ? `${path}.${name}` : name))
+  // The host page chooses the names of facts.
+  if (path.endsWith('.facts')) return Object.values(value).flatMap(part => fieldPaths(part, `${path}.*`))
+  return Object.entries(value).flatMap(([name, part]) => fieldPaths(part, path ? `${path}.${name}` : name))
 }
 
-const timesOf = (events: SessionEvent[]) => ({
+const timelineInput = (events: SessionEvent[]) => ({
   events,
   unsent: [],
   failed: [],
@@ -49,39 +49,39 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-test('everything that a visitor can do is said in frames of the golden form', async () => {
+test('every visitor action sends frames in the golden format', async () => {
   const cluster = new FakeCluster(seededRandom(1))
   vi.stubGlobal('fetch', cluster.fetch)
   const store = memoryStore()
   const open = () => new Chat({ base: 'http://node/', site: 'demo', store, connect: cluster.connect, locale: 'en' })
   const chat = open()
   await chat.start()
-  const pass = () => vi.advanceTimersByTimeAsync(2000)
+  const settle = () => vi.advanceTimersByTimeAsync(2000)
   chat.visit({ url: 'https://shop.example/', title: 'Shop', referrer: 'https://search.example/' })
   chat.setTeam('t2')
   chat.send('Hello')
-  await pass()
+  await settle()
   const [session] = cluster.sessions.values()
-  if (!session) throw new Error('no session was made')
+  if (!session) throw new Error('no session was created')
   const from = { kind: 'agent', id: 'a1' } as const
   cluster.append(session, { kind: 'assigned', agent: 'a1' })
-  const said = cluster.append(session, { kind: 'message', from, text: 'Good day' })
-  await pass()
-  chat.send('the blue one', { replyTo: said.seq })
+  const reply = cluster.append(session, { kind: 'message', from, text: 'Good day' })
+  await settle()
+  chat.send('the blue one', { replyTo: reply.seq })
   chat.typing('where is my')
-  chat.react(said.seq, '👍', true)
+  chat.react(reply.seq, '👍', true)
   chat.edit(1, 'Hello!')
   chat.recall(1)
   chat.read()
-  await pass()
+  await settle()
   chat.typing('')
   chat.endConversation()
-  await pass()
+  await settle()
   cluster.append(session, { kind: 'closed', by: { kind: 'system' } })
-  await pass()
+  await settle()
   chat.rate(4, 'quick')
   cluster.append(session, { kind: 'invited', from, text: 'May I help?', until: Date.now() + 60_000 })
-  await pass()
+  await settle()
   chat.dismissCard()
   for (const socket of cluster.sockets)
     socket.push({ triggers: { session: session.id, triggers: [{ trigger: 'hello' }] } })
@@ -89,24 +89,24 @@ test('everything that a visitor can do is said in frames of the golden form', as
   chat.stop()
   const reloaded = open()
   await reloaded.start()
-  await pass()
+  await settle()
   reloaded.stop()
 
-  const known = new Set(golden<object>('client-').flatMap(frame => places(frame)))
-  const foreign = cluster.received.flatMap(frame => places(frame)).filter(place => !known.has(place))
-  expect([...new Set(foreign)]).toEqual([])
+  const known = new Set(golden<object>('client-').flatMap(frame => fieldPaths(frame)))
+  const unknownPaths = cluster.received.flatMap(frame => fieldPaths(frame)).filter(path => !known.has(path))
+  expect([...new Set(unknownPaths)]).toEqual([])
   const verbs = new Set(cluster.received.flatMap(frame => Object.keys(frame)))
-  const own = ['hello', 'send', 'history', 'cursor', 'typing', 'close', 'about', 'visit', 'trigger', 'ping']
-  expect([...verbs].sort()).toEqual(['id', ...own].sort())
+  const expectedVerbs = ['hello', 'send', 'history', 'cursor', 'typing', 'close', 'about', 'visit', 'trigger', 'ping']
+  expect([...verbs].sort()).toEqual(['id', ...expectedVerbs].sort())
   const acts = new Set(cluster.received.flatMap(({ send }) => Object.keys(send ?? {})))
   for (const act of ['reply_to', 'react', 'edit', 'recall', 'rate', 'decline']) expect(acts).toContain(act)
 })
 
-test('every golden event finds its place', () => {
+test('every golden event is shown or ignored as expected', () => {
   const events = golden<{ event: SessionEvent }>('server-event-').map(({ event }) => event)
   const shown = Object.fromEntries(
     events.map(event => {
-      const { items, conversations, card } = buildTimeline(timesOf([event]))
+      const { items, conversations, card } = buildTimeline(timelineInput([event]))
       return [`${event.kind}${event.attachments ? ' with files' : ''}`, { items, conversations, card }]
     }),
   )
@@ -125,24 +125,24 @@ test('every golden event finds its place', () => {
       },
     ],
   })
-  const asked = golden<{ event: SessionEvent }>('server-event-message-choices').map(({ event }) => event)
-  expect(buildTimeline(timesOf(asked)).items).toMatchObject([{ from: 'system', choices: ['S', 'M', 'L'] }])
+  const withChoices = golden<{ event: SessionEvent }>('server-event-message-choices').map(({ event }) => event)
+  expect(buildTimeline(timelineInput(withChoices)).items).toMatchObject([{ from: 'system', choices: ['S', 'M', 'L'] }])
   expect(shown.assigned?.items).toMatchObject([{ kind: 'joined', agent: { agent: 'a17' } }])
   expect(shown.closed?.items).toMatchObject([{ kind: 'ended' }])
   expect(shown.invited?.card).toMatchObject({ kind: 'invitation', text: 'May I help?' })
   expect(shown.prompt?.card).toMatchObject({ kind: 'prompt', name: 'Ada' })
 })
 
-test('what changes a message is shown in its place', () => {
+test('edits, reactions and recalls update their message', () => {
   const of = (kind: string) => golden<{ event: SessionEvent }>(`server-event-${kind}`)[0]?.event as SessionEvent
   const message = golden<{ event: SessionEvent }>('server-event-message.json')[0]?.event as SessionEvent
-  const after = (...kinds: string[]) => buildTimeline(timesOf([message, ...kinds.map(of)])).items[0]
+  const after = (...kinds: string[]) => buildTimeline(timelineInput([message, ...kinds.map(of)])).items[0]
   expect(after('edited')).toMatchObject({ text: 'good morning', isEdited: true })
   expect(after('reaction')).toMatchObject({ reactions: [{ emoji: '👍', isMine: false, isTheirs: true }] })
   expect(after('edited', 'recalled')).toMatchObject({ text: '', isRecalled: true })
 })
 
-test('the golden answers are all known to the types that the chat reads', () => {
+test('the frame types cover every golden server frame', () => {
   const frames = golden<ServerFrame>('server-').filter(frame => !['seat', 'queue', 'inbox'].some(kind => kind in frame))
   const kinds = new Set(frames.flatMap(frame => Object.keys(frame)))
   const read: (keyof ServerFrame)[] = [

@@ -1,28 +1,28 @@
-// What happens in a chat, as events for the page around it. History is not told, only what happens now.
+// Reports chat activity as events to the host page. Only live activity is reported, not history.
 import type { Events } from '../npm/index.d.ts'
 import { UNKNOWN_SITE } from './api.ts'
 import type { Chat, ChatState } from './chat.ts'
 
 type Emit = <E extends keyof Events>(event: E, detail: Events[E]) => void
 
-export function reportEvents(chat: Chat, tell: Emit): void {
+export function reportEvents(chat: Chat, emit: Emit): void {
   // The site may have loaded before this code did.
   let before: ChatState = { ...chat.state, site: UNKNOWN_SITE, refused: null }
   const report = (state: ChatState) => {
     const { site, unread, queue, refused } = state
-    if (site.isLoaded && !before.site.isLoaded) tell('ready', undefined)
+    if (site.isLoaded && !before.site.isLoaded) emit('ready', undefined)
     if (site.isOpen !== before.site.isOpen || site.isLoaded !== before.site.isLoaded) {
-      tell('availability', { isOpen: site.isOpen, opens: site.opens })
+      emit('availability', { isOpen: site.isOpen, opens: site.opens })
     }
-    if (unread !== before.unread) tell('unread', { count: unread })
+    if (unread !== before.unread) emit('unread', { count: unread })
     if (queue && queue.position !== before.queue?.position) {
-      tell('queue:position', { position: queue.position, waitMs: queue.waitMs })
+      emit('queue:position', { position: queue.position, waitMs: queue.waitMs })
     }
-    if (refused && refused !== before.refused) tell('error', { reason: refused })
+    if (refused && refused !== before.refused) emit('error', { reason: refused })
     const failed = (items: typeof state.items) =>
       items.filter(item => item.kind === 'message' && item.delivery === 'failed').length
     if (state.items !== before.items && failed(state.items) > failed(before.items)) {
-      tell('error', { reason: 'message_refused' })
+      emit('error', { reason: 'message_refused' })
     }
     before = state
   }
@@ -32,14 +32,14 @@ export function reportEvents(chat: Chat, tell: Emit): void {
     const { kind, text = '', from, agent = '', score = 0 } = event
     if (kind === 'message' && from?.kind === 'visitor') {
       // The conversation's key is that of its first message.
-      if (chat.state.conversation?.key === event.cid) tell('conversation:started', undefined)
-      tell('message:sent', { text })
+      if (chat.state.conversation?.key === event.cid) emit('conversation:started', undefined)
+      emit('message:sent', { text })
     } else if (kind === 'message') {
-      tell('message:received', { text, agent: from?.kind === 'agent' ? from.id : null })
+      emit('message:received', { text, agent: from?.kind === 'agent' ? from.id : null })
     } else if (kind === 'assigned') {
       const { name = null } = chat.state.site.agents.find(each => each.agent === agent) ?? {}
-      tell('agent:joined', { agent, name })
-    } else if (kind === 'closed') tell('conversation:ended', undefined)
-    else if (kind === 'rated') tell('rating', { score })
+      emit('agent:joined', { agent, name })
+    } else if (kind === 'closed') emit('conversation:ended', undefined)
+    else if (kind === 'rated') emit('rating', { score })
   }
 }

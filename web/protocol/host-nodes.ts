@@ -4,8 +4,8 @@ import { isListed } from './nodes.ts'
 import type { Store } from './store.ts'
 
 /**
- * Returns the store for a chat whose host page names `nodes`, and those of them that the chat may use.
- * A visitor who is in the shared store keeps their conversations, and does without the unlisted nodes.
+ * Returns the store for a chat whose host page names `nodes`, and the nodes that the chat may use.
+ * A visitor who is already in the shared store keeps their conversations, but cannot use unlisted nodes.
  */
 export async function chooseStore(
   site: string,

@@ -1,5 +1,5 @@
-// The panel's side of the talk with the page that it is on: what the page wants goes to the chat, what happens in the chat
-// is told to the page. The page's side is loader/.
+// The panel's end of the channel to the host page. It forwards the page's commands to the chat, and the chat's events
+// to the page. The other end is in loader/.
 
 import { type EarlyStart, HELLO, type Look, type ToLoader, type ToPanel } from '../loader/messages.ts'
 import type { BootOptions } from '../npm/index.d.ts'
@@ -9,9 +9,9 @@ import { Observable } from './observable.ts'
 /** How often an open panel checks whether an agent is online. */
 const REFRESH_MS = 30_000
 
-/** What the page around the panel wants. */
+/** The state that the host page controls. */
 export interface HostState {
-  /** `closed`: nothing of the panel is seen. `card`: only a card above the bubble. `open`: the panel. */
+  /** `closed`: the panel is hidden. `card`: only a card above the bubble is visible. `open`: the panel is visible. */
   view: 'closed' | 'card' | 'open'
   /** The panel covers the whole screen, as on phones. */
   isFullScreen: boolean
@@ -25,35 +25,38 @@ export interface HostState {
   received?: number
   locale: string
   theme: 'light' | 'dark' | 'auto'
-  /** A text for the composer, from `prefill`. `count` grows with each, so that the same text can come twice. */
+  /** The composer text from `prefill`. `count` increases with each call, so that the same text can be set twice. */
   prefill: { text: string; count: number } | null
 }
 
 export interface HostActions {
   readonly state: HostState
   subscribe(listener: (state: HostState) => void): () => void
-  /** The panel's own close button, and `Esc`. The focus goes back to the bubble. */
+  /** Called by the panel's close button and by `Esc`. The focus returns to the bubble. */
   close(): void
-  /** The card was pressed: show the panel. */
+  /** Opens the panel after a click on the card. */
   open(): void
-  /** Shows the panel's document as a card of this height in CSS pixels above the bubble; null takes it away. Does nothing while the panel is open. */
+  /**
+   * Shows the panel's document as a card above the bubble, with this height in CSS pixels. Null hides the card. Does
+   * nothing while the panel is open.
+   */
   showCard(height: number | null): void
   /** The bubble appears after the first call. */
   setLook(look: Look): void
 }
 
 /**
- * What `web/widget/` begins with: `const { chat, host } = await connectHost()`. Resolves once the page around has sent
- * its options; the chat is started, what the page says goes to it, and what happens is told to the page.
+ * The entry point for `web/widget/`: `const { chat, host } = await connectHost()`. Resolves when the host page has sent
+ * its options. The chat is then started and connected to the page's commands and events.
  */
 export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> {
   if (parent === window) {
     const { options, page, text } = (await import('./chat-link.ts')).readChatLink(location)
-    const begun = startChat(options, null)
-    begun.chat.visit(page)
-    void begun.chat.enroll()
-    if (text) begun.host.handleCommand(['prefill', text])
-    return begun
+    const started = startChat(options, null)
+    started.chat.visit(page)
+    void started.chat.enroll()
+    if (text) started.host.handleCommand(['prefill', text])
+    return started
   }
   let early: EarlyStart | undefined
   const port = await new Promise<MessagePort>(resolve => {
@@ -65,11 +68,11 @@ export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> 
   })
   const hello = () => port.postMessage(['hello'] satisfies ToLoader)
   if (early) {
-    const begun = startChat(early[1], port, early[2], early[3])
+    const started = startChat(early[1], port, early[2], early[3])
     hello()
-    return begun
+    return started
   }
-  // Loaders of earlier releases tell it when they are asked.
+  // Loaders of earlier releases send the options only after `hello`.
   return new Promise(resolve => {
     port.onmessage = ({ data }: MessageEvent<ToPanel>) => {
       if (data[0] === 'start') resolve(startChat(data[1], port))
@@ -79,8 +82,8 @@ export async function connectHost(): Promise<{ chat: Chat; host: HostActions }> 
 }
 
 /**
- * The node decides from the address which pages may frame the widget, so only the address can name the site.
- * Returns '', which no site has, unless it names exactly one.
+ * Only the URL may name the site, because the node uses the URL to decide which pages may embed the widget.
+ * Returns '', which matches no site, unless the URL names exactly one.
  */
 function siteFromUrl(): string {
   const [site, ...others] = new URLSearchParams(location.search).getAll('site')
@@ -138,11 +141,11 @@ class Host extends Observable<HostState> implements HostActions {
   #chat: Chat
   #port: MessagePort | null
 
-  constructor(chat: Chat, port: MessagePort | null, first: Pick<HostState, 'locale' | 'theme' | 'isEphemeral'>) {
+  constructor(chat: Chat, port: MessagePort | null, initial: Pick<HostState, 'locale' | 'theme' | 'isEphemeral'>) {
     super()
     this.#chat = chat
     this.#port = port
-    this.state = { view: port ? 'closed' : 'open', isFullScreen: !port, isStandalone: !port, prefill: null, ...first }
+    this.state = { view: port ? 'closed' : 'open', isFullScreen: !port, isStandalone: !port, prefill: null, ...initial }
     if (port) port.onmessage = ({ data }) => this.handleCommand(data)
     setInterval(() => this.state.view === 'open' && !document.hidden && chat.refreshSite(), REFRESH_MS)
   }
@@ -177,7 +180,7 @@ class Host extends Observable<HostState> implements HostActions {
     this.notify(() => this.state)
   }
 
-  /** Does what the page says. */
+  /** Runs a command from the host page. */
   handleCommand([name, ...details]: ToPanel): void {
     const command = this.#commands[name as keyof Commands] as ((...details: unknown[]) => void) | undefined
     command?.(...details)
@@ -216,7 +219,7 @@ class Host extends Observable<HostState> implements HostActions {
       this.#chat.identify(identity).catch(() => this.post('event', 'error', { reason: 'identity_refused' }))
     },
     shutdown: () => {
-      // This device has forgotten the visitor in any case, also when no node is there to hear it.
+      // The visitor's data is deleted from this device even if no node can be reached.
       const done = () => this.post('gone', this.#chat.isStoreUnavailable)
       this.#chat.logout().then(done, done)
     },

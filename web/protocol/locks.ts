@@ -1,7 +1,7 @@
-// Web Locks, by which pages of one browser know of each other. Browsers without them (and pages over plain HTTP) go on as
-// if they were alone.
+// Web Locks coordinate the tabs of one browser. Without them, as on plain HTTP pages, each tab acts as if it were
+// alone.
 
-/** Holds the name for as long as this page lives. False: another page does. */
+/** Holds the lock until this page closes. Resolves to false if another page holds it. */
 export function holdLock(name: string): Promise<boolean> {
   return new Promise(resolve => {
     const held = globalThis.navigator?.locks?.request(`everdesk.${name}`, { ifAvailable: true }, lock => {

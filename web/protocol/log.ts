@@ -1,16 +1,16 @@
-// The events of one session that this page holds.
+// The events of one session that this page has loaded.
 
 import { hideForgeries } from './end-to-end/events.ts'
 import type { SessionEvent } from './frames.ts'
 
 export class EventLog {
-  /** Up to here every event that the node pushed is held. Undefined: nothing came yet. */
+  /** All pushed events up to this seq have been received. Undefined before the first event. */
   cursor: number | undefined
-  /** The first event of the part without gaps that ends at the cursor. */
+  /** The first seq of the contiguous range that ends at the cursor. */
   first = 1
   #events = new Map<number, SessionEvent>()
 
-  /** Those without gaps, oldest first. */
+  /** The contiguous events, oldest first. */
   get events(): SessionEvent[] {
     const found: SessionEvent[] = []
     for (let seq = this.first; seq <= (this.cursor ?? 0); seq++) found.push(this.#events.get(seq) as SessionEvent)
@@ -21,7 +21,7 @@ export class EventLog {
     return this.#events.get(seq)
   }
 
-  /** An event that the node pushed, or an own one that it acked. False: there is a gap before it, ask for the rest. */
+  /** Adds a pushed or acked event. Returns false if there is a gap before it, which the caller must fetch. */
   push(event: SessionEvent): boolean {
     const { seq } = event
     if (this.cursor === undefined) {
@@ -31,18 +31,18 @@ export class EventLog {
     if (seq > this.cursor + 1) return false
     this.#put(event)
     while (this.#events.has(this.cursor + 1)) this.cursor++
-    this.#join()
+    this.#extendBackward()
     return true
   }
 
-  /** A page of the history, oldest first. What is above the cursor comes by itself. */
+  /** Adds a page of history, oldest first. Events after the cursor are skipped, because the node pushes them. */
   addHistory(events: readonly SessionEvent[]): void {
     const isFirst = this.cursor === undefined
     for (const event of events) {
       if (isFirst) this.push(event)
       else if (event.seq <= (this.cursor ?? 0)) this.#put(event)
     }
-    this.#join()
+    this.#extendBackward()
   }
 
   #put(event: SessionEvent) {
@@ -53,7 +53,7 @@ export class EventLog {
     }
   }
 
-  #join() {
+  #extendBackward() {
     while (this.#events.has(this.first - 1)) this.first--
   }
 }

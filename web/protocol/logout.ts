@@ -3,10 +3,13 @@ import { requestAnyNode } from './api.ts'
 import { type Account, keyOf, type OutboxEntry } from './outbox.ts'
 import type { Store } from './store.ts'
 
-/** What the device stores for each site, apart from unsent messages. */
+/** The keys that the device stores for each site, apart from unsent messages. */
 const STORED = ['account', 'earlier', 'about', 'visit', 'begun', 'draft', 'conversation-keys']
 
-/** Deletes the visitor's stored data, and revokes the stored token and `token`. `revoked` resolves when the node has answered or cannot be reached. */
+/**
+ * Deletes the visitor's stored data, and revokes the stored token and `token`. `revoked` resolves when the node has
+ * responded or cannot be reached.
+ */
 export async function clearVisitor(
   store: Store,
   nodes: readonly string[],

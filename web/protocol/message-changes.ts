@@ -1,4 +1,4 @@
-// When the author of a message can still edit or recall it.
+// Decides whether the author of a message can still edit or recall it.
 
 const isWithin = (item: { at: number }, minutes: number, now: number) => now - item.at < minutes * 60_000
 type Editable = { at: number; delivery: string | null; isRecalled: boolean; encryption?: string }

@@ -21,7 +21,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-test('a machine that slept is noticed by its clock, and a hidden page is not taken for one', () => {
+test('a clock jump is reported as sleep unless the page is hidden', () => {
   const onSlept = vi.fn()
   const stop = onNetworkChange(onSlept)
   vi.advanceTimersByTime(60_000)
@@ -36,7 +36,7 @@ test('a machine that slept is noticed by its clock, and a hidden page is not tak
   stop()
 })
 
-test('a change of the network is told at once', () => {
+test('a network change is reported immediately', () => {
   const onChange = vi.fn()
   const stop = onNetworkChange(onChange)
   connection.dispatchEvent(new Event('change'))
@@ -47,7 +47,7 @@ test('a change of the network is told at once', () => {
   expect(onChange).toHaveBeenCalledTimes(2)
 })
 
-test('hidden pages and paid networks are pinged less often', () => {
+test('hidden pages and metered networks ping less often', () => {
   expect(heartbeatMsMax(15_000)).toBe(15_000)
   page.hidden = true
   expect(heartbeatMsMax(15_000)).toBe(30_000)

@@ -1,52 +1,52 @@
-// What the browser tells of the network and the machine: how often to look whether a connection lives, and when at once.
+// Uses the browser's network and visibility state to decide how often to ping, and when to check the connection early.
 
-const LOOK_EVERY_MS = 5000
+const CHECK_INTERVAL_MS = 5000
 /** Timers may be late by this much on a busy machine. */
 const JUMP_MS_MIN = 5000
 const HEARTBEAT_MS_MAX = 30_000
 
-/** Not every browser has it. Source: the Network Information API. */
+/** Part of the Network Information API, which not every browser supports. */
 interface NetworkInformation extends EventTarget {
   type?: string
   saveData?: boolean
 }
 
-const information = () => (globalThis.navigator as { connection?: NetworkInformation } | undefined)?.connection
+const networkInfo = () => (globalThis.navigator as { connection?: NetworkInformation } | undefined)?.connection
 
 export const isOffline = (): boolean => globalThis.navigator?.onLine === false
 
 /**
- * The longest time between two pings, where the node asks for `wanted_ms`. Each one wakes a phone's radio, and nobody waits
- * at a hidden page: the node pings that by itself.
+ * Returns the longest ping interval, given the node's `requested_ms`. Hidden pages and metered networks ping less
+ * often, because each ping wakes a phone's radio. Nobody waits on a hidden page, and the node sends its own pings.
  */
-export function heartbeatMsMax(wanted_ms: number): number {
+export function heartbeatMsMax(requested_ms: number): number {
   const isHidden = typeof document !== 'undefined' && document.hidden
-  const isCostly = information()?.saveData || information()?.type === 'cellular'
-  return isHidden || isCostly ? HEARTBEAT_MS_MAX : wanted_ms
+  const isMetered = networkInfo()?.saveData || networkInfo()?.type === 'cellular'
+  return isHidden || isMetered ? HEARTBEAT_MS_MAX : requested_ms
 }
 
-/** Calls `listener` when connections may have died without a word: the network changed, or the machine slept for so long. */
+/** Calls `listener` when connections may have died silently: the network changed, or the device slept. */
 export function onNetworkChange(listener: (slept_ms: number) => void): () => void {
   if (typeof document === 'undefined') return () => {}
-  let looked = Date.now()
-  const look = () => {
-    const slept_ms = Date.now() - looked - LOOK_EVERY_MS
-    looked = Date.now()
-    // The timers of hidden pages are slowed down, which looks the same.
+  let checkedAt = Date.now()
+  const checkClock = () => {
+    const slept_ms = Date.now() - checkedAt - CHECK_INTERVAL_MS
+    checkedAt = Date.now()
+    // Browsers throttle timers in hidden pages, which looks like sleep.
     if (slept_ms > JUMP_MS_MIN && !document.hidden) listener(slept_ms)
   }
   const onVisible = () => {
-    looked = Date.now()
+    checkedAt = Date.now()
   }
   const onChange = () => listener(0)
-  const timer = setInterval(look, LOOK_EVERY_MS)
+  const timer = setInterval(checkClock, CHECK_INTERVAL_MS)
   document.addEventListener('visibilitychange', onVisible)
   addEventListener('offline', onChange)
-  information()?.addEventListener('change', onChange)
+  networkInfo()?.addEventListener('change', onChange)
   return () => {
     clearInterval(timer)
     document.removeEventListener('visibilitychange', onVisible)
     removeEventListener('offline', onChange)
-    information()?.removeEventListener('change', onChange)
+    networkInfo()?.removeEventListener('change', onChange)
   }
 }

@@ -1,4 +1,4 @@
-// Who the visitor is, and everything that talks with a node for them. Pages load it behind their first screen, which does
+// Manages the visitor's identity and all communication with the nodes. It is loaded after the first render, which does
 // not need it.
 import { AccountStore } from './account-store.ts'
 import { ApiError, retryAfterMs } from './api.ts'
@@ -28,16 +28,16 @@ export { reportEvents } from './host-events.ts'
 export { chooseStore } from './host-nodes.ts'
 export { clearVisitor }
 
-const AGAIN_MS = 2000
+const RETRY_MS = 2000
 /** Nodes accept drafts of up to 1,024 bytes. */
 const DRAFT_CHARS_MAX = 256
 const LONG_WAIT_MS = 10_000
-const SENT_LOOK_MS = 100
+const OUTBOX_POLL_MS = 100
 const sleep = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 const retryDelayMs = async (error: unknown) =>
-  (error instanceof ApiError && retryAfterMs(await error.problem())) || AGAIN_MS
+  (error instanceof ApiError && retryAfterMs(await error.problem())) || RETRY_MS
 
-/** A node with a full disk or storage quota returns `overloaded` and a long wait. A short wait is a passing peak. */
+/** A node with a full disk or quota returns `overloaded` with a long delay. A short delay means a load peak. */
 async function isLongOverload(error: unknown): Promise<boolean> {
   const problem = error instanceof ApiError ? await error.problem() : {}
   return problem.error?.code === 'overloaded' && (retryAfterMs(problem) ?? 0) >= LONG_WAIT_MS
@@ -57,7 +57,7 @@ export interface OnlineOptions {
 
 export interface OnlineEvents {
   onChange(): void
-  /** Something happened in the session just now. */
+  /** Called for each new event in the session. */
   onLive(event: SessionEvent): void
 }
 
@@ -86,29 +86,29 @@ export class Online {
   #isUnavailable = false
   /** The last `identify` call, until it settles. Never rejects. */
   #identifying: Promise<void> | null = null
-  /** Counts logouts. An answer to a request from before a logout must not log the visitor in again. */
+  /** Counts logouts. A response to a request from before a logout must not log the visitor in again. */
   #logouts = 0
-  #askedFirst = 0
+  #requestedBefore = 0
   #earlier: MergedHistory | undefined
   #rating: { score: number; comment?: string } | null = null
 
-  constructor(parts: OnlineOptions, events: OnlineEvents) {
-    const { nodes, site, store, outbox, storage } = parts
-    this.#options = parts
+  constructor(options: OnlineOptions, events: OnlineEvents) {
+    const { nodes, site, store, outbox, storage } = options
+    this.#options = options
     this.#events = events
     this.api = new VisitorApi(nodes, site)
-    this.#accounts = new AccountStore(store, site, parts.backup)
+    this.#accounts = new AccountStore(store, site, options.backup)
     this.#encryption = new VisitorEncryption({
-      ...parts,
+      ...options,
       session: () => this.session,
-      send: (body, onAnswer) => this.request('send', body, onAnswer),
+      send: (body, onResponse) => this.request('send', body, onResponse),
       onChange: events.onChange,
     })
     this.#fallback = new Fallback({
       mayStore: () => this.profile.isPersistent && storage !== 'memory',
       onBetter: () => this.#connection.restartWhenIdle(),
     })
-    this.#connection = new Connection(nodes, parts.connect ?? this.#fallback.connect, {
+    this.#connection = new Connection(nodes, options.connect ?? this.#fallback.connect, {
       hello: () => {
         const { device, who } = outbox.sender
         const resume = who?.session === this.session?.id ? this.#heads() : []
@@ -132,7 +132,7 @@ export class Online {
     return { base: this.#connection.base, token: this.account.token, isEncrypted }
   }
 
-  /** Goes on as the visitor whom the device knows, and with what other pages left unsent. */
+  /** Restores the stored visitor, and adopts the unsent messages of closed pages. */
   async start(): Promise<void> {
     this.#stopNetwork = onNetworkChange(slept_ms => this.#connection.wake(slept_ms))
     this.#ready = this.#resume()
@@ -165,12 +165,12 @@ export class Online {
     this.#connection.close()
   }
 
-  /** The network or the page has come back. */
+  /** Called when the network is back or the page is visible again. */
   wake(): void {
     this.#connection.wake()
     this.uploads.wake()
     void this.#options.outbox.adopt()
-    // Another tab may have made the visitor meanwhile, or said who they are.
+    // Another tab may have created or identified the visitor in the meantime.
     const logouts = this.#logouts
     void this.#accounts.load().then(account => {
       if (logouts === this.#logouts && account && account.session !== this.account?.session)
@@ -178,10 +178,10 @@ export class Online {
     })
   }
 
-  request: SendRequest = (verb, body, onAnswer) => this.#connection.request(verb, body, onAnswer)
+  request: SendRequest = (verb, body, onResponse) => this.#connection.request(verb, body, onResponse)
 
-  send: OutboxEvents['request'] = (body, onAnswer) =>
-    this.#connection.isReady && this.#encryption.gate.request(body, onAnswer)
+  send: OutboxEvents['request'] = (body, onResponse) =>
+    this.#connection.isReady && this.#encryption.gate.request(body, onResponse)
 
   /** Agents see the draft, unless the chat may be encrypted. */
   sendTyping(text: string): void {
@@ -189,14 +189,14 @@ export class Online {
     if (this.session) this.request('typing', { session: this.session.id, on: text !== '', ...(draft && { draft }) })
   }
 
-  /** Connects anew, because somebody else is to speak, or to be told what is missing. */
+  /** Reconnects, to change the sender or to fetch missed events. */
   restart(): void {
     this.#connection.restart()
   }
 
-  // --- who the visitor is
+  // --- Identity
 
-  /** The visitor does something: from now on there has to be one, and the device keeps who it is. */
+  /** Called when the visitor acts. Creates the visitor if necessary, and allows the device to store their data. */
   activate(): void {
     if (!this.profile.isPersistent) {
       this.profile.isPersistent = true
@@ -207,7 +207,9 @@ export class Online {
     void this.ensureVisitor()
   }
 
-  /** Connects before the visitor acts. A pending `identify` comes first, or an anonymous visitor could replace its user. */
+  /**
+   * Connects before the visitor acts. Waits for a pending `identify`, so that no anonymous visitor replaces its user.
+   */
   async connectEarly(): Promise<void> {
     await this.#identifying
     await this.ensureVisitor()
@@ -221,7 +223,7 @@ export class Online {
     return this.account
   }
 
-  /** Sees to it that there is a visitor. */
+  /** Creates a visitor unless one exists. */
   ensureVisitor(): Promise<void> {
     this.#pendingVisitor ??= this.#findOrCreateVisitor().finally(() => {
       this.#pendingVisitor = null
@@ -229,7 +231,7 @@ export class Online {
     return this.#pendingVisitor
   }
 
-  /** Another tab's visitor, or a new one. */
+  /** Uses the visitor that another tab has stored, or creates one. */
   async #findOrCreateVisitor(): Promise<void> {
     const logouts = this.#logouts
     await this.#ready
@@ -237,7 +239,7 @@ export class Online {
     clearTimeout(this.#retryTimer)
     this.#setStatus('connecting')
     try {
-      // Two tabs with their first messages are one visitor.
+      // The lock makes two tabs that send their first messages together share one visitor.
       await withLock(`account.${this.#options.site}`, async () => {
         const account = (await this.#accounts.load()) ?? (await this.#createVisitor())
         if (logouts === this.#logouts && !this.account) await this.#setAccount(account)
@@ -257,7 +259,10 @@ export class Online {
     return account
   }
 
-  /** Calls run in order. Facts, page views and the team that are set meanwhile are held back from any other verified user's session. */
+  /**
+   * Calls run in order. Facts, page views and the team that are set in the meantime never reach the session of another
+   * verified user.
+   */
   identify(identity: Identity): Promise<void> {
     const logouts = this.#logouts
     const user = userOf(identity)
@@ -292,8 +297,8 @@ export class Online {
   async #switchUser(identity: Identity, user: string | undefined): Promise<void> {
     if (user && user === this.account?.user) return
     const logouts = this.#logouts
-    // What was written until now belongs to the session that is merged: behind that it would open a talk of its own there.
-    while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(SENT_LOOK_MS)
+    // Deliver unsent messages before the merge. Afterward, they would open a new conversation in the old session.
+    while (this.#ready && this.account && this.#options.outbox.unsent.length) await sleep(OUTBOX_POLL_MS)
     const { log, theirRead = 0 } = this.session ?? {}
     const { isMerged, ...account } = await this.#verifyIdentity(identity)
     if (logouts !== this.#logouts) return
@@ -303,7 +308,7 @@ export class Online {
     await this.#setAccount({ ...account, user })
   }
 
-  /** Asks until a node has judged the proof. */
+  /** Retries until a node accepts or rejects the proof. */
   async #verifyIdentity(identity: Identity): Promise<Account & { isMerged: boolean }> {
     for (;;) {
       try {
@@ -332,7 +337,7 @@ export class Online {
     this.account = account
     this.refused = null
     this.#isUnavailable = false
-    // Before anything is sent: the same visitor has to send it again after a reload.
+    // Store the account before sending, because a retry after a reload must come from the same visitor.
     if (this.profile.isPersistent) await this.#accounts.save(account)
     if (this.account === account) await this.#options.outbox.identify(account)
     if (this.#ready === null || this.account !== account) return
@@ -342,7 +347,7 @@ export class Online {
     this.#events.onChange()
   }
 
-  /** The token that just spoke is good no longer: the visitor has logged out, or was erased. */
+  /** The connection's token is no longer valid, because the visitor has logged out or was erased. */
   async #handleUnauthorized(): Promise<void> {
     const { outbox } = this.#options
     const isOurs = outbox.sender.who?.token === this.account?.token
@@ -378,7 +383,7 @@ export class Online {
     if ((await this.#accounts.load())?.token === token) await this.#accounts.save(undefined)
   }
 
-  // --- what the visitor does
+  // --- Actions
 
   transcript(format: 'html' | 'json'): Promise<Blob> {
     return this.api.transcript(this.account?.token ?? '', format)
@@ -407,7 +412,7 @@ export class Online {
     this.runDeferred()
   }
 
-  /** What has to wait until everything sent is acked, or until it is known which conversation it is. */
+  /** Runs the actions that wait until all messages are acked, or until the conversation's number is known. */
   runDeferred(): void {
     const { session } = this
     const { outbox } = this.#options
@@ -429,25 +434,25 @@ export class Online {
     if (!this.#rating || !session.hasHistory) return
     const { first } = session.log
     if (first > 1) {
-      // A page that did not come is asked for again on the next connection.
-      if (first !== this.#askedFirst && this.status === 'online') void session.load()
-      this.#askedFirst = first
+      // If a page of history fails to load, it is requested again on the next connection.
+      if (first !== this.#requestedBefore && this.status === 'online') void session.load()
+      this.#requestedBefore = first
       return
     }
-    // Conversations are counted from the session's first event on.
+    // The conversation's number is counted from the session's first event.
     const conversation = this.#buildTimeline(id => ({ agent: id, name: null, picture: null })).count
     const rate = { conversation, ...this.#rating }
     this.#rating = null
     outbox.add({ rate })
   }
 
-  /** The part of the state that comes of the session. */
+  /** Computes the part of the state that derives from the session. */
   computeState(agentOf: (id: string) => Agent) {
     const { session, account, status, refused } = this
-    const { count: _, ...shown } = this.#buildTimeline(agentOf)
-    const conversation = shown.conversations.at(-1) ?? null
+    const { count: _, ...timeline } = this.#buildTimeline(agentOf)
+    const conversation = timeline.conversations.at(-1) ?? null
     return {
-      ...shown,
+      ...timeline,
       connection: status,
       refused: this.#encryption.isStopped ? ('encryption' as const) : refused,
       isEncrypted: this.#encryption.isEncrypted,
@@ -486,7 +491,7 @@ export class Online {
     })
   }
 
-  // --- the node and the device
+  // --- Frames and storage
 
   handleAck({ body, cid, files, sealed }: OutboxEntry, ack: NonNullable<ServerFrame['ack']>): void {
     const event = { ...eventOf(body, { ...ack, cid }, files), encrypted: sealed?.encrypted }
@@ -500,7 +505,7 @@ export class Online {
       this.#gateTriggers()
     } else if (!event) this.session?.handleFrame(frame)
     else {
-      // Who is erased is erased under both names.
+      // Erasing a visitor also erases the history of their merged anonymous session.
       if (event.kind === 'erased') void this.#saveEarlier(undefined)
       if (event.session === this.session?.id) this.session.push(event)
       if (event.cid) this.#options.outbox.settle(event.cid)
@@ -525,7 +530,7 @@ export class Online {
   }
 
   #handleWelcome(sessions: readonly { session: string; head: number }[]) {
-    this.#askedFirst = 0
+    this.#requestedBefore = 0
     const ours = sessions.find(({ session }) => session === this.session?.id)
     if (ours) {
       this.profile.handleWelcome(ours.session)
@@ -545,7 +550,10 @@ export class Online {
   }
 }
 
-/** How the site names the user. It is not checked here: the node has done so for the token that is kept beside it. */
+/**
+ * Returns the site's user ID without verifying it. The node verifies it before it issues the token that is stored with
+ * it.
+ */
 function userOf(identity: Identity): string | undefined {
   if ('hmac' in identity) return identity.hmac.user
   try {

@@ -1,9 +1,9 @@
-// Everything that the visitor sent and no node has acked yet. It outlives the page.
+// Holds everything that the visitor has sent and no node has acked yet. It survives page loads.
 //
-// Invariant: a text is here until its ack, or its refusal, has been seen. A node knows a send by (session, device, n), so
-// - a device numbers its sends 1, 2, 3, ..., and each number has one `cid` and one text for ever;
-// - a page draws a new device each time, and never gives out numbers of another one. What a closed tab left is sent under
-//   that tab's own device, so it does no harm when two tabs do it, or when the device forgot the last of it.
+// Invariant: an entry stays here until it is acked or rejected. Nodes deduplicate by (session, device, n), so:
+// - A device numbers its sends 1, 2, 3, ..., and the `cid` and text of a number never change.
+// - Each page generates a new device ID and never assigns numbers for another device. A closed tab's entries are sent
+//   under that tab's device ID, so it is harmless if two tabs send them, or if the store lost the last ones.
 import {
   DISCONNECTED,
   type Requests,
@@ -15,12 +15,12 @@ import {
 import { holdLock } from './locks.ts'
 import type { Key, Store } from './store.ts'
 
-/** As whom something is sent. */
+/** The identity that messages are sent under. */
 export interface Account {
   visitor: string
   session: string
   token: string
-  /** How the site names them, if that was proved. */
+  /** The site's user ID, if the identity was verified. */
   user?: string
 }
 
@@ -30,9 +30,9 @@ export interface OutboxEntry {
   cid: string
   body: SendBody
   at: number
-  /** Null: the visitor has not been made yet. */
+  /** The sender. Null until the visitor has been created. */
   who: Account | null
-  /** The files behind `body.attachments`, to be shown meanwhile. */
+  /** The files of `body.attachments`, for display until the ack. */
   files?: readonly WireFile[]
   /** It was written in an encrypted conversation, so no later page may send it as text. */
   mustEncrypt?: boolean
@@ -42,7 +42,7 @@ export interface OutboxEntry {
   failure?: 'refused' | 'forbidden' | 'too_long'
 }
 
-/** The sends of one device, in their order. */
+/** The send queue of one device. */
 interface Lane {
   device: string
   who: Account | null
@@ -53,36 +53,36 @@ interface Lane {
 type Ack = NonNullable<ServerFrame['ack']>
 
 export interface OutboxEvents {
-  /** Asks the node; false when there is no connection. */
-  request(body: Requests['send'], onAnswer: (frame: ServerFrame) => void): boolean
+  /** Sends the request. Returns false if there is no connection. */
+  request(body: Requests['send'], onResponse: (frame: ServerFrame) => void): boolean
   onAck(entry: OutboxEntry, ack: Ack): void
   onChange(): void
-  /** Somebody else is to speak on the connection: see `sender`. */
+  /** `sender` has changed, so the connection must authenticate again. */
   onSpeaker(): void
 }
 
-/** Unacked sends that a node takes from one device. */
+/** How many unacked sends a node accepts from one device. */
 const UNACKED_MAX = 64
-const RETRY = new Set(['cid_gap', 'overloaded', 'unavailable', 'rate_limited', 'internal', DISCONNECTED.code])
-const PAUSE_MS_MAX = 5000
+const RETRYABLE_CODES = new Set(['cid_gap', 'overloaded', 'unavailable', 'rate_limited', 'internal', DISCONNECTED.code])
+const BACKOFF_MS_MAX = 5000
 
 export const randomId = (bytes: number) =>
   Array.from(crypto.getRandomValues(new Uint8Array(bytes)), byte => byte.toString(16).padStart(2, '0')).join('')
 
 export class Outbox {
-  /** Refused for good, until the visitor has them off the screen. */
+  /** Permanently rejected entries, until the visitor dismisses them. */
   failed: OutboxEntry[] = []
   #store: Store
   #site: string
   #events: OutboxEvents
-  /** What others left comes first: it is older. The last one is this page's own. */
+  /** Adopted lanes come first, because they are older. The last lane belongs to this page. */
   #lanes: Lane[]
-  /** The attempt at which an entry is on its way, on this connection. */
-  #sent = new Map<OutboxEntry, number>()
+  /** The entries in flight on this connection, with their attempt numbers. */
+  #inFlight = new Map<OutboxEntry, number>()
   #tried = new WeakSet<OutboxEntry>()
   #attempts = 0
-  #strikes = 0
-  #pause: ReturnType<typeof setTimeout> | undefined
+  #failures = 0
+  #retryTimer: ReturnType<typeof setTimeout> | undefined
 
   constructor(store: Store, site: string, events: OutboxEvents) {
     this.#store = store
@@ -91,48 +91,48 @@ export class Outbox {
     this.#lanes = [newLane(null)]
   }
 
-  /** Under which device, and as whom, the connection is to speak. */
+  /** The device and account that the connection must authenticate with. */
   get sender(): { device: string; who: Account | null } {
-    return this.#lane
+    return this.#activeLane
   }
 
   get unsent(): readonly OutboxEntry[] {
     return this.#lanes.flatMap(lane => lane.unsent)
   }
 
-  get #lane(): Lane {
+  get #activeLane(): Lane {
     return this.#lanes[0] as Lane
   }
 
-  get #own(): Lane {
+  get #ownLane(): Lane {
     return this.#lanes.at(-1) as Lane
   }
 
-  /** Takes over what pages left that are gone. */
+  /** Takes over the unsent entries of closed pages. */
   async adopt(): Promise<void> {
-    const speaker = this.#lane
+    const activeLane = this.#activeLane
     const found = await this.#store.list<OutboxEntry>(['unsent', this.#site]).catch(() => [])
     const devices = new Set(found.map(entry => entry.device))
     for (const { device } of this.#lanes) devices.delete(device)
     for (const device of devices) {
       if (!(await holdLock(device))) continue
-      // Read again: its page may have gone on until the lock was free.
-      const left = await this.#store.list<OutboxEntry>(['unsent', this.#site, device]).catch(() => [])
-      const lane: Lane = { device, who: left[0]?.who ?? null, n: left.at(-1)?.n ?? 0, unsent: [] }
-      for (const entry of left) (entry.failure ? this.failed : lane.unsent).push(entry)
+      // Read again, because the owning page may have made changes before it released the lock.
+      const stored = await this.#store.list<OutboxEntry>(['unsent', this.#site, device]).catch(() => [])
+      const lane: Lane = { device, who: stored[0]?.who ?? null, n: stored.at(-1)?.n ?? 0, unsent: [] }
+      for (const entry of stored) (entry.failure ? this.failed : lane.unsent).push(entry)
       if (lane.unsent.length) this.#lanes.splice(-1, 0, lane)
     }
     const age = ({ unsent }: Lane) => unsent[0]?.at ?? 0
-    this.#lanes = [...this.#lanes.slice(0, -1).sort((a, b) => age(a) - age(b)), this.#own]
+    this.#lanes = [...this.#lanes.slice(0, -1).sort((a, b) => age(a) - age(b)), this.#ownLane]
     if (devices.size) this.#events.onChange()
-    if (this.#lane !== speaker) this.#events.onSpeaker()
+    if (this.#activeLane !== activeLane) this.#events.onSpeaker()
   }
 
-  /** The visitor is known now, or is another one: what was sent before stays theirs who sent it. */
+  /** Sets or changes the visitor. Entries that already have a sender keep it. */
   async identify(who: Account): Promise<void> {
     for (const lane of this.#lanes) if (!lane.who) this.#claim(lane, who)
-    if (this.#own.who?.session !== who.session) {
-      if (this.#own.unsent.length) this.#lanes.push(newLane(who))
+    if (this.#ownLane.who?.session !== who.session) {
+      if (this.#ownLane.unsent.length) this.#lanes.push(newLane(who))
       else this.#lanes.splice(-1, 1, newLane(who))
     }
     await this.#save(this.unsent)
@@ -144,7 +144,7 @@ export class Outbox {
   }
 
   add(body: SendBody, files?: readonly WireFile[]): OutboxEntry {
-    const lane = this.#own
+    const lane = this.#ownLane
     if (lane.n === 0) void holdLock(lane.device)
     const entry: OutboxEntry = {
       device: lane.device,
@@ -175,18 +175,18 @@ export class Outbox {
   }
 
   /**
-   * The speaker's token is good no longer. What may have been taken under it is not sent as somebody else; what never
-   * was on its way waits for the next visitor.
+   * Called when the sender's token is no longer valid. Entries that a node may have accepted are marked failed, not
+   * resent as another visitor. Entries that were never sent wait for the next visitor.
    */
   dropSender(): void {
-    const lane = this.#lane
-    const isFresh = (entry: OutboxEntry) => lane === this.#own && !this.#tried.has(entry)
+    const lane = this.#activeLane
+    const isFresh = (entry: OutboxEntry) => lane === this.#ownLane && !this.#tried.has(entry)
     for (const entry of lane.unsent.filter(each => !isFresh(each))) this.#markFailed(entry, 'refused')
-    if (lane === this.#own) this.#claim(lane, null)
+    if (lane === this.#ownLane) this.#claim(lane, null)
     void this.#save(lane.unsent)
   }
 
-  /** Forgets everything, sent or not. */
+  /** Deletes all entries, whether or not they were sent. */
   clear(): void {
     for (const entry of [...this.unsent, ...this.failed]) void this.#deleteStored(entry)
     this.failed = []
@@ -194,35 +194,35 @@ export class Outbox {
     this.#events.onChange()
   }
 
-  /** On a new connection nothing is on its way. */
+  /** Resends all entries, because a new connection has none in flight. */
   restart(): void {
-    clearTimeout(this.#pause)
-    this.#pause = undefined
-    this.#strikes = 0
-    this.#sent.clear()
+    clearTimeout(this.#retryTimer)
+    this.#retryTimer = undefined
+    this.#failures = 0
+    this.#inFlight.clear()
     this.flush()
   }
 
-  /** Sends what may be on its way. */
+  /** Sends the entries that fit in the window. */
   flush(): void {
-    if (this.#pause) return
-    const { who, unsent } = this.#lane
+    if (this.#retryTimer) return
+    const { who, unsent } = this.#activeLane
     if (!who) return
-    // After a refusal one send feels the way; its ack opens the window again.
-    for (const entry of unsent.slice(0, this.#strikes ? 1 : UNACKED_MAX)) {
-      if (this.#sent.has(entry)) continue
+    // After an error, send only one entry as a probe. Its ack reopens the window.
+    for (const entry of unsent.slice(0, this.#failures ? 1 : UNACKED_MAX)) {
+      if (this.#inFlight.has(entry)) continue
       const attempt = ++this.#attempts
       const { cid, n, body } = entry
-      const isAsked = this.#events.request({ session: who.session, cid, n, ...body }, frame => {
-        if (this.#sent.get(entry) === attempt) this.#handleResponse(entry, frame)
+      const isSent = this.#events.request({ session: who.session, cid, n, ...body }, frame => {
+        if (this.#inFlight.get(entry) === attempt) this.#handleResponse(entry, frame)
       })
-      if (!isAsked) return
-      this.#sent.set(entry, attempt)
+      if (!isSent) return
+      this.#inFlight.set(entry, attempt)
       this.#tried.add(entry)
     }
   }
 
-  /** The node has it: an event with this `cid` is as good as the ack that was lost. */
+  /** Treats an event with this `cid` as the ack, which may have been lost. */
   settle(cid: string): void {
     const entry = this.unsent.find(each => each.cid === cid)
     if (entry) this.#dequeue(entry)
@@ -230,10 +230,10 @@ export class Outbox {
 
   #handleResponse(entry: OutboxEntry, { ack, error }: ServerFrame) {
     if (ack) {
-      this.#strikes = 0
+      this.#failures = 0
       this.#events.onAck(entry, ack)
       this.#dequeue(entry)
-    } else if (error && RETRY.has(error.code)) {
+    } else if (error && RETRYABLE_CODES.has(error.code)) {
       this.#retryLater(entry, error)
     } else {
       this.#markFailed(
@@ -244,7 +244,7 @@ export class Outbox {
   }
 
   #markFailed(entry: OutboxEntry, failure: NonNullable<OutboxEntry['failure']>) {
-    // What was done beside writing is shown as undone: nobody has a text to save.
+    // Only messages and notes are kept as failed. Other acts have no text to recover, so they are rolled back.
     if ((entry.body.text ?? entry.body.note) !== undefined) {
       entry.failure = failure
       this.failed = [...this.failed, entry]
@@ -253,41 +253,41 @@ export class Outbox {
     this.#dequeue(entry)
   }
 
-  /** Takes an entry out of its lane, and lets the next lane speak when that was the last one. */
+  /** Removes an entry from its lane, and switches to the next lane if that was the last entry. */
   #dequeue(entry: OutboxEntry) {
     const lane = this.#lanes.find(each => each.unsent.includes(entry))
     if (!lane) return
     lane.unsent = lane.unsent.filter(each => each !== entry)
-    this.#sent.delete(entry)
+    this.#inFlight.delete(entry)
     if (!entry.failure) void this.#deleteStored(entry)
     this.#events.onChange()
-    if (lane.unsent.length || lane === this.#own) return this.flush()
-    const isSpeaker = lane === this.#lane
+    if (lane.unsent.length || lane === this.#ownLane) return this.flush()
+    const wasActive = lane === this.#activeLane
     this.#lanes = this.#lanes.filter(each => each !== lane)
-    if (isSpeaker) this.#events.onSpeaker()
+    if (wasActive) this.#events.onSpeaker()
   }
 
   #retryLater(entry: OutboxEntry, error: WireError) {
-    if (error.code === DISCONNECTED.code) return this.#sent.delete(entry)
-    const { unsent } = this.#lane
-    // Behind one that was put off all are gaps. They go again in their order.
-    for (const later of unsent.slice(error.expected_n ? 0 : unsent.indexOf(entry))) this.#sent.delete(later)
+    if (error.code === DISCONNECTED.code) return this.#inFlight.delete(entry)
+    const { unsent } = this.#activeLane
+    // The node rejects all later entries as gaps, so resend them in order.
+    for (const later of unsent.slice(error.expected_n ? 0 : unsent.indexOf(entry))) this.#inFlight.delete(later)
     if (error.expected_n && error.expected_n < (unsent[0]?.n ?? 0)) return this.#renumber()
-    this.#strikes++
-    clearTimeout(this.#pause)
-    const wait = error.retry_after_ms ?? Math.min(20 * 2 ** this.#strikes, PAUSE_MS_MAX)
-    this.#pause = setTimeout(() => {
-      this.#pause = undefined
+    this.#failures++
+    clearTimeout(this.#retryTimer)
+    const wait = error.retry_after_ms ?? Math.min(20 * 2 ** this.#failures, BACKOFF_MS_MAX)
+    this.#retryTimer = setTimeout(() => {
+      this.#retryTimer = undefined
       this.flush()
     }, wait)
   }
 
   /**
-   * A node waits for a number that nobody will give: it refused that send without looking at its number. So nothing
-   * behind it has been taken, or ever will be under this device, and it may all be sent under a new one.
+   * Resends the lane under a new device ID. The node expects a number that will never come, because it rejected that
+   * send before recording its number. It has accepted no later entry from this device and never will, so this is safe.
    */
   #renumber() {
-    const lane = this.#lane
+    const lane = this.#activeLane
     const old = lane.unsent
     Object.assign(lane, { device: newLane(null).device, n: old.length })
     lane.unsent = old.map((entry, i) => ({ ...entry, device: lane.device, n: i + 1 }))
@@ -309,7 +309,7 @@ export class Outbox {
     return this.#write([[keyOf(this.#site, entry), undefined]])
   }
 
-  /** A full or broken disk takes nothing from this page: all of it is in memory, too. */
+  /** Storage errors are ignored, because this page also has all entries in memory. */
   #write(entries: readonly (readonly [Key, unknown])[]) {
     return this.#store.write(entries).catch(() => {})
   }

@@ -1,5 +1,4 @@
-// What the page says of its visitor: facts, the team they chose, and the pages they see. Nodes hear it again on every new
-// connection.
+// The host page's data about its visitor: facts, the chosen team and page views. It is resent on every new connection.
 import type { SendRequest } from './session.ts'
 import type { Facts } from './state.ts'
 import type { Store } from './store.ts'
@@ -9,17 +8,17 @@ const FACTS_MAX = 32
 const NAME_BYTES_MAX = 64
 const VALUE_BYTES_MAX = 1024
 
-/** As nodes take them: pages say all kinds of things, and one fault would keep out every fact. The newest stay. */
+/** Drops facts that nodes would reject, because one invalid fact fails the whole request. Keeps the newest facts. */
 function sanitizeFacts(facts: Facts): Facts {
-  const bytes = new TextEncoder()
+  const encoder = new TextEncoder()
   const isText = (text: string, bytes_max: number) => {
-    const { length } = bytes.encode(text)
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what nodes refuse
+    const { length } = encoder.encode(text)
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: nodes reject these characters
     return length > 0 && length <= bytes_max && !/[\0-\x1f\x7f-\x9f]/.test(text)
   }
-  const said = Object.entries(facts).map(([name, value]) => [name, String(value)] as const)
-  const taken = said.filter(([name, value]) => isText(name, NAME_BYTES_MAX) && isText(value, VALUE_BYTES_MAX))
-  return Object.fromEntries(taken.slice(-FACTS_MAX))
+  const entries = Object.entries(facts).map(([name, value]) => [name, String(value)] as const)
+  const valid = entries.filter(([name, value]) => isText(name, NAME_BYTES_MAX) && isText(value, VALUE_BYTES_MAX))
+  return Object.fromEntries(valid.slice(-FACTS_MAX))
 }
 
 interface About {
@@ -29,14 +28,14 @@ interface About {
   page?: string
 }
 
-/** The newest conversation that this device began, and the team that was chosen by then. */
+/** The last conversation that this device started, and the team that was chosen at the time. */
 interface StartedConversation {
   key: string
   team: string
 }
 
-/** What the page has set for the user of a pending `identify`. It is not sent until it is released. */
-export interface Held {
+/** The data that the page has set for the user of a pending `identify`. It is not sent until it is released. */
+export interface HeldProfile {
   facts: Facts
   team?: string | null
   /** Page views from this time on belong to that user. */
@@ -44,50 +43,50 @@ export interface Held {
 }
 
 /** Splits off the facts that describe the page. They stay when the user changes. */
-function splitFacts(facts: Facts): [ofPage: Facts, personal: Facts] {
+function splitFacts(facts: Facts): [pageFacts: Facts, personal: Facts] {
   const { language, timezone, ...personal } = facts
   return [{ ...(language && { language }), ...(timezone && { timezone }) }, personal]
 }
 
 export class Profile {
   readonly triggers: Triggers
-  /** Whether the device may keep it: only once the visitor has acted. */
+  /** Whether the device may store the profile. True once the visitor has acted. */
   isPersistent = false
   #store: Store
   #site: string
   #request: SendRequest
   #session: string | null = null
   #about: About = { facts: {} }
-  /** What this page set before its first `identify`; null after that call. */
-  #early: Held | null = { facts: {}, since: Date.now() }
-  #held: Held | null = null
-  #begun: StartedConversation | undefined
-  /** Nodes know something of it, so they must hear that there is nothing any more. */
+  /** The data that this page set before its first `identify`. Null after that call. */
+  #early: HeldProfile | null = { facts: {}, since: Date.now() }
+  #held: HeldProfile | null = null
+  #started: StartedConversation | undefined
+  /** Once `about` has been sent, an empty one must be sent too, to clear it on the node. */
   #hasSentAbout = false
   #visit: Visit | undefined
   #onFactsStored = () => {}
 
-  constructor(store: Store, site: string, ask: SendRequest) {
+  constructor(store: Store, site: string, request: SendRequest) {
     this.#store = store
     this.#site = site
-    this.#request = ask
-    this.triggers = new Triggers(ask)
+    this.#request = request
+    this.triggers = new Triggers(request)
   }
 
-  /** Goes on from what earlier pages said; what this one said already comes before. */
+  /** Merges in the data that earlier pages stored. Values from this page take precedence. */
   async load(): Promise<void> {
-    const [about, visit, begun] = await Promise.all([
+    const [about, visit, started] = await Promise.all([
       this.#store.get<About>(['about', this.#site]).catch(() => undefined),
       this.#store.get<Visit>(['visit', this.#site]).catch(() => undefined),
       this.#store.get<StartedConversation>(['begun', this.#site]).catch(() => undefined),
     ])
-    this.#begun ??= begun
+    this.#started ??= started
     this.#about = { ...about, ...this.#about, facts: { ...about?.facts, ...this.#about.facts } }
     const page = this.#visit?.trail.at(-1)
     this.#visit = page ? nextPage(visit, { ...page, referrer: this.#visit?.referrer }, page.at) : visit
   }
 
-  /** To be said before the first message: it counts from the next conversation on. */
+  /** Must run before the first message is sent, because the profile applies from the next conversation. */
   handleWelcome(session: string): void {
     this.#session = session
     this.#sendAbout()
@@ -95,14 +94,14 @@ export class Profile {
   }
 
   setFacts(facts: Facts): void {
-    const [ofPage, personal] = splitFacts(facts)
+    const [pageFacts, personal] = splitFacts(facts)
     if (this.#early) this.#early.facts = sanitizeFacts({ ...this.#early.facts, ...personal })
     if (!this.#held) {
       this.#addFacts(facts)
       return
     }
     this.#held.facts = sanitizeFacts({ ...this.#held.facts, ...personal })
-    if (Object.keys(ofPage).length > 0) this.#addFacts(ofPage)
+    if (Object.keys(pageFacts).length > 0) this.#addFacts(pageFacts)
   }
 
   #addFacts(facts: Facts) {
@@ -130,7 +129,9 @@ export class Profile {
     this.#sendAbout()
   }
 
-  /** Sets the fact `page` before a message that opens a conversation. Doing so on every page view would cost a write each. */
+  /**
+   * Sets the fact `page` before a message that opens a conversation. Setting it on every view would cost a write each.
+   */
   setOpeningPage(): void {
     const page = this.#visit?.trail.at(-1)?.url
     if (!page || page === this.#about.page) return
@@ -147,15 +148,15 @@ export class Profile {
     })
   }
 
-  /** A message with this key opened a conversation. It stays with its team when another one is chosen for the next. */
+  /** Records that this message opened a conversation, which keeps its team if the visitor later chooses another. */
   startConversation(key: string): void {
     const { team } = this.#about
-    this.#begun = team ? { key, team } : undefined
+    this.#started = team ? { key, team } : undefined
     this.save()
   }
 
   teamOf(key: string): string | null {
-    return this.#begun?.key === key ? this.#begun.team : null
+    return this.#started?.key === key ? this.#started.team : null
   }
 
   visit(page: Page): void {
@@ -163,19 +164,19 @@ export class Profile {
     this.#sendVisit()
   }
 
-  /** Writes down what was said until now. */
+  /** Stores the profile on the device. */
   save(): void {
     if (!this.isPersistent) return
     const rows = [
       [['about', this.#site], this.#hasAbout ? this.#about : undefined],
       [['visit', this.#site], this.#visit],
-      [['begun', this.#site], this.#begun],
+      [['begun', this.#site], this.#started],
     ] as const
     this.#store.write(rows).catch(() => {})
   }
 
-  /** Holds back what the page sets from now on. The first call also takes what it set earlier, such as boot options. */
-  hold(): Held {
+  /** Holds back what the page sets from now on. The first call also includes earlier data, such as boot options. */
+  hold(): HeldProfile {
     const held = this.#early ?? { facts: {}, since: Date.now() }
     this.#early = null
     const others = Object.entries(this.#about.facts).filter(([name]) => !Object.hasOwn(held.facts, name))
@@ -185,8 +186,8 @@ export class Profile {
     return held
   }
 
-  /** Gives what was held to the current visitor. */
-  release(held: Held): void {
+  /** Applies the held data to the current visitor. */
+  release(held: HeldProfile): void {
     const { facts, team } = held
     Object.assign(held, { facts: {}, team: undefined })
     if (team !== undefined) this.#applyTeam(team)
@@ -196,8 +197,8 @@ export class Profile {
     this.#sendVisit()
   }
 
-  /** Drops what was held and not released. */
-  discard(held: Held): void {
+  /** Drops held data that was not released. */
+  discard(held: HeldProfile): void {
     Object.assign(held, { facts: {}, team: undefined })
     if (this.#held !== held) return
     this.#held = null
@@ -220,7 +221,7 @@ export class Profile {
     this.#early &&= { facts: {}, since: Date.now() }
     this.#held = null
     this.#about = { facts: {} }
-    this.#visit = this.#begun = undefined
+    this.#visit = this.#started = undefined
     this.#session = null
     this.#hasSentAbout = false
     this.save()

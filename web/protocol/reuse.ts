@@ -1,6 +1,6 @@
 /**
- * `next`, but made of the parts of `previous` that are the same: so a screen draws only what changed. What has a `key` is
- * compared with what had it before, wherever that stood.
+ * Returns `next` with its unchanged parts replaced by those of `previous`, so that views rerender only what changed.
+ * Array items with a `key` are matched by key, not by position.
  */
 export function reuseUnchanged<T>(previous: unknown, next: T): T {
   if (previous === next || !next || typeof next !== 'object' || !previous || typeof previous !== 'object') return next

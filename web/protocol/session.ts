@@ -1,47 +1,47 @@
-// What this page knows of the visitor's session, and the talk with the node about it: events and history, who has read how
-// far, who writes, the place in the queue, and the end of the conversation.
+// The client's state of the visitor's session, and the requests that maintain it: events, history, read cursors, typing
+// indicators, the queue position and ending the conversation.
 import { BotStream, endsBotTurn } from './bot-stream.ts'
 import type { Bot, Requests, ServerFrame, SessionEvent } from './frames.ts'
 import { EventLog } from './log.ts'
 import type { QueueStatus } from './state.ts'
 
 const HISTORY_PAGE = 100
-const TYPING_LAPSES_MS = 6000
-/** One cursor frame for a burst of events. */
-const TELL_CURSOR_AFTER_MS = 200
-/** What a pong announced and no push brought by then is missing. */
+const TYPING_TIMEOUT_MS = 6000
+/** Batches a burst of events into one cursor frame. */
+const CURSOR_DELAY_MS = 200
+/** Events that a pong announced count as missing if they have not been pushed after this long. */
 const MISSING_AFTER_MS = 2000
 
 export type SendRequest = <V extends keyof Requests>(
   verb: V,
   body: Requests[V],
-  onAnswer?: (frame: ServerFrame) => void,
+  onResponse?: (frame: ServerFrame) => void,
 ) => boolean
 
 export interface SessionEvents {
   request: SendRequest
   onChange(): void
-  /** It happened now, and not before this page was there. */
+  /** Called for events that happened after this page connected. */
   onLive(event: SessionEvent): void
-  /** Events are missing: a new connection brings them. */
+  /** Called when events are missing. Reconnecting fetches them. */
   onGap(): void
 }
 
 export class Session {
   readonly id: string
   readonly log = new EventLog()
-  /** How far the agent has read, and the visitor; null: not known yet. */
+  /** The read cursors of the agent and the visitor. `myRead` is null until it is known. */
   theirRead = 0
   myRead: number | null = null
   queue: QueueStatus | null = null
-  /** The id of the agent who is writing. */
+  /** The ID of the agent who is typing. */
   typing: string | null = null
   readonly botStream = new BotStream(() => this.#events.onChange())
   /** The bot that was seen typing in the open conversation. It has the conversation even before its first message. */
   bot: Bot | undefined
   isAgentOnline: boolean | null = null
   isLoading = false
-  /** The newest page of the history has come. */
+  /** Whether the newest page of history has loaded. */
   hasHistory = false
   #events: SessionEvents
   #loading = Promise.resolve()
@@ -57,7 +57,7 @@ export class Session {
     this.#events = events
   }
 
-  /** A new connection follows the session, whose newest event is `head`. */
+  /** Called when a new connection has subscribed to the session. `head` is its latest seq. */
   handleWelcome(head: number): void {
     this.#liveFrom ??= head
     if (head === 0 && this.log.cursor === undefined) {
@@ -80,16 +80,16 @@ export class Session {
       this.bot = undefined
       this.#wantsHandoff = false
     }
-    const isWhole = this.log.push(event)
-    if (!isWhole) this.#events.onGap()
+    const isContiguous = this.log.push(event)
+    if (!isContiguous) this.#events.onGap()
     else if (isNew) this.#sendCursor()
     this.#events.onChange()
     if (isNew && event.seq > (this.#liveFrom ?? event.seq)) this.#events.onLive(event)
   }
 
-  /** Everything else that nodes say of a session. */
+  /** Handles the session's frames other than events. */
   handleFrame({ cursor, typing, presence, place, pong }: ServerFrame): void {
-    for (const { session, head } of pong?.heads ?? []) if (session === this.id) this.#expect(head)
+    for (const { session, head } of pong?.heads ?? []) if (session === this.id) this.#checkForGap(head)
     if ((cursor ?? typing ?? presence ?? place)?.session !== this.id) return
     if (cursor?.from.kind === 'visitor') this.myRead = Math.max(this.myRead ?? 0, cursor.read ?? 0)
     else if (cursor) this.theirRead = Math.max(this.theirRead, cursor.read ?? 0)
@@ -109,9 +109,9 @@ export class Session {
     this.#events.onChange()
   }
 
-  /** Loads the page before the first event. Resolves when it is there, or when it will not come now. */
+  /** Loads the page before the first event. Resolves when it has loaded or the request has failed. */
   load(): Promise<void> {
-    // The log asks again as soon as this resolves, so resolving early would freeze the page in a loop.
+    // The message list calls this again as soon as it resolves, so resolving early would freeze the page in a loop.
     if (!this.isLoading) this.#loading = this.#loadPage()
     return this.#loading
   }
@@ -134,13 +134,13 @@ export class Session {
     this.#events.onChange()
   }
 
-  /** Ends the conversation that the visitor has before them. What they sent until now has been acked. */
+  /** Ends the conversation that the visitor currently sees. All their messages must have been acked. */
   end(): void {
     this.#seen = this.log.cursor ?? 0
     this.#sendEnd()
   }
 
-  /** Goes on until a node has heard it: with the same `seen` it never ends a later conversation. */
+  /** The request is repeated until a node responds. `seen` prevents a retry from ending a later conversation. */
   #sendEnd() {
     if (this.#seen === null) return
     this.#events.request('close', { session: this.id, seen: this.#seen }, ({ error }) => {
@@ -170,7 +170,7 @@ export class Session {
     clearTimeout(this.#cursorTimer)
   }
 
-  #expect(head: number) {
+  #checkForGap(head: number) {
     const isMissing = () => head > (this.log.cursor ?? head)
     if (!isMissing()) return
     setTimeout(() => {
@@ -185,7 +185,7 @@ export class Session {
       if (!received) return
       const read = this.myRead === null ? {} : { read: this.myRead }
       this.#events.request('cursor', { session: this.id, received, ...read }, frame => this.handleFrame(frame))
-    }, TELL_CURSOR_AFTER_MS)
+    }, CURSOR_DELAY_MS)
   }
 
   #setTyping(agent: string | null) {
@@ -195,6 +195,6 @@ export class Session {
     this.#typingTimer = setTimeout(() => {
       this.typing = null
       this.#events.onChange()
-    }, TYPING_LAPSES_MS)
+    }, TYPING_TIMEOUT_MS)
   }
 }

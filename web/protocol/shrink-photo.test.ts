@@ -1,70 +1,70 @@
 import { describe, expect, it } from 'vitest'
-import { type Picture, shrinkPhoto } from './shrink-photo.ts'
+import { type DecodedImage, shrinkPhoto } from './shrink-photo.ts'
 
 const MAX = 1000
 const photo = (name = 'IMG_2041.HEIC') => new File(['x'], name, { type: 'image/heic' })
 
-/** A picture whose JPEGs have so many bytes for each longer side; what was asked of it goes into `asked`. */
+/** A fake image. `bytesOf` gives its JPEG size for the longer side, and `calls` records the calls to it. */
 function pictureOf(width: number, height: number, bytesOf: (side: number) => number | null) {
-  const asked: string[] = []
-  const picture: Picture = {
+  const calls: string[] = []
+  const picture: DecodedImage = {
     width,
     height,
     encode: async (...size) => {
-      asked.push(size.join('x'))
+      calls.push(size.join('x'))
       const bytes = bytesOf(Math.max(...size))
       return bytes === null ? null : new Blob([new Uint8Array(bytes)], { type: 'image/jpeg' })
     },
-    close: () => asked.push('closed'),
+    close: () => calls.push('closed'),
   }
-  return { asked, decode: async () => picture }
+  return { calls, decode: async () => picture }
 }
 const always = () => true
 
-describe('smallerPhoto', () => {
+describe('shrinkPhoto', () => {
   it.each([
     [8064, 6048, '4096x3072'],
     [6048, 8064, '3072x4096'],
     [3000, 2000, '3000x2000'],
     [16_000, 1, '4096x1'],
   ])('a photo of %i x %i is sent as %s', async (width, height, size) => {
-    const { asked, decode } = pictureOf(width, height, () => MAX)
-    const made = await shrinkPhoto(photo(), MAX, always, decode)
-    expect(made).toMatchObject({ name: 'IMG_2041.jpg', type: 'image/jpeg', size: MAX })
-    expect(asked).toEqual([size, 'closed'])
+    const { calls, decode } = pictureOf(width, height, () => MAX)
+    const result = await shrinkPhoto(photo(), MAX, always, decode)
+    expect(result).toMatchObject({ name: 'IMG_2041.jpg', type: 'image/jpeg', size: MAX })
+    expect(calls).toEqual([size, 'closed'])
   })
 
-  it('is made smaller still while it is above the limit, and then given up', async () => {
+  it('tries smaller sizes while above the limit, then gives up', async () => {
     const grainy = pictureOf(8000, 6000, side => side / 3)
     expect((await shrinkPhoto(photo('a.b.png'), MAX + 100, always, grainy.decode))?.name).toBe('a.b.jpg')
-    expect(grainy.asked).toEqual(['4096x3072', '3072x2304', 'closed'])
-    const endless = pictureOf(8000, 6000, () => MAX + 1)
-    expect(await shrinkPhoto(photo(), MAX, always, endless.decode)).toBeNull()
-    expect(endless.asked).toEqual(['4096x3072', '3072x2304', '2048x1536', 'closed'])
+    expect(grainy.calls).toEqual(['4096x3072', '3072x2304', 'closed'])
+    const oversized = pictureOf(8000, 6000, () => MAX + 1)
+    expect(await shrinkPhoto(photo(), MAX, always, oversized.decode)).toBeNull()
+    expect(oversized.calls).toEqual(['4096x3072', '3072x2304', '2048x1536', 'closed'])
   })
 
-  it('says so when the browser cannot read or write it, and goes on with the next one', async () => {
+  it('returns null if the browser fails, and handles the next photo', async () => {
     const decode = () => Promise.reject(new DOMException('The source image could not be decoded.'))
     expect(await shrinkPhoto(photo(), MAX, always, decode)).toBeNull()
     expect(await shrinkPhoto(photo(), MAX, always, pictureOf(10, 10, () => null).decode)).toBeNull()
     expect(await shrinkPhoto(photo(), MAX, always, pictureOf(10, 10, () => 1).decode)).not.toBeNull()
   })
 
-  it('opens one photo at a time, and none that was cancelled meanwhile', async () => {
+  it('decodes one photo at a time and skips cancelled ones', async () => {
     const [first, second, third] = [1, 2, 3].map(() => pictureOf(10, 10, () => 1))
     const order: string[] = []
     const opening = (name: string, of: typeof first) => async () => {
-      order.push(`${name} ${first?.asked.includes('closed')}`)
+      order.push(`${name} ${first?.calls.includes('closed')}`)
       return (of as NonNullable<typeof first>).decode()
     }
     let isWanted = true
-    const made = [
+    const result = [
       shrinkPhoto(photo(), MAX, always, opening('first', first)),
       shrinkPhoto(photo(), MAX, () => isWanted, opening('second', second)),
       shrinkPhoto(photo(), MAX, always, opening('third', third)),
     ]
     isWanted = false
-    expect((await Promise.all(made)).map(Boolean)).toEqual([true, false, true])
+    expect((await Promise.all(result)).map(Boolean)).toEqual([true, false, true])
     expect(order).toEqual(['first false', 'third true'])
   })
 })

@@ -1,24 +1,24 @@
-// Makes photos small enough to be sent. Phones take some of 12 to 25 MB. Loaded when somebody chooses one.
+// Shrinks photos to fit the upload limit, because phone photos can be 12 to 25 MB. Loaded on demand.
 
-/** The longer side in pixels, and those that are tried next when the file is still too large. */
+/** The lengths of the longer side in pixels, tried in order until the file is small enough. */
 const SIDES = [4096, 3072, 2048]
 const QUALITY = 0.85
 
-export interface Picture {
+export interface DecodedImage {
   width: number
   height: number
-  /** As a JPEG of that size; null: the browser can't do it. */
+  /** Encodes a JPEG of this size. Returns null if the browser cannot. */
   encode(width: number, height: number): Promise<Blob | null>
   close(): void
 }
-/** Rejects what the browser can't read. */
-export type Decode = (file: Blob) => Promise<Picture>
+/** Rejects if the browser cannot decode the file. */
+export type Decode = (file: Blob) => Promise<DecodedImage>
 
-let last: Promise<unknown> = Promise.resolve()
+let queue: Promise<unknown> = Promise.resolve()
 
 /**
- * The photo as a JPEG of at most `bytesMax`; null: the browser can't make one, or it is wanted no longer. One photo at a
- * time is made: open ones take 200 MB of memory.
+ * Returns the photo as a JPEG of at most `bytesMax`, or null if that fails or the upload was cancelled. Photos are
+ * processed one at a time, because a decoded photo takes 200 MB of memory.
  */
 export function shrinkPhoto(
   file: File,
@@ -26,9 +26,9 @@ export function shrinkPhoto(
   isWanted: () => boolean,
   decode: Decode = open,
 ): Promise<File | null> {
-  const made = last.then(() => (isWanted() ? shrink(file, bytesMax, decode) : null)).catch(() => null)
-  last = made.then(() => {})
-  return made
+  const result = queue.then(() => (isWanted() ? shrink(file, bytesMax, decode) : null)).catch(() => null)
+  queue = result.then(() => {})
+  return result
 }
 
 async function shrink(file: File, bytesMax: number, decode: Decode): Promise<File | null> {
@@ -37,8 +37,8 @@ async function shrink(file: File, bytesMax: number, decode: Decode): Promise<Fil
   try {
     for (const side of SIDES) {
       const scale = Math.min(1, side / longer)
-      const sized = (length: number) => Math.max(1, Math.round(length * scale))
-      const jpeg = await picture.encode(sized(picture.width), sized(picture.height))
+      const scaled = (length: number) => Math.max(1, Math.round(length * scale))
+      const jpeg = await picture.encode(scaled(picture.width), scaled(picture.height))
       if (jpeg && jpeg.size <= bytesMax) return new File([jpeg], jpegName(file.name), { type: jpeg.type })
     }
     return null
@@ -49,8 +49,8 @@ async function shrink(file: File, bytesMax: number, decode: Decode): Promise<Fil
 
 const jpegName = (name: string) => `${name.replace(/\.[^.]*$/, '')}.jpg`
 
-async function open(file: Blob): Promise<Picture> {
-  // Without options it comes upright. The option that says so is unknown to older browsers, which then refuse.
+async function open(file: Blob): Promise<DecodedImage> {
+  // The default applies the photo's orientation. Older browsers reject the explicit option for that.
   const bitmap = await createImageBitmap(file)
   const { width, height } = bitmap
   return { width, height, encode: (...size) => encode(bitmap, ...size), close: () => bitmap.close() }
@@ -61,13 +61,13 @@ async function encode(bitmap: ImageBitmap, width: number, height: number): Promi
   Object.assign(canvas, { width, height })
   const context = canvas.getContext('2d')
   if (!context) return null
-  // What one can see through would become black.
+  // Transparent areas would otherwise turn black.
   context.fillStyle = '#fff'
   context.fillRect(0, 0, width, height)
   context.imageSmoothingQuality = 'high'
   context.drawImage(bitmap, 0, 0, width, height)
   const jpeg = await new Promise<Blob | null>(done => canvas.toBlob(done, 'image/jpeg', QUALITY))
-  // Safari keeps a canvas's memory for a while, and has little of it.
+  // Safari has little canvas memory and frees it late.
   canvas.width = canvas.height = 0
   return jpeg
 }

@@ -1,11 +1,11 @@
-// What the widget's screens are drawn from. A `ChatState` is a snapshot: it never changes, the next one takes its place,
-// and parts that stayed the same are the same objects.
+// The state that the widget renders. A `ChatState` is an immutable snapshot, and unchanged parts keep their identity
+// from one snapshot to the next.
 import type { Bot } from './frames.ts'
 
 export interface ChatState {
   /**
-   * `idle`: no socket is needed yet, because the visitor has not acted. `connecting`: for up to 3 s, worth no word.
-   * `offline`: longer than that. Writing goes on in every state.
+   * `idle`: no socket is needed yet, because the visitor has not acted. `connecting`: disconnected for up to 3 s, which
+   * is not shown. `offline`: disconnected for longer. The visitor can write in every state.
    */
   connection: 'idle' | 'connecting' | 'online' | 'offline'
   /** Why the chat cannot be used: the site requires a verified visitor, does not exist, or has no trusted key. */
@@ -25,47 +25,47 @@ export interface ChatState {
   email?: string | undefined
   /** The team that is chosen for the next conversation. */
   team?: string | undefined
-  /** Oldest first; what is not sent yet stands at the end. */
+  /** Oldest first, with unsent messages at the end. */
   items: readonly TimelineItem[]
   /** False once `items` begins with the first event of the session. */
   hasEarlier: boolean
   isLoadingEarlier: boolean
-  /** Files that were chosen and belong to no message yet. */
+  /** Selected files that are not attached to a message yet. */
   uploads: readonly Upload[]
-  /** Those whose first event is in `items`, oldest first. */
+  /** The conversations whose first event is in `items`, oldest first. */
   conversations: readonly Conversation[]
-  /** The newest, open or not. Null before the first message. */
+  /** The newest conversation, open or closed. Null before the first message. */
   conversation: Conversation | null
-  /** The place in the queue, while the conversation waits. */
+  /** The queue position, while the conversation is waiting. */
   queue: QueueStatus | null
-  /** The agent who is writing just now. */
+  /** The agent who is typing. */
   typing: Agent | null
   /** Set while a bot is writing its answer. */
   botDraft?: BotDraft | null
   /** Whether the conversation's agent has a console open. Null: not known. */
   isAgentOnline: boolean | null
-  /** Messages of others that `read()` has not covered. */
+  /** The number of incoming messages that `read()` has not marked as read. */
   unread: number
-  /** The seq of the first of them, for a line "New messages". */
+  /** The seq of the first unread message, for the "New messages" divider. */
   firstUnread: number | null
-  /** What a trigger or an agent said before the visitor wrote, until it is answered, declined or over. */
+  /** A prompt or an invitation, until it is answered, is declined or expires. */
   card: Card | null
-  /** The last text given to `typing()`: it outlives the page, and `send` empties it. */
+  /** The last text passed to `typing()`. It survives page loads, and `send` clears it. */
   draft: string
-  /** The newest conversation has ended, an agent was in it, and it may be rated (again). */
+  /** The newest conversation has ended and had an agent, so it can be rated or rated again. */
   canRate: boolean
 }
 
 export interface SiteInfo {
-  /** False while nothing is known of the site: show the panel's header, not "closed". */
+  /** False until the settings have loaded. Until then, views should show the panel's header and not "closed". */
   isLoaded: boolean
   isOpen: boolean
-  /** When it opens again, in ms since 1970. Null: open, or nobody knows. */
+  /** The next opening time in Unix milliseconds. Null if the site is open or the time is unknown. */
   opens: number | null
   appearance: Appearance
   teams: readonly Team[]
   agents: readonly Agent[]
-  /** The usual time to an answer. */
+  /** The typical reply time. */
   replyMinutes: number | null
   /** False if no agent is online. Older nodes send none of the following. */
   isAvailable?: boolean
@@ -81,7 +81,7 @@ export interface SiteInfo {
   emailsTranscripts?: boolean
 }
 
-/** Every part may be missing: the site has not set it. */
+/** A field is missing if the site has not set it. */
 export interface Appearance {
   name?: string
   /** `#rrggbb` */
@@ -99,7 +99,7 @@ export interface Appearance {
   suggestions?: boolean
   greeting?: Translations
   topics?: Readonly<Record<string, readonly string[]>>
-  /** Asked before the first message. `name` is `name`, `email`, or whatever the site wants to know. */
+  /** The fields of the pre-chat form. A field's `name` is `name`, `email` or a custom name. */
   fields?: readonly FormField[]
   privacy_url?: string
 }
@@ -127,7 +127,7 @@ export interface Team {
 
 export interface Agent {
   agent: string
-  /** Null: the node tells no names. Say "we" or the site's name, never the id. */
+  /** Null if the node does not send names. Show "we" or the site's name then, never the ID. */
   name: string | null
   picture: string | null
 }
@@ -141,34 +141,34 @@ export interface BotDraft {
 export type TimelineItem = MessageItem | PromptItem | JoinedItem | WaitingItem | EndedItem
 
 interface Item {
-  /** Stays the same from `sending` to `read`: use it as the list's key. */
+  /** A stable list key. It does not change between `sending` and `read`. */
   key: string
-  /** Its number in the session. Null until the node has it. */
+  /** The item's sequence number. Null until a node has acked it. */
   seq: number | null
-  /** In ms since 1970. */
+  /** In Unix milliseconds. */
   at: number
 }
 
 export interface MessageItem extends Item {
   kind: 'message'
   from: 'visitor' | 'agent' | 'system'
-  /** Who, when `from` is `agent`. */
+  /** The author, if `from` is `agent`. */
   agent: Agent | null
   /** The bot that wrote it. */
   bot?: Bot
   /** Markdown if a bot or an agent wrote it. Empty with `files`, or when it was recalled. */
   text: string
   files: readonly FileInfo[]
-  /** The seq of the message that this one answers. */
+  /** The seq of the message that this one replies to. */
   replyTo: number | null
   /** Set if it is end-to-end encrypted. */
   encryption?: 'decrypted' | 'unreadable'
   isEdited: boolean
   isRecalled: boolean
   reactions: readonly Reaction[]
-  /** Answers to choose from; the chosen one is sent as a text with `replyTo`. */
+  /** Quick replies. The chosen one is sent as a message with `replyTo`. */
   choices: readonly string[]
-  /** Of the visitor's own messages; null for others. */
+  /** The delivery state of the visitor's own messages. Null for other messages. */
   delivery: 'sending' | 'delivered' | 'read' | 'failed' | null
   /** Why it `failed`: `forbidden` includes filters and blocked words. `retry(key)` cannot help with `too_long`. */
   failure: 'refused' | 'forbidden' | 'too_long' | null
@@ -176,28 +176,28 @@ export interface MessageItem extends Item {
 
 export interface Reaction {
   emoji: string
-  /** The visitor put it there. */
+  /** The visitor added this reaction. */
   isMine: boolean
   isTheirs: boolean
 }
 
-/** A trigger's text, or an agent's first word. The visitor's answer opens the conversation. */
+/** A trigger's prompt or an agent's invitation. The visitor's reply opens the conversation. */
 export interface PromptItem extends Item {
   kind: 'prompt'
   from: 'agent' | 'system'
   agent: Agent | null
-  /** As whom the trigger speaks. */
+  /** The sender name that the trigger shows. */
   name: string | null
   text: string
 }
 
-/** An agent has the conversation from here on. */
+/** An agent was assigned to the conversation. */
 export interface JoinedItem extends Item {
   kind: 'joined'
   agent: Agent
 }
 
-/** The conversation waits for an agent again. */
+/** The conversation is back in the queue. */
 export interface WaitingItem extends Item {
   kind: 'waiting'
 }
@@ -213,7 +213,7 @@ export interface FileInfo {
   name: string
   type: string
   bytes: number
-  /** Whole addresses, good for at least an hour. Images are shown, everything else is only ever saved. */
+  /** An absolute URL that is valid for at least an hour. Images are displayed, and other files are only downloaded. */
   url: string
   image: { width: number; height: number; thumbnail: string } | null
   /** Set if the content at `url` is encrypted. */
@@ -226,13 +226,16 @@ export interface Upload {
   bytes: number
   /** 0 to 1 */
   progress: number
-  /** `waiting`: no network or no room; it goes on by itself. */
+  /** `waiting`: the network is down or the node is busy. The upload resumes automatically. */
   state: 'uploading' | 'waiting' | 'done' | 'failed'
   /** It is `waiting` because of a rate limit. */
   isLimited?: boolean
-  /** `too_large`: above 10 MiB or a proxy's limit. `quota`: too many files today. `storage_full`: the site's quota or the disk is full. `empty`: no bytes. */
+  /**
+   * `too_large`: above 10 MiB or a proxy's limit. `quota`: too many files today. `storage_full`: the site's quota or
+   * the disk is full. `empty`: the file has no bytes.
+   */
   failure: 'too_large' | 'quota' | 'storage_full' | 'empty' | 'refused' | null
-  /** Once it is `done`. */
+  /** Set once the upload is `done`. */
   file: FileInfo | null
 }
 
@@ -243,21 +246,21 @@ export interface Conversation {
   /** The bot that has the conversation, or had it until it ended. */
   bot?: Bot
   startedAt: number
-  /** When something was last said in it. */
+  /** The time of the last message. */
   lastAt: number
   lastText: string
-  /** Who has or had it last. */
+  /** The current or last assignee. */
   agent: Agent | null
-  /** The team that the visitor chose for it, while it is known to be there. */
+  /** The team that the visitor chose. Null once the conversation may have moved to another team. */
   team: string | null
   rating: { score: number; comment: string } | null
 }
 
 export interface QueueStatus {
-  /** 1 is next, 0: an agent is being asked. */
+  /** 1 means next in line, and 0 means that the conversation is being offered to an agent. */
   position: number
   waitMs: number | null
-  /** The site is closed until then; 0: nobody knows until when. Null: it is open. */
+  /** When the site reopens, or 0 if that is unknown. Null if the site is open. */
   opens: number | null
 }
 
@@ -265,13 +268,13 @@ export interface Card {
   key: string
   kind: 'prompt' | 'invitation'
   text: string
-  /** As whom it is said; null: the site. */
+  /** The sender's name. Null means the site. */
   name: string | null
   agent: Agent | null
 }
 
-/** Who the visitor is, proved by the site's server: see docs/REST.md. */
+/** A proof of the visitor's identity, signed by the site's server. See docs/REST.md. */
 export type Identity = { token: string } | { hmac: { user: string; hash: string } }
 
-/** What the page knows of its visitor: up to 32 facts. */
+/** Up to 32 facts that the host page provides about the visitor. */
 export type Facts = Readonly<Record<string, string>>

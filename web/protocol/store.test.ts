@@ -5,7 +5,7 @@ import { memoryStore, openStore } from './store.ts'
 test.each([
   ['device', openStore],
   ['memory', async () => memoryStore()],
-])('the %s keeps rows in the order of their keys', async (_, open) => {
+])('the %s store lists rows in key order', async (_, open) => {
   const store = await open()
   const rows = [10, 9, 2].map(n => [['unsent', 'demo', 'd-1', n], `text ${n}`] as const)
   await store.write([...rows, [['unsent', 'demo', 'd-2', 1], 'other'], [['unsent', 'demos', 'd-1', 1], 'another site']])
@@ -20,7 +20,7 @@ test.each([
   expect(await store.get(['account', 'other'])).toBeUndefined()
 })
 
-test('what the device keeps is there for the next page', async () => {
+test('the device store persists across page loads', async () => {
   await (await openStore()).write([[['draft', 'demo'], 'half a sent']])
   expect(await (await openStore()).get(['draft', 'demo'])).toBe('half a sent')
 })

@@ -1,25 +1,25 @@
-// What the device keeps, so that a reload goes on where the page was: who the visitor is, and what is not acked yet.
-// Where browsers forbid it (third-party storage, private windows) a map in memory takes its place.
+// The device's persistent store for state that must survive a reload, such as the visitor and unacked messages.
+// If the browser blocks storage, as in third-party frames or private windows, an in-memory map is used instead.
 
-/** Keys are lists, so that all below one can be read: ['unsent', site, device, n]. */
+/** Keys are arrays, so that they can be listed by prefix: ['unsent', site, device, n]. */
 export type Key = readonly (string | number)[]
 
 export interface Store {
   get<T>(key: Key): Promise<T | undefined>
-  /** Everything whose key begins with `key`, in the order of the keys. */
+  /** Returns all values whose key starts with `key`, in key order. */
   list<T>(key: Key): Promise<T[]>
-  /** Writes all of it or nothing; undefined removes. Resolves when it is on the disk. */
+  /** Writes all entries atomically. An undefined value deletes its key. Resolves when the write is on disk. */
   write(entries: readonly (readonly [Key, unknown])[]): Promise<void>
 }
 
 export function memoryStore(): Store {
   const rows = new Map<string, { key: Key; value: unknown }>()
   const id = (key: Key) => JSON.stringify(key)
-  const below = (key: Key) => id(key).slice(0, -1)
+  const prefixOf = (key: Key) => id(key).slice(0, -1)
   return {
     get: async <T>(key: Key) => rows.get(id(key))?.value as T | undefined,
     async list<T>(key: Key) {
-      const found = [...rows.values()].filter(row => id(row.key).startsWith(`${below(key)},`))
+      const found = [...rows.values()].filter(row => id(row.key).startsWith(`${prefixOf(key)},`))
       return found.sort((a, b) => compare(a.key, b.key)).map(row => row.value as T)
     },
     async write(entries) {
@@ -37,7 +37,7 @@ function compare(a: Key, b: Key): number {
 }
 
 const TABLE = 'rows'
-const OPEN_WITHIN_MS = 2000
+const OPEN_TIMEOUT_MS = 2000
 
 const promisify = <T>(request: IDBRequest<T>) =>
   new Promise<T>((resolve, reject) => {
@@ -48,11 +48,11 @@ const promisify = <T>(request: IDBRequest<T>) =>
 function openDatabase(name: string): Promise<IDBDatabase> {
   const opening = indexedDB.open(name, 1)
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE)
-  const late = new Promise<never>((_, reject) => setTimeout(reject, OPEN_WITHIN_MS))
-  return Promise.race([promisify(opening), late])
+  const timeout = new Promise<never>((_, reject) => setTimeout(reject, OPEN_TIMEOUT_MS))
+  return Promise.race([promisify(opening), timeout])
 }
 
-/** The device's store, or one in memory when there is none or it does not answer. */
+/** Opens the device's store. Falls back to memory if it is unavailable or does not open in time. */
 export async function openStore(onFallback?: () => void, name = 'everdesk'): Promise<Store> {
   try {
     return new DeviceStore(await openDatabase(name))
@@ -74,7 +74,7 @@ class DeviceStore implements Store {
     try {
       return begin()
     } catch {
-      // Browsers end the connection of pages that were asleep.
+      // Browsers close the database connection of suspended pages.
       this.#database = await openDatabase(this.#database.name)
       return begin()
     }
@@ -85,7 +85,7 @@ class DeviceStore implements Store {
   }
 
   async list<T>(key: Key): Promise<T[]> {
-    // A list is behind every number and text.
+    // In IndexedDB, an array sorts after every number and string.
     return promisify((await this.#rows('readonly')).getAll(IDBKeyRange.bound([...key], [...key, []])))
   }
 
@@ -102,7 +102,7 @@ class DeviceStore implements Store {
   }
 }
 
-/** A store that can be used at once while it is being opened. */
+/** Returns a store that can be used immediately, and whose calls wait for `opening`. */
 export function deferredStore(opening: Promise<Store>): Store {
   return {
     get: async key => (await opening).get(key),

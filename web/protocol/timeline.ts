@@ -1,12 +1,12 @@
-// Turns the events of a session, and what is not sent yet, into what a screen shows. Pure: the same events make the same
-// timeline, in whatever order they came.
+// Builds the timeline that views render from a session's events and the unsent entries. It is pure: the same events
+// produce the same timeline, regardless of the order in which they arrived.
 import { plainTextOf } from '../ui/markdown-parser.ts'
 import { encryptionOf } from './end-to-end/events.ts'
 import type { Bot, Party, SendBody, SessionEvent, WireFile } from './frames.ts'
 import type { OutboxEntry } from './outbox.ts'
 import type { Agent, Card, Conversation, FileInfo, MessageItem, TimelineItem } from './state.ts'
 
-/** What was said before the visitor said who they are: another session has it, and this page remembers it. */
+/** The history from before the visitor was identified. It belongs to another session, so this device stores a copy. */
 export interface MergedHistory {
   events: readonly SessionEvent[]
   theirRead: number
@@ -14,7 +14,7 @@ export interface MergedHistory {
 
 export interface TimelineInput {
   earlier?: MergedHistory
-  /** In the order of their seqs. */
+  /** Ordered by seq. */
   events: readonly SessionEvent[]
   /** The bot that was seen typing in the open conversation. */
   typingBot?: Bot | undefined
@@ -23,9 +23,9 @@ export interface TimelineInput {
   agentOf(id: string): Agent
   /** The team that the visitor chose for the conversation that begins with this item. */
   teamOf(key: string): string | null
-  /** The node's address, for files. */
+  /** The node's base URL, for resolving file URLs. */
   base: string
-  /** How far the agent has read, and the visitor. Null: nothing is known of it yet. */
+  /** The read cursors of the agent and the visitor. `myRead` is null until it is known. */
   theirRead: number
   myRead: number | null
   now: number
@@ -37,7 +37,7 @@ export interface Timeline {
   card: Card | null
   unread: number
   firstUnread: number | null
-  /** Conversations that this session has had, by which nodes number them. */
+  /** The number of conversations in this session. Nodes number conversations by this count. */
   count: number
 }
 
@@ -48,20 +48,20 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] }
 
 export function fileInfo(base: string, file: WireFile): FileInfo {
   const { id, name, type, bytes, width, height, thumbnail } = file
-  // Addresses begin with the node's root, which a proxy may have below a sub-path.
-  const whole = (path: string) => new URL(path.replace(/^\//, ''), base).href
-  const url = whole(file.url)
-  const image = width && height ? { width, height, thumbnail: thumbnail ? whole(thumbnail) : url } : null
+  // Paths are relative to the node's root, which a proxy may serve under a subpath.
+  const toAbsolute = (path: string) => new URL(path.replace(/^\//, ''), base).href
+  const url = toAbsolute(file.url)
+  const image = width && height ? { width, height, thumbnail: thumbnail ? toAbsolute(thumbnail) : url } : null
   return { id, name, type, bytes, url, image, ...(file.key && { secret: file.key }) }
 }
 
-export function buildTimeline(facts: TimelineInput): Timeline {
-  return new TimelineBuilder(facts).build()
+export function buildTimeline(input: TimelineInput): Timeline {
+  return new TimelineBuilder(input).build()
 }
 
-/** Reads the events once, in their order. */
+/** Processes the events in order, in a single pass. */
 class TimelineBuilder {
-  #facts: TimelineInput
+  #input: TimelineInput
   #items: TimelineItem[] = []
   #messages = new Map<number, Mutable<MessageItem>>()
   #conversations: Mutable<Conversation>[] = []
@@ -73,20 +73,20 @@ class TimelineBuilder {
   #hasUnreadAnswer = false
   #firstUnread: number | null = null
 
-  constructor(facts: TimelineInput) {
-    this.#facts = facts
+  constructor(input: TimelineInput) {
+    this.#input = input
   }
 
   build(): Timeline {
-    if (this.#facts.earlier) this.#readEarlier(this.#facts.earlier)
-    for (const event of this.#facts.events) this.#add(event)
-    const { unsent, failed } = this.#facts
+    if (this.#input.earlier) this.#readEarlier(this.#input.earlier)
+    for (const event of this.#input.events) this.#add(event)
+    const { unsent, failed } = this.#input
     for (const entry of [...failed, ...unsent].sort((a, b) => a.at - b.at)) this.#addUnsent(entry)
-    this.#giveToBot(this.#facts.typingBot)
+    this.#assignToBot(this.#input.typingBot)
     return {
       items: this.#items,
       conversations: this.#conversations,
-      // An unread answer comes first.
+      // An unread reply takes precedence over the card.
       card: this.#hasUnreadAnswer ? null : this.#card,
       unread: this.#unread,
       firstUnread: this.#firstUnread,
@@ -94,27 +94,27 @@ class TimelineBuilder {
     }
   }
 
-  /** Merging closes the conversation there and goes on with it here, as one. */
+  /** A merge closes the conversation in the old session and continues it in this one. Both parts are shown as one. */
   #readEarlier({ events, theirRead }: MergedHistory) {
-    const facts = this.#facts
-    this.#facts = { ...facts, theirRead, myRead: null }
+    const input = this.#input
+    this.#input = { ...input, theirRead, myRead: null }
     const last = events.at(-1)
-    const isCut = last?.kind === 'closed' && last.by?.kind === 'system'
-    for (const event of isCut ? events.slice(0, -1) : events) this.#add(event)
-    // Nothing can be done to these any more.
-    const old = ({ key }: { key: string }) => `earlier ${key}`
+    const wasClosedByMerge = last?.kind === 'closed' && last.by?.kind === 'system'
+    for (const event of wasClosedByMerge ? events.slice(0, -1) : events) this.#add(event)
+    // Items from the old session are read-only.
+    const earlierKey = ({ key }: { key: string }) => `earlier ${key}`
     this.#items = this.#items.map(item => ({
       ...item,
-      key: old(item),
+      key: earlierKey(item),
       seq: null,
-      // Numbers of the other session mean something else here.
+      // A seq of the old session would refer to a different message in this one.
       ...(item.kind === 'message' && { replyTo: null }),
     }))
-    this.#conversations = this.#conversations.map(each => ({ ...each, key: old(each) }))
+    this.#conversations = this.#conversations.map(each => ({ ...each, key: earlierKey(each) }))
     this.#messages.clear()
     this.#card = null
     this.#count = 0
-    this.#facts = facts
+    this.#input = input
   }
 
   get #last(): Mutable<Conversation> | undefined {
@@ -122,7 +122,7 @@ class TimelineBuilder {
   }
 
   #agent(party: Party | undefined): Agent | null {
-    return party?.kind === 'agent' ? this.#facts.agentOf(party.id) : null
+    return party?.kind === 'agent' ? this.#input.agentOf(party.id) : null
   }
 
   #add(event: SessionEvent) {
@@ -142,11 +142,11 @@ class TimelineBuilder {
         if (target) react(target, event.emoji ?? '', event.from?.kind === 'visitor', event.on !== false)
         return
       case 'assigned':
-        return this.#join(this.#facts.agentOf(event.agent ?? ''), head)
+        return this.#join(this.#input.agentOf(event.agent ?? ''), head)
       case 'queued':
       case 'reopened':
         this.#items.push({ ...head, kind: 'waiting' })
-        // Whoever gave it back may have given it to another team.
+        // The conversation may have been requeued to another team.
         if (this.#last) Object.assign(this.#last, { state: 'waiting', team: null, bot: undefined })
         this.#isWithAgents = true
         return
@@ -180,55 +180,55 @@ class TimelineBuilder {
       ...(event.bot && { bot: event.bot }),
       ...encryptionOf(event),
       text,
-      files: attachments.map(file => fileInfo(this.#facts.base, file)),
+      files: attachments.map(file => fileInfo(this.#input.base, file)),
       replyTo: event.reply_to ?? null,
       isEdited: false,
       isRecalled: text === '' && attachments.length === 0,
       reactions: [],
       choices: event.choices ?? [],
-      delivery: !isMine ? null : seq <= this.#facts.theirRead ? 'read' : 'delivered',
+      delivery: !isMine ? null : seq <= this.#input.theirRead ? 'read' : 'delivered',
       failure: null,
     }
     this.#messages.set(seq, item)
     this.#items.push(item)
     this.#recordMessage(item)
-    this.#giveToBot(event.bot)
+    this.#assignToBot(event.bot)
     if (isMine) this.#card = null
     else if (this.#countUnread(seq)) this.#hasUnreadAnswer = true
   }
 
-  #giveToBot(bot: Bot | undefined) {
+  #assignToBot(bot: Bot | undefined) {
     const last = this.#last
     if (bot && last && last.state !== 'ended' && !this.#isWithAgents) Object.assign(last, { state: 'bot', bot })
   }
 
-  /** Keeps the conversation's last words; a visitor's message opens one when none is open. */
+  /** Updates the conversation's preview. A visitor's message opens a conversation if none is open. */
   #recordMessage(item: MessageItem) {
     const { key, from, at, text, files } = item
     if (from === 'visitor') this.#ensureOpen(key, at)
     const last = this.#last
-    const words = plainTextOf({ ...item, text: text.slice(0, PREVIEW_CHARS_MAX) })
-    if (last) Object.assign(last, { lastAt: at, lastText: words || (files[0]?.name ?? '') })
+    const preview = plainTextOf({ ...item, text: text.slice(0, PREVIEW_CHARS_MAX) })
+    if (last) Object.assign(last, { lastAt: at, lastText: preview || (files[0]?.name ?? '') })
   }
 
-  /** Sees to it that there is an open conversation: a message opens one, and so does merging. */
+  /** Returns the open conversation, creating one if necessary. Both a message and a merge can open one. */
   #ensureOpen(key: string, at: number): Mutable<Conversation> {
     let last = this.#last
     if (!last || last.state === 'ended') {
-      const team = this.#facts.teamOf(key)
+      const team = this.#input.teamOf(key)
       last = { key, state: 'waiting', startedAt: at, lastAt: at, lastText: '', agent: null, team, rating: null }
       this.#conversations.push(last)
       this.#count++
       this.#isWithAgents = false
     }
-    // One that was begun in the earlier session is the first of this one.
+    // A conversation that started in the old session counts as the first of this one.
     this.#count ||= 1
     return last
   }
 
   /** Returns whether the item is unread. */
   #countUnread(seq: number): boolean {
-    const { myRead } = this.#facts
+    const { myRead } = this.#input
     if (myRead === null || seq <= myRead) return false
     this.#unread++
     this.#firstUnread ??= seq
@@ -249,7 +249,7 @@ class TimelineBuilder {
     const key = `s${seq}`
     this.#items.push({ kind: 'prompt', key, seq, at, from: agent ? 'agent' : 'system', agent, name, text })
     this.#countUnread(seq)
-    const { now, myRead } = this.#facts
+    const { now, myRead } = this.#input
     const isOver = event.until !== undefined && event.until <= now
     if (isOver || myRead === null || seq <= myRead) return
     this.#card = { key, kind: agent ? 'invitation' : 'prompt', text, name: agent?.name ?? name, agent }
@@ -257,7 +257,7 @@ class TimelineBuilder {
 
   #addUnsent({ cid, at, body, files = [], failure }: OutboxEntry) {
     if (body.edit || body.recall || body.react || body.rate || body.decline) {
-      // What was done beside writing is shown as if it had happened.
+      // Acts other than messages are applied optimistically.
       if (!failure) this.#add(eventOf(body, { session: '', seq: 0, ts: at }))
       return
     }
@@ -269,7 +269,7 @@ class TimelineBuilder {
       from: 'visitor',
       agent: null,
       text: body.text ?? '',
-      files: files.map(file => fileInfo(this.#facts.base, file)),
+      files: files.map(file => fileInfo(this.#input.base, file)),
       replyTo: body.reply_to ?? null,
       isEdited: false,
       isRecalled: false,
@@ -284,14 +284,14 @@ class TimelineBuilder {
   }
 }
 
-/** The event that comes of a send of the visitor. */
+/** Returns the event that a visitor's send produces. */
 export function eventOf(
   { text, reply_to, edit, recall, react, rate, decline }: SendBody,
-  place: { session: string; seq: number; ts: number; cid?: string },
+  position: { session: string; seq: number; ts: number; cid?: string },
   attachments?: readonly WireFile[],
 ): SessionEvent {
   const from = { kind: 'visitor', id: '' } as const
-  const { session, seq, ts, cid } = place
+  const { session, seq, ts, cid } = position
   const head = { session, seq, ts, cid, from }
   if (edit) return { ...head, kind: 'edited', ...edit }
   if (recall) return { ...head, kind: 'recalled', ...recall }
@@ -302,9 +302,9 @@ export function eventOf(
 }
 
 function react(item: Mutable<MessageItem>, emoji: string, isMine: boolean, on: boolean) {
-  const whose = isMine ? 'isMine' : 'isTheirs'
-  const known = item.reactions.find(reaction => reaction.emoji === emoji) ?? { emoji, isMine: false, isTheirs: false }
-  const changed = { ...known, [whose]: on }
-  const others = item.reactions.filter(reaction => reaction !== known)
+  const flag = isMine ? 'isMine' : 'isTheirs'
+  const existing = item.reactions.find(reaction => reaction.emoji === emoji) ?? { emoji, isMine: false, isTheirs: false }
+  const changed = { ...existing, [flag]: on }
+  const others = item.reactions.filter(reaction => reaction !== existing)
   item.reactions = changed.isMine || changed.isTheirs ? [...others, changed] : others
 }

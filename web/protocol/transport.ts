@@ -1,20 +1,23 @@
-// The way that frames take to a node and back. fallback.ts chooses between WebSocket and the two ways over plain HTTP.
+// The interface for exchanging frames with a node. fallback.ts chooses between WebSocket and the two HTTP transports.
 
 export interface Transport {
   send(frame: string): void
-  /** Nothing is reported after this. */
+  /** No event is reported after this call. */
   close(): void
 }
 
 export interface TransportEvents {
-  /** The node can be talked to. Comes again when another transport has opened because the first one stays silent. */
+  /** Frames can be sent. Called again if a fallback transport opens because the first one is silent. */
   onOpen(): void
   onFrame(frame: string): void
-  /** It is over, whoever ended it, also when it never opened. Called once. */
+  /** Called once when the connection ends for any reason, even if it never opened. */
   onClose(): void
 }
 
-/** Begins to connect to the node below this address (`https://chat.example/desk/`). Never throws, and reports nothing before it returns. */
+/**
+ * Starts connecting to the node at `base`, such as `https://chat.example/desk/`. It never throws, and reports no event
+ * before it returns.
+ */
 export type Connect = (base: string, events: TransportEvents) => Transport
 
 export const connectWebSocket: Connect = (base, events) => {
@@ -25,7 +28,7 @@ export const connectWebSocket: Connect = (base, events) => {
   return {
     send: frame => socket.send(frame),
     close() {
-      // A dead network lets close() take a minute, and its event must not hit the next connection.
+      // On a dead network, `close()` can take a minute, and its event must not affect the next connection.
       socket.onopen = socket.onmessage = socket.onclose = null
       socket.close(1000)
     },

@@ -4,7 +4,7 @@ import { FILE_BYTES_MAX, Uploads } from './uploads.ts'
 
 vi.mock('./shrink-photo.ts', () => ({ shrinkPhoto: vi.fn() }))
 
-/** What went to the node: the name in the address, and the file. */
+/** The uploads that were sent: the name in the URL, and the file. */
 let sent: { name: string | null; body: File }[] = []
 let requests: Request[] = []
 class Request {
@@ -13,8 +13,8 @@ class Request {
   getResponseHeader = () => 'text/html'
   upload = {}
   #name: string | null = null
-  open(_: string, address: string) {
-    this.#name = new URL(address).searchParams.get('name')
+  open(_: string, url: string) {
+    this.#name = new URL(url).searchParams.get('name')
   }
   setRequestHeader() {}
   send(body: File) {
@@ -25,13 +25,13 @@ class Request {
 const file = (name: string, type: string, bytes: number) => new File([new Uint8Array(bytes)], name, { type })
 const photo = () => file('IMG_1.heic', 'image/heic', FILE_BYTES_MAX + 1)
 const small = file('IMG_1.jpg', 'image/jpeg', 10)
-/** The photo is made once the answer is called. */
-function makesLater(): () => void {
+/** Makes `shrinkPhoto` wait until the returned function is called. */
+function deferShrink(): () => void {
   let finish = () => {}
-  const made = new Promise<File>(done => {
+  const shrunk = new Promise<File>(done => {
     finish = () => done(small)
   })
-  vi.mocked(shrinkPhoto).mockReturnValue(made)
+  vi.mocked(shrinkPhoto).mockReturnValue(shrunk)
   return () => finish()
 }
 
@@ -47,8 +47,8 @@ afterEach(() => {
 })
 const start = () => new Uploads(() => ({ base: 'https://chat.example/', token: 't' }), vi.fn())
 
-it('a photo above the limit is made smaller, shown as under way meanwhile, and then sent', async () => {
-  const finish = makesLater()
+it('an oversized photo shows as uploading while it shrinks, then is sent', async () => {
+  const finish = deferShrink()
   const uploads = start()
   uploads.add('a', photo())
   expect(uploads.list).toMatchObject([{ name: 'IMG_1.heic', state: 'uploading', progress: 0, failure: null }])
@@ -57,7 +57,7 @@ it('a photo above the limit is made smaller, shown as under way meanwhile, and t
   expect(uploads.list).toMatchObject([{ name: 'IMG_1.jpg', bytes: 10, state: 'uploading' }])
 })
 
-it('a photo that the browser cannot make smaller is refused as too large', async () => {
+it('a photo that cannot be shrunk fails as too large', async () => {
   vi.mocked(shrinkPhoto).mockResolvedValue(null)
   const uploads = start()
   uploads.add('a', photo())
@@ -65,8 +65,8 @@ it('a photo that the browser cannot make smaller is refused as too large', async
   expect(sent).toEqual([])
 })
 
-it('a photo that is cancelled while it is made smaller is not sent', async () => {
-  const finish = makesLater()
+it('a photo that is cancelled while it shrinks is not sent', async () => {
+  const finish = deferShrink()
   const uploads = start()
   uploads.add('a', photo())
   await vi.waitFor(() => expect(shrinkPhoto).toHaveBeenCalled())
@@ -77,14 +77,14 @@ it('a photo that is cancelled while it is made smaller is not sent', async () =>
   expect([uploads.list, sent]).toEqual([[], []])
 })
 
-it('other files go as they are, or are refused at once', () => {
+it('other files are sent unchanged or rejected immediately', () => {
   const uploads = start()
-  const whole = file('a.jpg', 'image/jpeg', FILE_BYTES_MAX)
-  uploads.add('a', whole)
+  const atLimit = file('a.jpg', 'image/jpeg', FILE_BYTES_MAX)
+  uploads.add('a', atLimit)
   uploads.add('b', file('b.mov', 'video/quicktime', FILE_BYTES_MAX + 1))
   uploads.add('c', file('c.gif', 'image/gif', FILE_BYTES_MAX + 1))
   expect(uploads.list.map(({ failure }) => failure)).toEqual([null, 'too_large', 'too_large'])
-  expect(sent).toEqual([{ name: 'a.jpg', body: whole }])
+  expect(sent).toEqual([{ name: 'a.jpg', body: atLimit }])
   expect(shrinkPhoto).not.toHaveBeenCalled()
 })
 

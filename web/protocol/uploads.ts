@@ -1,4 +1,4 @@
-// Files on their way to the node, each under a key of its own: so it may be tried again, and is kept once.
+// Uploads files to the node. Each upload has an idempotency key, so a retry never stores a file twice.
 import { retryAfterMs } from './api.ts'
 import type { EncryptedFile } from './end-to-end/files.ts'
 import type { WireFile } from './frames.ts'
@@ -6,11 +6,11 @@ import type { Upload } from './state.ts'
 import { fileInfo } from './timeline.ts'
 
 export const FILE_BYTES_MAX = 10 << 20
-/** Photos that are made smaller when they are above the limit, where the browser can read them. */
+/** The photo types that are shrunk when they exceed the limit, if the browser can decode them. */
 const PHOTO = /^image\/(jpe?g|png|webp|hei[cf]|avif)$/
 const RETRY_MS = 3000
-/** How often a proxy may reject a file, or the code that shrinks photos may fail to load, as it does after an upgrade. */
-const MISSES_MAX = 5
+/** Limits retries when a proxy rejects the file, or when shrink-photo.ts fails to load, as after an upgrade. */
+const FAILED_TRIES_MAX = 5
 const FAILURES: Record<number, Upload['failure']> = { 413: 'too_large', 422: 'quota', 507: 'storage_full' }
 
 type Entry = { -readonly [K in keyof Upload]: Upload[K] }
@@ -23,14 +23,14 @@ interface ActiveUpload {
   sent: WireFile | null
   request: XMLHttpRequest | null
   retry: ReturnType<typeof setTimeout> | undefined
-  misses: number
+  failedTries: number
 }
 
-/** Where to, and as whom; null while that is not known yet. */
+/** The node and the credentials to upload with. */
 export interface UploadTarget {
   base: string
   token: string
-  /** Of agents, who say in which conversation. */
+  /** The route for agents, which names the conversation. */
   path?: string
   isEncrypted?: boolean
 }
@@ -54,7 +54,7 @@ export class Uploads {
     const failure = isTooLarge ? 'too_large' : file.size === 0 ? 'empty' : null
     const state = failure ? 'failed' : 'uploading'
     const shown: Entry = { key, name: file.name, bytes: file.size, progress: 0, state, failure, file: null }
-    this.#running.set(key, { source: file, shown, sent: null, request: null, retry: undefined, misses: 0 })
+    this.#running.set(key, { source: file, shown, sent: null, request: null, retry: undefined, failedTries: 0 })
     if (!failure) this.#start(key)
     this.#onChange()
   }
@@ -67,14 +67,14 @@ export class Uploads {
     this.#onChange()
   }
 
-  /** Takes out those that are done, for a message. */
+  /** Removes the finished uploads among `keys` and returns them, to attach to a message. */
   take(keys: readonly string[]): WireFile[] {
     const taken = keys.flatMap(key => this.#running.get(key)?.sent ?? [])
     for (const key of keys) if (this.#running.get(key)?.sent) this.#running.delete(key)
     return taken
   }
 
-  /** The visitor or the network is there now. */
+  /** Resumes waiting uploads once the visitor exists or the network is back. */
   wake(): void {
     for (const [key, { shown }] of this.#running) if (shown.state === 'waiting') this.#start(key)
   }
@@ -90,7 +90,7 @@ export class Uploads {
     if (!target) return
     if (target.isEncrypted && !upload.encrypted) return void this.#encrypt(upload)
     const file = upload.encrypted?.upload ?? source
-    // fetch() does not tell how far an upload is.
+    // `fetch` does not report upload progress.
     const request = new XMLHttpRequest()
     upload.request = request
     request.open('POST', `${target.base}v1/${target.path ?? 'attachments'}?name=${encodeURIComponent(file.name)}`)
@@ -102,7 +102,7 @@ export class Uploads {
     }
     request.onloadend = () => {
       if (this.#running.get(key) !== upload || upload.request !== request) return
-      this.#end(upload, request, target.base)
+      this.#handleResponse(upload, request, target.base)
       this.#onChange()
     }
     request.send(file)
@@ -118,35 +118,35 @@ export class Uploads {
     this.#onChange()
   }
 
-  /** Goes on with a smaller photo in the place of the one that was chosen. */
+  /** Replaces the selected photo with a smaller one and continues the upload. */
   async #shrink(upload: ActiveUpload) {
     const { shown, source } = upload
     const isWanted = () => this.#running.get(shown.key) === upload
     shown.state = 'uploading'
-    const code = await import('./shrink-photo.ts').catch(() => null)
-    const photo = await code?.shrinkPhoto(source, FILE_BYTES_MAX, isWanted)
+    const shrinker = await import('./shrink-photo.ts').catch(() => null)
+    const photo = await shrinker?.shrinkPhoto(source, FILE_BYTES_MAX, isWanted)
     if (!isWanted()) return
     if (photo) {
       upload.source = photo
       Object.assign(shown, { name: photo.name, bytes: photo.size })
       this.#start(shown.key)
-    } else if (!code && (!navigator.onLine || ++upload.misses < MISSES_MAX)) this.#wait(upload)
+    } else if (!shrinker && (!navigator.onLine || ++upload.failedTries < FAILED_TRIES_MAX)) this.#retryLater(upload)
     else Object.assign(shown, { state: 'failed', failure: 'too_large' })
     this.#onChange()
   }
 
-  #wait(upload: ActiveUpload, limited_ms?: number) {
+  #retryLater(upload: ActiveUpload, limited_ms?: number) {
     Object.assign(upload.shown, { state: 'waiting', progress: 0, isLimited: limited_ms !== undefined })
     upload.retry = setTimeout(() => this.#start(upload.shown.key), limited_ms ?? RETRY_MS)
   }
 
-  #end(upload: ActiveUpload, request: XMLHttpRequest, base: string) {
+  #handleResponse(upload: ActiveUpload, request: XMLHttpRequest, base: string) {
     const { shown } = upload
-    // An HTML page comes from a captive portal, which passes, or from a proxy that rejects the file every time.
-    const isPage = request.getResponseHeader('Content-Type')?.startsWith('text/html')
+    // An HTML page comes from a captive portal, which is temporary, or from a proxy that always rejects the file.
+    const isHtml = request.getResponseHeader('Content-Type')?.startsWith('text/html')
     const isRejected = () =>
-      request.status === 413 || (request.status >= 400 && request.status < 500 && ++upload.misses >= MISSES_MAX)
-    const status = isPage && !isRejected() ? 0 : request.status
+      request.status === 413 || (request.status >= 400 && request.status < 500 && ++upload.failedTries >= FAILED_TRIES_MAX)
+    const status = isHtml && !isRejected() ? 0 : request.status
     upload.request = null
     if (status === 200) {
       const stored = JSON.parse(request.responseText) as WireFile
@@ -156,9 +156,9 @@ export class Uploads {
         : stored
       Object.assign(shown, { state: 'done', progress: 1, file: fileInfo(base, upload.sent) })
     } else if (status === 429) {
-      this.#wait(upload, retryDelayMs(request.responseText))
+      this.#retryLater(upload, retryDelayMs(request.responseText))
     } else if (status === 0 || status === 409 || (status >= 500 && !FAILURES[status])) {
-      this.#wait(upload)
+      this.#retryLater(upload)
     } else {
       Object.assign(shown, { state: 'failed', failure: FAILURES[status] ?? 'refused' })
     }

@@ -1,14 +1,14 @@
-// Where the visitor is on the site, and when its triggers may speak. A page knows the time and how far it was scrolled;
-// everything else the node has looked at.
+// Tracks the visitor's page views and decides when triggers fire. The client checks only time and scroll depth, because
+// the node has already checked all other conditions.
 import type { Requests, ServerFrame, VisitedPage, WireTrigger } from './frames.ts'
 
 const PAGES_MAX = 20
 const URL_BYTES_MAX = 512
 const TITLE_CHARS_MAX = 128 / 4
-/** A visit is over when no page was opened for so long. */
-const VISIT_ENDS_MS = 30 * 60_000
+/** A visit ends after this long without a page view. */
+const VISIT_TIMEOUT_MS = 30 * 60_000
 
-/** What is kept of the visit from one page to the next. */
+/** The visit's state that persists across page loads. */
 export interface Visit {
   since: number
   trail: readonly VisitedPage[]
@@ -25,22 +25,22 @@ export function nextPage(visit: Visit | undefined, page: Page, now: number): Vis
   if (!isValidUrl(page.url)) return visit
   const last = visit?.trail.at(-1)
   const title = [...page.title].slice(0, TITLE_CHARS_MAX).join('')
-  if (visit && last && now - last.at < VISIT_ENDS_MS) {
+  if (visit && last && now - last.at < VISIT_TIMEOUT_MS) {
     if (last.url === page.url && last.title === title) return visit
     return { ...visit, trail: [...visit.trail, { url: page.url, title, at: now }].slice(-PAGES_MAX) }
   }
-  const begun: Visit = { since: now, trail: [{ url: page.url, title, at: now }], visits: (visit?.visits ?? 0) + 1 }
-  if (isValidUrl(page.referrer)) begun.referrer = page.referrer
-  return begun
+  const newVisit: Visit = { since: now, trail: [{ url: page.url, title, at: now }], visits: (visit?.visits ?? 0) + 1 }
+  if (isValidUrl(page.referrer)) newVisit.referrer = page.referrer
+  return newVisit
 }
 
 type SendRequest = <V extends keyof Requests>(
   verb: V,
   body: Requests[V],
-  onAnswer: (frame: ServerFrame) => void,
+  onResponse: (frame: ServerFrame) => void,
 ) => boolean
 
-/** Waits for what triggers wait for, and tells the node, one after the other. */
+/** Waits for each trigger's time and scroll conditions, and reports due triggers to the node one at a time. */
 export class Triggers {
   #request: SendRequest
   #waiting: readonly WireTrigger[] = []
@@ -52,11 +52,11 @@ export class Triggers {
   #isPaused = true
   #timer: ReturnType<typeof setTimeout> | undefined
 
-  constructor(ask: SendRequest) {
-    this.#request = ask
+  constructor(request: SendRequest) {
+    this.#request = request
   }
 
-  /** Another page, or the same one on a new connection. */
+  /** Called for each new page, and for the same page after a reconnect. */
   setVisit({ trail, since }: Visit): void {
     const at = trail.at(-1)?.at ?? 0
     if (at !== this.#pageAt) this.#scroll = 0
@@ -95,8 +95,8 @@ export class Triggers {
         ? Number.POSITIVE_INFINITY
         : Math.max(this.#pageAt + page_s * 1000, this.#siteAt + site_s * 1000) - Date.now(),
     )
-    const ripe = waits.findIndex(wait => wait <= 0)
-    const trigger = this.#waiting[ripe]
+    const dueIndex = waits.findIndex(wait => wait <= 0)
+    const trigger = this.#waiting[dueIndex]
     if (trigger) {
       this.#waiting = this.#waiting.filter(each => each !== trigger)
       this.#isRequestPending = this.#request(
@@ -104,7 +104,7 @@ export class Triggers {
         { session: this.#session, trigger: trigger.trigger },
         ({ ok }) => {
           this.#isRequestPending = false
-          // It was said, and nothing else is now.
+          // The prompt was shown, so no other trigger may fire now.
           if (ok) this.stop()
           else this.#evaluate()
         },

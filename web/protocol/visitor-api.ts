@@ -1,4 +1,4 @@
-// What a visitor asks over HTTP: who they are, and what was said.
+// The visitor's HTTP requests: identity, experiments, suggestions and transcripts.
 import { ApiError, requestAnyNode } from './api.ts'
 import type { Account } from './outbox.ts'
 import type { Identity, SuggestionEntry, Translations } from './state.ts'
@@ -18,16 +18,16 @@ export class VisitorApi {
     this.#site = site
   }
 
-  /** Makes a visitor, or finds the one who is proved; what was said under the token `was` is merged into their session. */
+  /** Creates a visitor, or finds the identified one. The session of the token `was` is merged into theirs. */
   async visitor(identity?: Identity, was?: string): Promise<Account & { isMerged: boolean }> {
     const body = identity ? { identity, was } : {}
     const path = `sites/${encodeURIComponent(this.#site)}/visitors`
-    const answer = await requestAnyNode(this.#nodes, path, post(body)).catch(async error => {
+    const response = await requestAnyNode(this.#nodes, path, post(body)).catch(async error => {
       const altcha = await solveChallengeOf(error)
       if (!altcha) throw error
       return requestAnyNode(this.#nodes, path, post({ ...body, altcha }))
     })
-    const { visitor, session, token, merged } = await answer.json()
+    const { visitor, session, token, merged } = await response.json()
     return { visitor, session, token, isMerged: merged === true }
   }
 

@@ -1,7 +1,7 @@
-// When timers are not to be trusted: browsers slow them down in hidden tabs, and a sleeping machine stops them. These
-// events come at once.
+// Reports when the page wakes up. Timers cannot detect this, because they are throttled in hidden tabs and stop during
+// sleep. These events fire immediately.
 
-/** Calls `listener` when the network or the page has come back. Returns how to stop. */
+/** Calls `listener` when the network is back or the page is visible again. Returns a function that unsubscribes. */
 export function onWake(listener: () => void): () => void {
   if (typeof document === 'undefined') return () => {}
   const onVisible = () => {

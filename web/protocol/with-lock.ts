@@ -1,17 +1,17 @@
 // Separate from locks.ts, because the widget's first screen does not need it.
 
-/** Runs the action when no other page runs one of this name. */
+/** Runs the action while holding a lock that all tabs share. */
 export async function withLock<T>(name: string, action: () => Promise<T>): Promise<T> {
-  let isBegun = false
+  let hasStarted = false
   const run = () => {
-    isBegun = true
+    hasStarted = true
     return action()
   }
   try {
     return await (globalThis.navigator?.locks?.request(`everdesk.${name}`, run) ?? run())
   } catch (error) {
-    // Where storage is blocked, locks are refused, too.
-    if (isBegun) throw error
+    // Browsers that block storage also refuse locks.
+    if (hasStarted) throw error
     return action()
   }
 }

@@ -1,4 +1,4 @@
-// What clients do with changed, repeated and malformed input. e2e/end-to-end.e2e.ts covers normal use.
+// Tests how clients handle modified, replayed and malformed input. e2e/end-to-end.e2e.ts covers normal use.
 import { afterEach, expect, test, vi } from 'vitest'
 import { ApiError } from '../api.ts'
 import type { Encrypted, Requests, SessionEvent } from '../frames.ts'
@@ -119,8 +119,8 @@ test.each([
   ['a closed', 0],
   ['a closed reopened b', 2],
   ['a closed b snoozed reopened', 1],
-])('the conversation "%s" has %i keys', (story, count) => {
-  const events = story
+])('the conversation "%s" has %i keys', (history, count) => {
+  const events = history
     .split(' ')
     .map((word, at) =>
       word.length > 1
@@ -134,7 +134,7 @@ async function gatedOutbox(options: Pick<SendGateOptions, 'isEncrypted' | 'encry
   vi.useFakeTimers()
   const sent: Requests['send'][] = []
   const outbox: Outbox = new Outbox(memoryStore(), 'demo', {
-    request: (body, onAnswer) => gate.request(body, onAnswer),
+    request: (body, onResponse) => gate.request(body, onResponse),
     onAck() {},
     onChange() {},
     onSpeaker() {},

@@ -1,4 +1,4 @@
-// What pages need to know about encrypted events before they load any cryptography.
+// Helpers for encrypted events that work without loading the cryptography.
 import type { Encrypted, ServerFrame, SessionEvent } from '../frames.ts'
 
 /** Converts an encrypted event to a message or a note. It never rejects. */

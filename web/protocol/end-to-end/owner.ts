@@ -1,4 +1,4 @@
-// What an owner does with the site's signing key: create site keys and approve devices.
+// Creates site keys and approves devices with the owner's signing key.
 import {
   type Approval,
   type Device,

@@ -25,23 +25,25 @@ export class SendGate {
     this.#options = options
   }
 
-  /** Returns false until the message is ready, so that the outbox holds back later ones, and then flushes the outbox. */
-  request(body: Requests['send'], onAnswer: (frame: ServerFrame) => void): boolean {
+  /**
+   * Returns false until the message is encrypted, so that the outbox holds back later ones. Then flushes the outbox.
+   */
+  request(body: Requests['send'], onResponse: (frame: ServerFrame) => void): boolean {
     const { outbox, isEncrypted, send } = this.#options
     const { session, cid, n, text, note, edit, rate } = body
-    if ((text ?? note ?? edit ?? rate?.comment) === undefined) return send(body, onAnswer)
+    if ((text ?? note ?? edit ?? rate?.comment) === undefined) return send(body, onResponse)
     const entry = outbox.unsent.find(each => each.cid === cid)
     if (!entry) return false
-    if (entry.sealed?.session === session) return send({ ...entry.sealed, cid, n }, onAnswer)
+    if (entry.sealed?.session === session) return send({ ...entry.sealed, cid, n }, onResponse)
     const mustEncrypt = entry.mustEncrypt || entry.files?.some(({ key }) => key) || isEncrypted(session)
-    if (mustEncrypt === false) return send(body, onAnswer)
+    if (mustEncrypt === false) return send(body, onResponse)
     if (mustEncrypt === undefined) {
       this.#flushAfter(UNKNOWN_RETRY_MS)
       return false
     }
-    if (rate) return send({ ...body, rate: { ...rate, comment: undefined } }, onAnswer)
+    if (rate) return send({ ...body, rate: { ...rate, comment: undefined } }, onResponse)
     const error = edit ? { code: 'forbidden', message: 'edits cannot be encrypted' } : this.#failures.get(entry)
-    if (error) queueMicrotask(() => onAnswer({ error }))
+    if (error) queueMicrotask(() => onResponse({ error }))
     else if (!this.#isEncrypting) void this.#encrypt(session, entry)
     return error !== undefined
   }

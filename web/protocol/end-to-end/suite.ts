@@ -1,4 +1,4 @@
-// The primitives of the suite `p256` in docs/reference/end-to-end.md. No other file of the protocol calls WebCrypto or HPKE.
+// The primitives of the suite `p256` in docs/reference/end-to-end.md. No other protocol file calls WebCrypto or HPKE.
 import { Aes256Gcm, CipherSuite, DhkemP256HkdfSha256, HkdfSha256 } from '@hpke/core'
 
 export type Bytes = Uint8Array<ArrayBuffer>

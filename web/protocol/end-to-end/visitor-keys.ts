@@ -14,7 +14,10 @@ const KEYS_MAX = 500
 
 interface ConversationKey {
   session: string
-  /** The session's last seq when the key was generated, or -1 if a node rejected it. It is used until the next close. */
+  /**
+   * The session's last seq when the key was generated, or -1 if a node rejected the key. The key is used until the
+   * conversation closes.
+   */
   since: number
   fingerprint: string
   key: number

@@ -33,7 +33,7 @@ export class VisitorEncryption {
         const session = options.session()
         return (await this.#keys()).encrypt(id, session?.id === id ? session.log.events : [], entry)
       },
-      send: (body, onAnswer) =>
+      send: (body, onResponse) =>
         options.send(body, frame => {
           const { encrypted } = body
           // The site has a newer key, which a retry fetches.
@@ -41,7 +41,7 @@ export class VisitorEncryption {
             this.#keys()
               .then(keys => keys.retire(encrypted))
               .catch(() => {})
-          onAnswer(frame)
+          onResponse(frame)
         }),
     })
   }

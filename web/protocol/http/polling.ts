@@ -1,7 +1,7 @@
-// Long-polling: each answer brings what has happened since the one before, and the next request says which one that was.
+// Long-polling: each response has the frames since the previous one, and the next request acknowledges it.
 import { connectOverHttp, pause, request } from './requests.ts'
 
-/** Should a proxy answer in the node's stead, at once and with nothing, this keeps the loop cool. */
+/** Prevents a busy loop if a proxy returns empty responses immediately. */
 const PAUSE_MS = 100
 
 interface PollResponse {
@@ -14,19 +14,19 @@ export const connectPolling = connectOverHttp(async ({ base, signal, onOpen, onF
   const opened = await fetch(`${base}v1/poll`, { method: 'POST', signal, cache: 'no-store' })
   const { connection } = await opened.json()
   if (!connection) return
-  const address = `${base}v1/poll/${connection}`
-  onOpen(address)
-  for (let after = 0, failed = 0; ; ) {
-    const answer = await request(`${address}?after=${after}`, { signal })
-    // An answer that breaks off in its middle comes again, too.
-    const told: PollResponse | null = await answer.json().catch(() => null)
+  const url = `${base}v1/poll/${connection}`
+  onOpen(url)
+  for (let after = 0, failures = 0; ; ) {
+    const response = await request(`${url}?after=${after}`, { signal })
+    // A truncated response is requested again.
+    const batch: PollResponse | null = await response.json().catch(() => null)
     if (signal.aborted) return
-    if (!told && ++failed > 3) return
-    if (!told?.frames.length) await pause(PAUSE_MS)
-    if (!told) continue
-    failed = 0
-    if (told.next > after) for (const frame of told.frames) onFrame(JSON.stringify(frame))
-    if (told.closed) return
-    after = told.next
+    if (!batch && ++failures > 3) return
+    if (!batch?.frames.length) await pause(PAUSE_MS)
+    if (!batch) continue
+    failures = 0
+    if (batch.next > after) for (const frame of batch.frames) onFrame(JSON.stringify(frame))
+    if (batch.closed) return
+    after = batch.next
   }
 })

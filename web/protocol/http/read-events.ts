@@ -18,7 +18,7 @@ export async function* readEvents(reader: ReadableStreamDefaultReader<Uint8Array
       const lines = block.split('\n')
       const [name = ''] = valuesOf(lines, 'event:')
       const data = valuesOf(lines, 'data:')
-      // Anything else is a comment, which only keeps the network awake.
+      // Any other block is a comment, which serves as a keepalive.
       if (data.length > 0) yield { name, data: data.join('\n') }
     }
   }

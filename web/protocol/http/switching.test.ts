@@ -1,4 +1,4 @@
-// The whole way of a message while proxies between the visitor and the node change what they let through.
+// Tests message delivery while the proxies between visitor and node change which transports they allow.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Chat, type MessageItem } from '../chat.ts'
 import { memoryStore } from '../store.ts'
@@ -6,7 +6,7 @@ import { FakeCluster, NO_FAULTS } from '../testing/fake-cluster.ts'
 import { FakeHttp, NO_HTTP_FAULTS } from '../testing/fake-http.ts'
 import { seededRandom } from '../testing/random.ts'
 import type { Transport } from '../transport.ts'
-// Loaded before timers stand still; the chat asks for it when it needs it.
+// The chat imports this lazily, so load it before the timers are faked.
 import './transports.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 40)
@@ -14,7 +14,7 @@ const MINUTE = 60_000
 
 let cluster: FakeCluster
 let http: FakeHttp
-/** What a proxy does with WebSockets. */
+/** How the proxy treats WebSockets. */
 let upgrades: 'pass' | 'refused' | 'swallowed'
 let openWebSockets: Set<FakeWebSocket>
 
@@ -61,7 +61,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-function begin(seed: number) {
+function setup(seed: number) {
   const random = seededRandom(seed)
   upgrades = 'pass'
   cluster = new FakeCluster(random)
@@ -85,30 +85,30 @@ const shown = (chat: Chat) =>
   chat.state.items.filter((item): item is MessageItem => item.kind === 'message').map(({ text }) => text)
 
 for (let seed = 1; seed <= SEEDS; seed++) {
-  test(`nothing is lost or doubled from one transport to the next, and the best comes back (seed ${seed})`, async () => {
-    const random = begin(seed)
-    http.faults = { lostRequests: 0.03, lostAnswers: 0.05, doubled: 0.1, brokenStreams: 0.02 }
+  test(`transport changes keep delivery exact and end on WebSocket (seed ${seed})`, async () => {
+    const random = setup(seed)
+    http.faults = { lostRequests: 0.03, lostResponses: 0.05, doubled: 0.1, brokenStreams: 0.02 }
     cluster.faults = { lost: 0.005, refused: 0.05, doubled: 0.1, broken: 0.01 }
     const chat = await openTab()
     const sent: string[] = []
     for (let step = 0; step < 40; step++) {
-      const dice = random()
+      const roll = random()
       const session = cluster.sessions.get(chat.state.visitor?.session ?? '')
-      if (dice < 0.6) {
+      if (roll < 0.6) {
         sent.push(String(step))
         chat.send(String(step))
-      } else if (dice < 0.75 && session) {
+      } else if (roll < 0.75 && session) {
         cluster.append(session, { kind: 'message', from: { kind: 'agent', id: 'a1' }, text: `reply ${step}` })
-      } else if (dice < 0.9) {
+      } else if (roll < 0.9) {
         upgrades = (['pass', 'refused', 'swallowed'] as const)[Math.floor(random() * 3)] ?? 'pass'
-        http.holdsStreams = random() < 0.5
-        // Another network: no connection outlives it, and not every one is told.
+        http.buffersStreams = random() < 0.5
+        // A network change breaks every connection, some of them silently.
         for (const socket of cluster.sockets) socket.break(random() < 0.5)
       }
       await vi.advanceTimersByTimeAsync(random() * 4000)
     }
     upgrades = 'pass'
-    http.holdsStreams = false
+    http.buffersStreams = false
     cluster.faults = NO_FAULTS
     http.faults = NO_HTTP_FAULTS
     await vi.advanceTimersByTimeAsync(MINUTE)

@@ -8,7 +8,7 @@ import type { Connect } from '../transport.ts'
 import { connectEventStream, connectPolling } from './transports.ts'
 
 const SEEDS = Number(process.env.SEEDS ?? 40)
-const BAD_WEATHER = { lostRequests: 0.05, lostAnswers: 0.08, doubled: 0.2, brokenStreams: 0.03 }
+const NETWORK_FAULTS = { lostRequests: 0.05, lostResponses: 0.08, doubled: 0.2, brokenStreams: 0.03 }
 
 let cluster: FakeCluster
 let http: FakeHttp
@@ -24,7 +24,7 @@ afterEach(() => {
   vi.unstubAllGlobals()
 })
 
-function begin(seed: number) {
+function setup(seed: number) {
   const random = seededRandom(seed)
   cluster = new FakeCluster(random)
   http = new FakeHttp(cluster)
@@ -50,14 +50,14 @@ describe.each([
   ['Server-Sent Events', connectEventStream],
   ['long-polling', connectPolling],
 ])('over %s', (_, connect) => {
-  test('a message is acked, and an answer comes at once', async () => {
-    begin(1)
+  test('a message is acked and a reply arrives immediately', async () => {
+    setup(1)
     const chat = await openTab(connect)
     chat.send('Hello')
     await vi.advanceTimersByTimeAsync(2000)
     expect(chat.state.items).toMatchObject([{ text: 'Hello', delivery: 'delivered', seq: 1 }])
     const [session] = cluster.sessions.values()
-    if (!session) throw new Error('no session was made')
+    if (!session) throw new Error('no session was created')
     await vi.advanceTimersByTimeAsync(60_000)
     cluster.append(session, { kind: 'message', from: { kind: 'agent', id: 'a1' }, text: 'Hi' })
     await vi.advanceTimersByTimeAsync(500)
@@ -67,8 +67,8 @@ describe.each([
     chat.stop()
   })
 
-  test('what is written in one go leaves in few requests', async () => {
-    begin(2)
+  test('a burst of messages is batched into few requests', async () => {
+    setup(2)
     const chat = await openTab(connect)
     chat.send('0')
     await vi.advanceTimersByTimeAsync(2000)
@@ -82,24 +82,24 @@ describe.each([
   })
 
   for (let seed = 1; seed <= SEEDS; seed++) {
-    test(`nothing is lost, doubled or out of order, whatever the network does (seed ${seed})`, async () => {
-      const random = begin(seed)
-      http.faults = BAD_WEATHER
+    test(`network faults never lose, duplicate or reorder messages (seed ${seed})`, async () => {
+      const random = setup(seed)
+      http.faults = NETWORK_FAULTS
       cluster.faults = { lost: 0.01, refused: 0.05, doubled: 0.1, broken: 0.02 }
       let chat = await openTab(connect)
       const sent: string[] = []
       for (let step = 0; step < 40; step++) {
-        const dice = random()
+        const roll = random()
         const session = cluster.sessions.get(chat.state.visitor?.session ?? '')
-        if (dice < 0.6) {
+        if (roll < 0.6) {
           sent.push(String(step))
           chat.send(String(step))
-        } else if (dice < 0.75 && session) {
+        } else if (roll < 0.75 && session) {
           cluster.append(session, { kind: 'message', from: { kind: 'agent', id: 'a1' }, text: `reply ${step}` })
-        } else if (dice < 0.8) {
+        } else if (roll < 0.8) {
           chat.stop()
           chat = await openTab(connect)
-        } else if (dice < 0.85) cluster.isReachable = !cluster.isReachable
+        } else if (roll < 0.85) cluster.isReachable = !cluster.isReachable
         await vi.advanceTimersByTimeAsync(random() * 1500)
       }
       cluster.faults = NO_FAULTS

@@ -1,3 +1,3 @@
-// Loaded only where no WebSocket holds.
+// Loaded only when WebSockets do not work.
 export { connectEventStream } from './event-stream.ts'
 export { connectPolling } from './polling.ts'

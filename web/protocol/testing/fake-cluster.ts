@@ -1,4 +1,4 @@
-// A cluster for tests: it answers as docs/PROTOCOL.md says, and loses, delays, doubles and refuses by a seed.
+// A fake cluster that follows docs/PROTOCOL.md. It drops, delays, duplicates and rejects frames, based on a seed.
 import { findLast } from '../../ui/list.ts'
 import type { Requests, SendBody, ServerFrame, SessionEvent } from '../frames.ts'
 import { eventOf } from '../timeline.ts'
@@ -6,7 +6,7 @@ import type { Connect, TransportEvents } from '../transport.ts'
 
 interface Device {
   last: number
-  answers: Map<number, ServerFrame>
+  responses: Map<number, ServerFrame>
 }
 
 interface FakeSession {
@@ -20,12 +20,12 @@ interface FakeSession {
 type Frame = { id: number } & { [V in keyof Requests]?: Requests[V] }
 
 export interface Faults {
-  /** Shares of frames, 0 to 1. */
+  /** Each field is a probability per frame, from 0 to 1. */
   lost: number
   refused: number
-  /** A copy is still on its way, and arrives up to 5 s later, over whatever connection it came. */
+  /** A duplicate arrives up to 5 s later, even if its connection has closed. */
   doubled: number
-  /** The connection ends, at once or without a word. */
+  /** The connection breaks, either with a close event or silently. */
   broken: number
 }
 
@@ -34,13 +34,13 @@ export const NO_FAULTS: Faults = { lost: 0, refused: 0, doubled: 0, broken: 0 }
 export class FakeCluster {
   faults = NO_FAULTS
   isReachable = true
-  /** Texts with this word are refused before anybody looks at their number. */
-  refuses = ''
+  /** Messages that contain this word are rejected before their number is recorded. */
+  rejectedWord = ''
   sessions = new Map<string, FakeSession>()
-  /** The sessions of visitors who proved who they are. */
+  /** The sessions of identified visitors, by user ID. */
   users = new Map<string, FakeSession>()
   sockets = new Set<FakeSocket>()
-  /** Every frame that came, for tests that look at them. */
+  /** All received frames, for assertions. */
   received: Frame[] = []
   readonly random: () => number
 
@@ -48,8 +48,8 @@ export class FakeCluster {
     this.random = random
   }
 
-  chance(share: number): boolean {
-    return this.random() < share
+  chance(probability: number): boolean {
+    return this.random() < probability
   }
 
   connect: Connect = (_base, events) => {
@@ -58,7 +58,7 @@ export class FakeCluster {
     return socket
   }
 
-  /** What fetch() finds. */
+  /** A replacement for the global `fetch`. */
   fetch = async (url: string, init?: RequestInit): Promise<Response> => {
     await new Promise(resolve => setTimeout(resolve, 20 + this.random() * 100))
     if (!this.isReachable || this.chance(this.faults.lost)) throw new TypeError('network')
@@ -77,30 +77,30 @@ export class FakeCluster {
     return session
   }
 
-  /** An event of somebody else than the sockets' visitor. */
+  /** Appends an event from an agent or the system. */
   append(session: FakeSession, event: Partial<SessionEvent> & { kind: string }): SessionEvent {
-    const whole: SessionEvent = { session: session.id, seq: session.events.length + 1, ts: Date.now(), ...event }
-    session.events.push(whole)
+    const complete: SessionEvent = { session: session.id, seq: session.events.length + 1, ts: Date.now(), ...event }
+    session.events.push(complete)
     if (event.kind === 'closed') session.isOpen = false
     for (const socket of this.sockets) socket.catchUp()
-    return whole
+    return complete
   }
 
-  /** The rule of "Sending again": one number, one send, one answer. */
+  /** Applies a send with deduplication: each number is applied once and always gets the same response. */
   apply(session: FakeSession, device: string, { cid, n, session: _, ...body }: Requests['send']): ServerFrame {
-    const known = session.devices.get(device) ?? { last: 0, answers: new Map() }
+    const known = session.devices.get(device) ?? { last: 0, responses: new Map() }
     session.devices.set(device, known)
     if (n > known.last + 1) return { error: { code: 'cid_gap', message: '', expected_n: known.last + 1 } }
-    const before = known.answers.get(n)
+    const before = known.responses.get(n)
     if (before) return before.ack ? { ack: { ...before.ack, dup: true } } : before
     known.last = n
     const seq = session.events.length + 1
-    const answer: ServerFrame = { ack: { session: session.id, cid, seq, ts: Date.now() } }
-    known.answers.set(n, answer)
+    const response: ServerFrame = { ack: { session: session.id, cid, seq, ts: Date.now() } }
+    known.responses.set(n, response)
     const event = eventOf(body as SendBody, { session: session.id, seq, ts: Date.now(), cid })
     session.events.push({ ...event, from: { kind: 'visitor', id: `v${session.id}` } })
     if (event.kind === 'message') session.isOpen = true
-    return answer
+    return response
   }
 }
 
@@ -110,8 +110,8 @@ export class FakeSocket {
   #session: FakeSession | null = null
   #device = ''
   #cursor = 0
-  #isOver = false
-  /** Takes frames and loses them without a word. */
+  #isClosed = false
+  /** The socket silently drops all frames. */
   #isSilent = false
   #toClient = Date.now()
   #toNode = Date.now()
@@ -123,27 +123,27 @@ export class FakeSocket {
     else this.#isSilent = true
   }
 
-  /** Frames of one connection never overtake each other. */
-  #later(way: 'toClient' | 'toNode', action: () => void) {
-    const arrives = Math.max(
+  /** Runs `action` after a random delay. The frames of one connection stay in order. */
+  #later(direction: 'toClient' | 'toNode', action: () => void) {
+    const arrivesAt = Math.max(
       Date.now() + 5 + this.#cluster.random() * 60,
-      way === 'toClient' ? this.#toClient : this.#toNode,
+      direction === 'toClient' ? this.#toClient : this.#toNode,
     )
-    if (way === 'toClient') this.#toClient = arrives
-    else this.#toNode = arrives
+    if (direction === 'toClient') this.#toClient = arrivesAt
+    else this.#toNode = arrivesAt
     setTimeout(() => {
-      if (!this.#isOver) action()
-    }, arrives - Date.now())
+      if (!this.#isClosed) action()
+    }, arrivesAt - Date.now())
   }
 
   close() {
-    this.#isOver = true
+    this.#isClosed = true
     this.#cluster.sockets.delete(this)
   }
 
-  /** The node dies: the client is told, or not. */
-  break(isTold: boolean) {
-    if (isTold) this.#later('toClient', () => this.#end())
+  /** Simulates the death of the node, with or without a close event for the client. */
+  break(notifiesClient: boolean) {
+    if (notifiesClient) this.#later('toClient', () => this.#end())
     this.#isSilent = true
   }
 
@@ -176,7 +176,7 @@ export class FakeSocket {
     this.#later('toClient', () => this.#events.onFrame(text))
   }
 
-  /** Writes every event above the cursor, up to this seq. */
+  /** Pushes all events after the cursor, up to this seq. */
   catchUp(upto = Number.POSITIVE_INFINITY) {
     for (const event of this.#session?.events ?? []) {
       if (event.seq <= this.#cursor || event.seq > upto) continue
@@ -218,15 +218,15 @@ export class FakeSocket {
       const code = this.#cluster.chance(0.5) ? 'unavailable' : 'overloaded'
       return this.push({ id, error: { code, message: '', retry_after_ms: 100 } })
     }
-    const isRefused = this.#cluster.refuses && send.text?.includes(this.#cluster.refuses)
+    const isRefused = this.#cluster.rejectedWord && send.text?.includes(this.#cluster.rejectedWord)
     if (isRefused) return this.push({ id, error: { code: 'bad_request', message: '' } })
-    const answer = this.#cluster.apply(session, this.#device, send)
-    if (answer.ack) {
-      // One copy: the ack of an event above the cursor is that event.
-      this.catchUp(answer.ack.seq - 1)
-      this.#cursor = Math.max(this.#cursor, answer.ack.seq)
+    const response = this.#cluster.apply(session, this.#device, send)
+    if (response.ack) {
+      // The ack replaces the event, so the sender does not also get it as a push.
+      this.catchUp(response.ack.seq - 1)
+      this.#cursor = Math.max(this.#cursor, response.ack.seq)
     }
-    this.push({ id, ...answer })
+    this.push({ id, ...response })
     for (const socket of this.#cluster.sockets) if (socket !== this) socket.catchUp()
   }
 }

@@ -1,41 +1,41 @@
-// A node's routes for connections without a WebSocket, as docs/PROTOCOL.md has them, on the sockets of a fake cluster.
-// Requests and answers are lost, doubled and delayed by a seed, so that they also overtake each other.
+// A fake of the HTTP transport routes in docs/PROTOCOL.md, built on the sockets of a fake cluster. Based on a seed, it
+// drops, duplicates and delays requests and responses, which also reorders them.
 import type { Transport } from '../transport.ts'
 import type { FakeCluster } from './fake-cluster.ts'
 
-const POLL_WITHIN_MS = 25_000
+const POLL_TIMEOUT_MS = 25_000
 
 export interface HttpFaults {
-  /** Shares of requests, 0 to 1. The node never gets it. */
+  /** The request never reaches the node. Each field is a probability per request, from 0 to 1. */
   lostRequests: number
-  /** The node has done it, and the client does not hear so. */
-  lostAnswers: number
-  /** A copy arrives up to 3 s later, behind newer ones. */
+  /** The node handles the request, but the response is lost. */
+  lostResponses: number
+  /** A duplicate arrives up to 3 s later, after newer requests. */
   doubled: number
   /** A stream breaks off in the middle of an event. */
   brokenStreams: number
 }
 
-export const NO_HTTP_FAULTS: HttpFaults = { lostRequests: 0, lostAnswers: 0, doubled: 0, brokenStreams: 0 }
+export const NO_HTTP_FAULTS: HttpFaults = { lostRequests: 0, lostResponses: 0, doubled: 0, brokenStreams: 0 }
 
 interface FakeConnection {
   socket: Transport
-  /** What no poll or stream has taken yet. */
+  /** Frames that no poll or stream has delivered yet. */
   frames: string[]
   isClosed: boolean
-  /** The last answer to a poll, which is the same until the next one is asked for. */
-  told: { next: number; frames: string[] }
-  taken: number
+  /** The last poll response. It is repeated until the client requests the next one. */
+  lastBatch: { next: number; frames: string[] }
+  lastRequest: number
   turn: number
   onFrames: () => void
 }
 
 export class FakeHttp {
   faults = NO_HTTP_FAULTS
-  /** A proxy waits for the end of an answer before it passes anything on: streams never arrive. */
-  holdsStreams = false
-  /** Numbered requests that came again and were not carried out again. */
-  repetitions = 0
+  /** Simulates a proxy that buffers whole responses, so that streams never arrive. */
+  buffersStreams = false
+  /** The number of duplicate requests that were ignored. */
+  duplicates = 0
   #cluster: FakeCluster
   #connections = new Map<string, FakeConnection>()
   #opened = 0
@@ -44,26 +44,26 @@ export class FakeHttp {
     this.#cluster = cluster
   }
 
-  /** What fetch() finds. */
+  /** A replacement for the global `fetch`. */
   fetch = async (url: string, init: RequestInit = {}): Promise<Response> => {
-    const [, way, name, query] = /\/v1\/(sse|poll)(?:\/([^?]+))?(?:\?(.*))?$/.exec(url) ?? []
-    if (!way) return this.#cluster.fetch(url, init)
+    const [, transport, name, query] = /\/v1\/(sse|poll)(?:\/([^?]+))?(?:\?(.*))?$/.exec(url) ?? []
+    if (!transport) return this.#cluster.fetch(url, init)
     const { faults } = this
-    const chance = (share: number) => this.#cluster.chance(share)
-    const handle = () => this.#handle(way, name, new URLSearchParams(query), init)
-    const pass = async () => {
+    const chance = (probability: number) => this.#cluster.chance(probability)
+    const handle = () => this.#handle(transport, name, new URLSearchParams(query), init)
+    const deliver = async () => {
       await this.#delay()
       if (!this.#cluster.isReachable || chance(faults.lostRequests)) throw new TypeError('network')
       if (init.method === 'POST' && chance(faults.doubled)) setTimeout(handle, this.#cluster.random() * 3000)
-      const answer = await handle()
+      const response = await handle()
       await this.#delay()
-      if (!this.#cluster.isReachable || chance(faults.lostAnswers)) throw new TypeError('network')
-      return answer
+      if (!this.#cluster.isReachable || chance(faults.lostResponses)) throw new TypeError('network')
+      return response
     }
     return new Promise((resolve, reject) => {
       const onAbort = () => reject(new DOMException('aborted', 'AbortError'))
       init.signal?.addEventListener('abort', onAbort)
-      pass()
+      deliver()
         .then(resolve, reject)
         .finally(() => init.signal?.removeEventListener('abort', onAbort))
     })
@@ -73,11 +73,11 @@ export class FakeHttp {
     return new Promise<void>(resolve => setTimeout(resolve, 5 + this.#cluster.random() * 150))
   }
 
-  async #handle(way: string, name: string | undefined, query: URLSearchParams, init: RequestInit): Promise<Response> {
+  async #handle(transport: string, name: string | undefined, query: URLSearchParams, init: RequestInit): Promise<Response> {
     if (!name) {
-      if (way === 'sse' && this.holdsStreams) return new Promise(() => {})
+      if (transport === 'sse' && this.buffersStreams) return new Promise(() => {})
       const opened = this.#open()
-      return way === 'sse' ? this.#stream(opened, init.signal) : Response.json({ connection: opened })
+      return transport === 'sse' ? this.#stream(opened, init.signal) : Response.json({ connection: opened })
     }
     const connection = this.#connections.get(name)
     if (!connection) return Response.json({ error: { code: 'not_found', message: '' } }, { status: 404 })
@@ -102,8 +102,8 @@ export class FakeHttp {
       }),
       frames: [],
       isClosed: false,
-      told: { next: 0, frames: [] },
-      taken: 0,
+      lastBatch: { next: 0, frames: [] },
+      lastRequest: 0,
       turn: 0,
       onFrames: () => {},
     }
@@ -112,44 +112,44 @@ export class FakeHttp {
   }
 
   #receive(connection: FakeConnection, n: number, body: string): Response {
-    if (n > connection.taken + 1)
+    if (n > connection.lastRequest + 1)
       return Response.json(
-        { error: { code: 'cid_gap', message: '', expected_n: connection.taken + 1 } },
+        { error: { code: 'cid_gap', message: '', expected_n: connection.lastRequest + 1 } },
         { status: 409 },
       )
-    if (n === connection.taken + 1) {
-      connection.taken = n
+    if (n === connection.lastRequest + 1) {
+      connection.lastRequest = n
       for (const frame of body.split('\n')) connection.socket.send(frame)
-    } else this.repetitions++
+    } else this.duplicates++
     return new Response(null, { status: 204 })
   }
 
   async #poll(connection: FakeConnection, after: number): Promise<Response> {
     const turn = ++connection.turn
     connection.onFrames()
-    if (after >= connection.told.next) {
+    if (after >= connection.lastBatch.next) {
       if (!connection.frames.length && !connection.isClosed) {
         await new Promise<void>(resolve => {
           connection.onFrames = resolve
-          setTimeout(resolve, POLL_WITHIN_MS)
+          setTimeout(resolve, POLL_TIMEOUT_MS)
         })
       }
       const isOver = connection.isClosed && !connection.frames.length
       if (isOver) return Response.json({ next: after + 1, frames: [], closed: 1001 })
       if (turn !== connection.turn || !connection.frames.length) return Response.json({ next: after, frames: [] })
-      connection.told = { next: connection.told.next + 1, frames: connection.frames.splice(0) }
+      connection.lastBatch = { next: connection.lastBatch.next + 1, frames: connection.frames.splice(0) }
     }
-    const { next, frames } = connection.told
+    const { next, frames } = connection.lastBatch
     return new Response(`{"next":${next},"frames":[${frames}]}`, { headers: { 'Content-Type': 'application/json' } })
   }
 
   #stream(name: string, signal: AbortSignal | null | undefined): Response {
     const connection = this.#connections.get(name) as FakeConnection
-    const bytes = new TextEncoder()
+    const encoder = new TextEncoder()
     const body = new ReadableStream<Uint8Array>({
       start: stream => {
         let isOver = false
-        const write = (text: string) => stream.enqueue(bytes.encode(text))
+        const write = (text: string) => stream.enqueue(encoder.encode(text))
         const end = () => {
           if (isOver) return
           isOver = true
@@ -169,7 +169,7 @@ export class FakeHttp {
               stream.close()
               return end()
             }
-            // In two pieces, as the network has it.
+            // Split the event into two chunks, as a real network may.
             write(event.slice(0, 9))
             write(event.slice(9))
           }

@@ -1,4 +1,4 @@
-/** The same numbers for the same seed (mulberry32). */
+/** Returns a deterministic random number generator (mulberry32). */
 export function seededRandom(seed: number): () => number {
   let state = seed
   return () => {
