@@ -1,4 +1,4 @@
-// Lines on a square of 20, one path each: what can be done, and how things are.
+// Icons for actions and states. Each is one SVG path in a 20 by 20 view box.
 
 export const down = 'm5 7.8 5 5 5-5'
 export const more =

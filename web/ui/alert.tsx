@@ -3,15 +3,15 @@ import { warn } from './action-icons.ts'
 import { Icon } from './icon.tsx'
 
 interface AlertProps {
-  /** What went wrong, and what to do next. Null: nothing did. */
+  /** Describes the error and the next step. Null if there is no error. */
   text: string | null
-  /** What the node said of it, in English. */
+  /** The node's error detail, in English. */
   detail?: string | undefined
-  /** What can be done at once. */
+  /** Actions that the user can take. */
   children?: ComponentChildren
 }
 
-/** Read out as soon as something went wrong: its place is there before. */
+/** An error message. The live region is always rendered, so that screen readers announce an error when it appears. */
 export function Alert({ text, detail, children }: AlertProps) {
   return (
     <div role="alert">

@@ -10,22 +10,22 @@ export type AuditPage = Override<SiteResponse<'AuditView'>, { entries: readonly 
 
 interface AuditLogProps {
   read: (query: string) => Promise<AuditPage>
-  /** Does something that may fail, and tells the reader why. */
+  /** Runs an action and shows its error to the user if it fails. */
   act: (work: () => Promise<void>) => Promise<boolean>
-  /** The name of who did it, e.g. of `agent:a17`. */
+  /** Returns the display name of an actor, such as `agent:a17`. */
   nameOf: (who: string) => string
-  /** What an act was about, in the reader's language. */
+  /** Describes the target of an action in the user's language. */
   aboutOf?: (target: string) => string | null
 }
 
 const PAGE = 200
 
-/** What administrators or operators did, the newest first. */
+/** Lists the actions of admins or operators, newest first. */
 export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogProps) {
   const say = useSharedWords()
   const [entries, setEntries] = useState<readonly Entry[] | null>(null)
   const [next, setNext] = useState<number | null>(null)
-  /** Pages go forward from a number, so an earlier one begins before the first that is there. */
+  /** The API pages forward from a seq, so an earlier page starts `PAGE` entries before the oldest loaded one. */
   const load = (before: number | null) =>
     act(async () => {
       const end = before ?? (await read('limit=1')).head.seq + 1
@@ -36,7 +36,7 @@ export function AuditLog({ read, act, nameOf, aboutOf = () => null }: AuditLogPr
       setNext(after > page.cut.seq ? after + 1 : null)
     })
   useEffect(() => void load(null), [])
-  // Each act begins and ends: one line for both.
+  // Each action has a start entry and an end entry, which are shown as one row.
   const ended = new Set(entries?.map(({ begun }) => begun))
   const shown = entries?.filter(({ phase, seq }) => phase !== 'begun' || !ended.has(seq)) ?? []
   const time = new Intl.DateTimeFormat(say.locale, { dateStyle: 'medium', timeStyle: 'medium' })

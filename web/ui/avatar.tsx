@@ -4,14 +4,16 @@ import { desk } from './icons.ts'
 import { last } from './list.ts'
 import { safeHref, sanitizeName } from './text.ts'
 
-const COLOURS = 6
+const COLOR_COUNT = 6
 
-/** A person's face: the picture, or letters of the name on one of six colours. It is decoration: the name stands beside it. */
+/**
+ * A person's picture, or their initials on one of six colors. It is decorative, because the name is shown next to it.
+ */
 export function Avatar(props: {
-  /** Null: nobody knows it. A bell stands there. */
+  /** Null if the name is unknown. A bell icon is shown instead. */
   name: string | null
   picture?: string | null
-  /** Gives the colour, so that it stays when the name changes. */
+  /** Determines the color, so that it stays the same when the name changes. */
   id?: string
   size?: 20 | 24 | 28 | 32 | 36 | 40 | 44
   isOnline?: boolean
@@ -19,17 +21,20 @@ export function Avatar(props: {
   const [broken, setBroken] = useState<string | null>(null)
   const { name, size = 32, id = name ?? '' } = props
   const picture = safeHref(props.picture ?? '')
-  const isPicture = picture !== null && picture !== broken
+  const hasPicture = picture !== null && picture !== broken
   return (
     <span class={`av s${size} c${colorOf(id)}`} aria-hidden="true">
-      {isPicture && <img src={picture} alt="" onError={() => setBroken(picture)} />}
-      {!isPicture && (initials(name ?? '') || <Icon path={desk} size={16} />)}
+      {hasPicture && <img src={picture} alt="" onError={() => setBroken(picture)} />}
+      {!hasPicture && (initials(name ?? '') || <Icon path={desk} size={16} />)}
       {props.isOnline && <span class="dot online" />}
     </span>
   )
 }
 
-/** Two letters of a Latin name, of its first and last part if it has some; the last character of a Chinese one. */
+/**
+ * Returns the first and last initials of a Latin name, or its first two letters if it is one word. For a Chinese name,
+ * returns the last character.
+ */
 export function initials(name: string): string {
   const parts = sanitizeName(name)
     .split(/\s+/)
@@ -45,5 +50,5 @@ export function initials(name: string): string {
 function colorOf(id: string): number {
   let sum = 0
   for (let at = 0; at < id.length; at++) sum = (sum * 31 + id.charCodeAt(at)) % 8191
-  return (sum % COLOURS) + 1
+  return (sum % COLOR_COUNT) + 1
 }

@@ -1,8 +1,8 @@
-/** Makes something when it is first asked for, and keeps it. Formats of `Intl` take 10 ms and more to make. */
-export function createCache<Thing>(make: () => Thing): () => Thing {
-  let made: { thing: Thing } | undefined
+/** Creates a value on first use and caches it. Creating an `Intl` formatter takes 10 ms or more. */
+export function createCache<T>(create: () => T): () => T {
+  let cached: { value: T } | undefined
   return () => {
-    made ??= { thing: make() }
-    return made.thing
+    cached ??= { value: create() }
+    return cached.value
   }
 }

@@ -1,4 +1,4 @@
-// The ways in which a visitor can reach a site. Each has a text `channel.NAME`.
+// The channels through which a visitor can reach a site. Each has a text with the key `channel.NAME`.
 
 /** The channels that need an account. Their visitors have no web page. */
 export const PLATFORMS = ['wechat', 'wecom', 'feishu', 'telegram', 'whatsapp', 'email', 'api'] as const

@@ -1,4 +1,4 @@
-// Lines on a square of 20, one path each, that only the console has.
+// Icons that only the console uses. Each is one SVG path in a 20 by 20 view box.
 
 export const bell =
   'M5.2 13.6c1-1 1.2-2 1.2-4.4a3.6 3.6 0 0 1 7.2 0c0 2.4.2 3.4 1.2 4.4ZM8.6 16.2c.3.5.8.8 1.4.8s1.1-.3 1.4-.8M10 3.2v2.2'

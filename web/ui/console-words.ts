@@ -16,7 +16,7 @@ export type ConsoleTranslator = Translator<ConsoleKey>
 
 type ConsoleWords = Readonly<Record<ConsoleKey, Word>>
 
-/** The widget's words are there, too: parts that both show say them. */
+/** Includes the widget's texts, because shared components use them. */
 const loaders: Record<Language, () => Promise<ConsoleWords>> = {
   en: async () => ({
     ...(await import('./words/en.ts')).en,
@@ -35,5 +35,5 @@ export async function loadConsoleTranslator(locale: string): Promise<ConsoleTran
   return createTranslator(await loaders[language](), language, localeOf(locale, language))
 }
 
-/** The words of the reader's language. Pages of the console have called `setTranslator` with what `loadConsoleTranslator` gave. */
+/** Returns the console's translator. The page must have passed `loadConsoleTranslator`'s result to `setTranslator`. */
 export const useWords = () => useTranslator() as ConsoleTranslator

@@ -1,4 +1,4 @@
-// What a browser calls itself, in the two words that people know it by.
+// Turns a user agent string into the names of a browser and an operating system.
 const BROWSERS = [
   [/Edg\w*\//, 'Edge'],
   [/OPR\//, 'Opera'],
@@ -17,8 +17,8 @@ const SYSTEMS = [
 
 const CHARS_MAX = 60
 
-/** `Firefox · Linux`; other clients by the beginning of what they say. */
-export function deviceName(agent: string): string {
-  const find = (names: readonly (readonly [RegExp, string])[]) => names.find(([pattern]) => pattern.test(agent))?.[1]
-  return [find(BROWSERS), find(SYSTEMS)].filter(Boolean).join(' · ') || agent.slice(0, CHARS_MAX)
+/** Returns a name such as `Firefox · Linux`, or the start of the user agent if it is not recognized. */
+export function deviceName(userAgent: string): string {
+  const find = (names: readonly (readonly [RegExp, string])[]) => names.find(([pattern]) => pattern.test(userAgent))?.[1]
+  return [find(BROWSERS), find(SYSTEMS)].filter(Boolean).join(' · ') || userAgent.slice(0, CHARS_MAX)
 }

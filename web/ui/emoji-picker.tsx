@@ -9,24 +9,24 @@ const EMOJI = [
   '☀️ 🌧️ ❄️ 🌈 🌱 🌸 🌲 🐶 🐱 🦊 🐼 🐟 🍎 🍓 🥕 🍞 🧀 🍕 🍜 🍰 ☕ 🍵 🍺 🏠 🚗 🚲 ✈️ ⛺ 📱 💻 📷 🧾',
 ].flatMap(line => line.split(' '))
 
-/** Emoji to put into the text. Arrows move, `Esc` closes. */
+/** A grid of emoji to insert. The arrow keys move the focus, and `Esc` closes it. */
 export function EmojiPicker({ onPick, onClose }: { onPick: (emoji: string) => void; onClose: () => void }) {
   const say = useTranslator()
   const root = useRef<HTMLFieldSetElement>(null)
-  const all = () => [...(root.current?.querySelectorAll<HTMLElement>('button') ?? [])]
+  const buttons = () => [...(root.current?.querySelectorAll<HTMLElement>('button') ?? [])]
   useEffect(() => {
-    all()[0]?.focus()
-    const leave = (event: Event) => {
+    buttons()[0]?.focus()
+    const closeIfOutside = (event: Event) => {
       if (!root.current?.parentElement?.contains(event.target as Node)) onClose()
     }
-    document.addEventListener('pointerdown', leave)
-    return () => document.removeEventListener('pointerdown', leave)
+    document.addEventListener('pointerdown', closeIfOutside)
+    return () => document.removeEventListener('pointerdown', closeIfOutside)
   }, [])
   const onKeyDown = (event: KeyboardEvent) => {
     const forward = say.direction === 'rtl' ? -1 : 1
     const step = { ArrowRight: forward, ArrowLeft: -forward, ArrowDown: COLUMNS, ArrowUp: -COLUMNS }[event.key]
     if (event.key === 'Escape') onClose()
-    else if (step) all()[all().indexOf(document.activeElement as HTMLElement) + step]?.focus()
+    else if (step) buttons()[buttons().indexOf(document.activeElement as HTMLElement) + step]?.focus()
     else return
     event.preventDefault()
     event.stopPropagation()

@@ -11,11 +11,11 @@ import { safeHref, sanitizeName } from './text.ts'
 import { useTranslator } from './translator.ts'
 
 const WIDTH_MAX = 212
-/** With words below it. */
+/** The maximum width of an image that has text below it. */
 const CARD_WIDTH_MAX = 248
 const HEIGHT_MAX = 260
 
-/** A file of a message: images are shown, audio and video are played, and everything else is downloaded. */
+/** An attachment. Images are shown, audio and video are played, and other files are downloaded. */
 export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: boolean }) {
   const say = useTranslator()
   const [isBroken, setBroken] = useState(false)
@@ -26,7 +26,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   if (file.secret) return <EncryptedFile url={file.url} secret={file.secret} name={name} details={details} />
   if (file.image && href && !isBroken) {
     const { width, height, thumbnail } = file.image
-    // Its room is kept before it arrives, so that nothing moves while somebody reads.
+    // Reserve the image's space before it loads, so that the layout does not shift.
     const scale = Math.min(1, (isCard ? CARD_WIDTH_MAX : WIDTH_MAX) / width, HEIGHT_MAX / height)
     const view = (event: MouseEvent) => {
       // With a modifier key it is an ordinary link.
@@ -67,7 +67,7 @@ export function FileView({ file, isCard = false }: { file: FileInfo; isCard?: bo
   )
 }
 
-/** It is only ever saved, because no node has checked its content. */
+/** An encrypted file can only be downloaded, because no node has checked its content. */
 function EncryptedFile({ url, secret, name, details }: Record<'url' | 'secret' | 'name' | 'details', string>) {
   const say = useTranslator()
   const [state, setState] = useState<'idle' | 'busy' | 'failed'>('idle')

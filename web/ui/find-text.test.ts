@@ -3,7 +3,7 @@ import { matchesQuery, splitAtMatch } from './find-text.ts'
 
 const nfd = (text: string) => text.normalize('NFD')
 
-describe('fits', () => {
+describe('matchesQuery', () => {
   it.each([
     ['José García', 'jose garcia'],
     ['Jose Garcia', 'josé'],
@@ -44,12 +44,12 @@ describe('fits', () => {
     ['ㅋㅠ', '큐'],
     ['Jose', 'josef'],
     ['Jo se', 'jose'],
-  ])('%s is not found by %s, which is something else', (text, query) => {
+  ])('%s is not found by %s', (text, query) => {
     expect(matchesQuery(text, query)).toBe(false)
   })
 })
 
-describe('split', () => {
+describe('splitAtMatch', () => {
   it.each([
     ['Ask José', 'jose', ['Ask ', 'José', '']],
     [nfd('Ask José now'), 'jose', ['Ask ', nfd('José'), ' now']],
@@ -61,11 +61,11 @@ describe('split', () => {
     ['by \n post, please', 'by post', ['', 'by \n post', ', please']],
     [nfd('대한민국'), '민', [nfd('대한'), nfd('민'), nfd('국')]],
     ['ｶﾞﾑとﾊﾟﾝ', 'パン', ['ｶﾞﾑと', 'ﾊﾟﾝ', '']],
-  ])('%s has %s where people see it', (text, query, parts) => {
+  ])('splits %s around the match for %s', (text, query, parts) => {
     expect(splitAtMatch(text, query)).toEqual(parts)
   })
 
-  it('says that there is nothing to mark', () => {
+  it('returns null for an empty query or no match', () => {
     expect(splitAtMatch('José', '')).toBeNull()
     expect(splitAtMatch('José', 'x')).toBeNull()
   })

@@ -1,8 +1,8 @@
-// Finds what somebody typed however it is written: `jose` finds `José`, `ＡＢＣ` finds `abc`. Nodes search messages by the
-// same rules (chat/src/text.rs), but here marks that make another letter stay: `か` does not find `が`.
+// Text search that ignores case, accents and width: `jose` finds `José`, and `ＡＢＣ` finds `abc`. Nodes use the same
+// rules for messages (chat/src/text.rs), but this keeps marks that form a different letter: `か` does not find `が`.
 
-/** Letters that people write in other ways, but that are not made of a letter and a mark. */
-const USUAL: Readonly<Record<string, string>> = {
+/** Replacements for letters that do not decompose into a base letter and a mark. */
+const REPLACEMENTS: Readonly<Record<string, string>> = {
   ß: 'ss',
   æ: 'ae',
   œ: 'oe',
@@ -13,39 +13,39 @@ const USUAL: Readonly<Record<string, string>> = {
   ł: 'l',
   ı: 'i',
   ς: 'σ',
-  // Phones put it where an apostrophe was typed.
+  // Phone keyboards type this for an apostrophe.
   '’': "'",
 }
-const UNUSUAL = new RegExp(`[${Object.keys(USUAL).join('')}]`, 'g')
-/** A run of blanks, or a character with what belongs to it: marks, and the vowels and ends of Korean syllables. */
+const REPLACEABLE = new RegExp(`[${Object.keys(REPLACEMENTS).join('')}]`, 'g')
+/** Matches a run of white space, or a character with its combining marks or Korean vowel and final jamo. */
 const PIECES = /\s+|\S[\p{M}\u1160-\u11ff\uff9e\uff9f]*/gu
 /** In Cyrillic, й is a letter of its own, but ё is usually written as е. */
 const ACCENTS = /(и\u0306)|[\u0300-\u036f]/g
-/** Latin letters without marks and Chinese characters, of which most texts are. They have one form. */
+/** ASCII and Chinese characters make up most text, and need no normalization. */
 const PLAIN = /^[!-~\u4e00-\u9fff]$/
 
 function foldPiece(piece: string): string {
   if (PLAIN.test(piece)) return piece.toLowerCase()
   if (!piece.trim()) return ' '
   const parts = piece.normalize('NFKD').toLowerCase().replace(ACCENTS, '$1')
-  // Whole again, or the beginning of a Korean syllable would be found in every longer one.
-  return parts.normalize('NFC').replace(UNUSUAL, letter => USUAL[letter] ?? letter)
+  // Recompose, or the start of a Korean syllable would match every longer syllable.
+  return parts.normalize('NFC').replace(REPLACEABLE, letter => REPLACEMENTS[letter] ?? letter)
 }
 
 const fold = (text: string) => text.replace(PIECES, foldPiece)
 
-/** Whether the text holds what was typed. When nothing was typed, every text does. */
+/** Returns whether the text contains the query. An empty query matches every text. */
 export const matchesQuery = (text: string, query: string) => fold(text).includes(fold(query).trim())
 
-/** The text before what was typed, what was typed as the text has it, and the text behind; null: it is not there. */
+/** Splits the original text into the parts before, at and after the first match. Returns null if there is no match. */
 export function splitAtMatch(text: string, query: string): [before: string, found: string, after: string] | null {
-  const sought = fold(query).trim()
-  const start = sought ? fold(text).indexOf(sought) : -1
+  const needle = fold(query).trim()
+  const start = needle ? fold(text).indexOf(needle) : -1
   if (start < 0) return null
   let [from, to, at] = [0, 0, 0]
   for (const piece of text.match(PIECES) ?? []) {
-    // A piece is found whole, even if only a part of it was typed.
-    if (at < start + sought.length) to += piece.length
+    // A piece is included in full, even if the query matches only part of it.
+    if (at < start + needle.length) to += piece.length
     at += foldPiece(piece).length
     if (at <= start) from += piece.length
   }

@@ -1,6 +1,6 @@
 import { splitAtMatch } from './find-text.ts'
 
-/** The text, with the part marked that was typed. */
+/** Renders a text and highlights the part that matches the query. */
 export function Highlight({ text, query }: { text: string; query: string }) {
   const [before, found, after] = splitAtMatch(text, query) ?? [text]
   return (

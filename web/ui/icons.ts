@@ -1,4 +1,5 @@
-// Lines on a square of 20, one path each. These are on every first screen; `action-icons.ts` has the others.
+// Icons that every page needs for its first render. Each is one SVG path in a 20 by 20 view box.
+// The other icons are in `action-icons.ts`.
 
 export const back = 'm12 4.5-5.5 5.5 5.5 5.5'
 export const next = 'm8 4.5 5.5 5.5L8 15.5'

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { type ConsoleKey, useWords } from './console-words.ts'
 
-/** How a picker is used with the keyboard. */
+/** Shows the keyboard shortcuts of a picker. */
 export function KeyboardHints({ enter = 'find.do', children }: { enter?: ConsoleKey; children?: ComponentChildren }) {
   const say = useWords()
   return (

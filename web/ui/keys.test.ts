@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { isComposing } from './keys.ts'
 
-test("the key that ends a composition in Safari is still the input method's", () => {
+test("Safari's last key of a composition counts as composing", () => {
   expect(isComposing({ isComposing: false, keyCode: 229 })).toBe(true)
   expect(isComposing({ isComposing: true, keyCode: 13 })).toBe(true)
   expect(isComposing({ isComposing: false, keyCode: 13 })).toBe(false)

@@ -9,7 +9,7 @@ export const isSendKey = (event: KeyState & Pick<KeyboardEvent, 'key' | 'shiftKe
 /** Command on Apple devices, where Control moves the caret, and Control elsewhere. AltGr sets Control and Alt. */
 export const hasCommandKey = (event: KeyboardEvent) => (isApple() ? event.metaKey : event.ctrlKey) && !event.altKey
 
-/** `G` then `M`, as keys are drawn. */
+/** Converts a shortcut such as `g m` to the key labels to display. */
 export const keysOf = (key: string): string[] =>
   key
     .split(' ')

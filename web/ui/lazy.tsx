@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 
 const RETRY_MS = 2000
 
-/** A component whose code comes when it is needed, or before with `preload()`. Without a network it comes when there is one. */
+/** Returns a component whose code loads on first use, or earlier with `preload()`. A failed load is retried. */
 export function lazy<Props extends object>(load: () => Promise<FunctionComponent<Props>>) {
   let Loaded: FunctionComponent<Props> | undefined
   let loading: Promise<void> | undefined
@@ -20,14 +20,14 @@ export function lazy<Props extends object>(load: () => Promise<FunctionComponent
     return loading
   }
   function Lazy(props: Props & { until?: VNode }) {
-    const [, draw] = useState(0)
-    // As it was drawn: the code may come before the effect runs.
-    const isDrawn = Loaded !== undefined
+    const [, rerender] = useState(0)
+    // Captured at render time, because the code may finish loading before the effect runs.
+    const wasLoaded = Loaded !== undefined
     useEffect(() => {
-      let isHere = true
-      if (!isDrawn) preload().then(() => isHere && draw(1))
+      let isMounted = true
+      if (!wasLoaded) preload().then(() => isMounted && rerender(1))
       return () => {
-        isHere = false
+        isMounted = false
       }
     }, [])
     return Loaded ? <Loaded {...props} /> : (props.until ?? null)

@@ -1,4 +1,4 @@
-// Links and emoji in what people wrote.
+// Detects links and emoji in message text.
 import { safeHref } from './text.ts'
 
 export type TextSegment = { text: string; href?: string }
@@ -32,7 +32,7 @@ export function splitLinks(text: string): TextSegment[] {
   return found
 }
 
-/** Takes off the sentence's own signs, but leaves `)` where the address has its `(`. */
+/** Removes trailing punctuation, but keeps a `)` that closes a `(` in the address. */
 function withoutTrailing(address: string): string {
   let end = address.length
   while (end > 0 && TRAILING.includes(address.charAt(end - 1))) end--
@@ -43,5 +43,5 @@ function withoutTrailing(address: string): string {
 const EMOJI_ONLY =
   /^(?:\p{Extended_Pictographic}(?:\p{Emoji_Modifier}|\ufe0f|\u200d\p{Extended_Pictographic})*\s*){1,3}$/u
 
-/** One to three emoji and nothing else: drawn large. */
+/** Whether the text is just one to three emoji, which are displayed large. */
 export const isEmojiOnly = (text: string) => text.length <= 40 && EMOJI_ONLY.test(text)

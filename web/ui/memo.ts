@@ -1,6 +1,6 @@
 import { Component, type ComponentChildren, type FunctionComponent, h } from 'preact'
 
-/** Draws `inner` again only when one of its props is another object: a state's unchanged parts stay the same objects. */
+/** Rerenders `inner` only when the identity of a prop changes. Unchanged parts of the state keep their identity. */
 export function memo<Props extends object>(inner: FunctionComponent<Props>): FunctionComponent<Props> {
   class Memo extends Component<Props> {
     override shouldComponentUpdate(next: Props) {

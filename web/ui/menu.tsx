@@ -6,11 +6,11 @@ const GAP = 4
 const EDGE = 8
 
 interface MenuProps {
-  /** Of the menu; and of its button, when that has no text. */
+  /** The accessible name of the menu, and of its button if that has no text. */
   label: string
   class?: string
   buttonClass?: string
-  /** Called when it opens: what can be done may have changed since. */
+  /** Called when the menu opens, so that its items are up to date. */
   children: () => ComponentChildren
 }
 
@@ -19,7 +19,10 @@ export const MenuButton = ({ icon, ...props }: MenuProps & { icon: string }) => 
   <MenuRoot {...props} buttonLabel={props.label} button={<Icon path={icon} />} />
 )
 
-/** A button that opens a menu. Arrows move in it, `Esc` and a press elsewhere close it, the focus goes back to the button. */
+/**
+ * A button that opens a menu. The arrow keys move the focus. `Esc` or a click outside closes the menu, and the focus
+ * returns to the button.
+ */
 export function MenuRoot(props: MenuProps & { button: ComponentChildren; buttonLabel?: string }) {
   const [isOpen, setOpen] = useState(false)
   const root = useRef<HTMLSpanElement>(null)
@@ -29,22 +32,22 @@ export function MenuRoot(props: MenuProps & { button: ComponentChildren; buttonL
 
   useLayoutEffect(() => {
     if (!isOpen || !button.current || !menu.current) return
-    placeBeside(button.current, menu.current)
+    positionMenu(button.current, menu.current)
     entries()[0]?.focus({ preventScroll: true })
   }, [isOpen])
   useEffect(() => {
     if (!isOpen) return
-    const leave = (event: Event) => {
+    const closeIfOutside = (event: Event) => {
       if (!root.current?.contains(event.target as Node)) setOpen(false)
     }
     // Scrolling elsewhere, such as in a log that gets a new message, does not move the button.
     const onScroll = ({ target }: Event) => {
       if ((target as Node).contains(root.current)) setOpen(false)
     }
-    document.addEventListener('pointerdown', leave)
+    document.addEventListener('pointerdown', closeIfOutside)
     document.addEventListener('scroll', onScroll, true)
     return () => {
-      document.removeEventListener('pointerdown', leave)
+      document.removeEventListener('pointerdown', closeIfOutside)
       document.removeEventListener('scroll', onScroll, true)
     }
   }, [isOpen])
@@ -67,13 +70,13 @@ export function MenuRoot(props: MenuProps & { button: ComponentChildren; buttonL
   }
 
   return (
-    // biome-ignore lint/a11y/noStaticElementInteractions: the keys of the menu and of its button are heard in one place
+    // biome-ignore lint/a11y/noStaticElementInteractions: it handles keys for both the menu and its button
     <span
       ref={root}
       class={`menu-root ${isOpen ? 'is-open' : ''} ${props.class ?? ''}`}
       onKeyDown={onKeyDown}
       onClick={event => {
-        // Phones have a ground behind the menu, which belongs to this element.
+        // On phones, the backdrop behind the menu is part of this element.
         if (isOpen && event.target === root.current) close()
       }}
     >
@@ -98,8 +101,8 @@ export function MenuRoot(props: MenuProps & { button: ComponentChildren; buttonL
   )
 }
 
-/** Below the button, or above it where there is no room; never over the edge of the window. */
-function placeBeside(button: HTMLElement, menu: HTMLElement) {
+/** Positions the menu below the button, or above it if there is no room. It always stays inside the window. */
+function positionMenu(button: HTMLElement, menu: HTMLElement) {
   const from = button.getBoundingClientRect()
   const { offsetWidth: width, offsetHeight: height } = menu
   const below = from.bottom + GAP
@@ -130,7 +133,7 @@ export function MenuItem(props: {
   )
 }
 
-/** A tap on a message stands for the hover that phones have not. */
+/** Opens a message's menu on a tap, because touch screens have no hover. */
 export function openMenuByTap(event: MouseEvent) {
   const target = event.target as Element
   if (!matchMedia('(hover: none)').matches || target.closest('a, button, .menu-root')) return

@@ -4,30 +4,30 @@ import { useLayoutEffect, useRef } from 'preact/hooks'
 interface ModalProps {
   label: string
   class: string
-  /** Escape, or a press beside it. */
+  /** Called on Escape or a click on the backdrop. */
   onClose: () => void
   children: ComponentChildren
 }
 
-/** Covers the page until it is closed; the focus goes to `data-first`, and then back to where it was. */
-export function Modal({ label, class: kind, onClose, children }: ModalProps) {
+/** A modal dialog. It focuses the `data-first` element when it opens, and restores the focus when it closes. */
+export function Modal({ label, class: className, onClose, children }: ModalProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   useLayoutEffect(() => {
-    const before = document.activeElement as HTMLElement | null
-    const shown = dialog.current
-    shown?.showModal()
-    shown?.querySelector<HTMLElement>('[data-first]')?.focus()
+    const previousFocus = document.activeElement as HTMLElement | null
+    const element = dialog.current
+    element?.showModal()
+    element?.querySelector<HTMLElement>('[data-first]')?.focus()
     return () => {
-      // Nothing beside an open dialog can have the focus.
-      shown?.close()
-      if (before?.isConnected) before.focus()
+      // Close it first, because nothing outside an open modal dialog can take the focus.
+      element?.close()
+      if (previousFocus?.isConnected) previousFocus.focus()
     }
   }, [])
   return (
     // biome-ignore lint/a11y/useKeyWithClickEvents: Escape closes a dialog by itself
     <dialog
       ref={dialog}
-      class={kind}
+      class={className}
       aria-label={label}
       onCancel={event => {
         event.preventDefault()

@@ -1,4 +1,4 @@
-// How people are called on the screen.
+// Display names of visitors and agents.
 
 import type { Person } from '../api/types.ts'
 import type { ConsoleTranslator } from './console-words.ts'
@@ -6,7 +6,7 @@ import { sanitizeName, truncate } from './text.ts'
 
 const NAME_CHARS_MAX = 80
 
-/** What the visitor calls themselves, or the beginning of the session's id. */
+/** Returns the visitor's name, or else a label with the start of the session ID. */
 export function visitorName(
   line: { session: string; name: string | null } | undefined,
   session: string,
@@ -16,7 +16,7 @@ export function visitorName(
   return name || say('con.visitor', { id: session.slice(0, 4).toUpperCase() })
 }
 
-/** As one speaks of somebody: a Latin name's first part, a Chinese name as it is. */
+/** Returns the first word of a Latin name, or a Chinese name in full. */
 export const shortName = (name: string) => (/\p{Script=Han}/u.test(name) ? name : (name.split(/\s+/)[0] ?? name))
 
 export const personName = (people: readonly Person[], agent: string | null) =>

@@ -1,4 +1,4 @@
-// Texts of a part of the console that is loaded on demand, so that they are loaded with its code.
+// Lets a lazily loaded part of the console bundle its texts with its code.
 import { type ConsoleKey, useWords } from './console-words.ts'
 import { createTranslator, type Translator, type Word } from './words.ts'
 
@@ -15,8 +15,8 @@ export function withWords<Key extends string, Base extends string = ConsoleKey>(
     const known = translators.get(base)
     if (known) return known
     const own = createTranslator(base.language === 'zh-CN' ? zhCN : en, base.language, base.locale)
-    const say = (key: Base | Key, places?: Readonly<Record<string, string | number>>) =>
-      key in en ? own(key as Key, places) : base(key as ConsoleKey, places)
+    const say = (key: Base | Key, params?: Readonly<Record<string, string | number>>) =>
+      key in en ? own(key as Key, params) : base(key as ConsoleKey, params)
     const translator = Object.assign(say, { language: base.language, locale: base.locale, direction: base.direction })
     translators.set(base, translator)
     return translator

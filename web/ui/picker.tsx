@@ -8,12 +8,12 @@ import { Modal } from './modal.tsx'
 export interface Option {
   key: string
   text: string
-  /** A line drawing, or a face. */
+  /** The option shows either an icon or an avatar. */
   icon?: string
   face?: ComponentChildren
   hint?: ComponentChildren
   isDisabled?: boolean
-  /** The dialog is not done with it. */
+  /** The dialog stays open after this option is picked. */
   staysOpen?: boolean
   pick(): void
 }
@@ -36,7 +36,10 @@ export interface PickerProps {
   children?: ComponentChildren
 }
 
-/** A field and what fits to it, chosen by arrows and Enter: the palette, and everything that asks "which one?". */
+/**
+ * A search field with matching options, selected with the arrow keys and Enter. The command palette and other selection
+ * dialogs use it.
+ */
 export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, onClose, children }: PickerProps) {
   const [at, setAt] = useState(0)
   const list = useRef<HTMLDivElement>(null)
@@ -80,7 +83,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
       </label>
       <div ref={list} class="picker-options" id="picker-options" role="listbox" aria-label={label} tabIndex={-1}>
         {shown.map(({ title, options }, group) => (
-          // biome-ignore lint/a11y/useSemanticElements: a fieldset may not stand in a list of options
+          // biome-ignore lint/a11y/useSemanticElements: a listbox cannot contain a fieldset
           <div key={title ?? group} role="group" aria-label={title ?? label}>
             {title && (
               <p class="group" aria-hidden="true">
@@ -88,7 +91,7 @@ export function Picker({ label, icon, groups, query, onQuery, isNarrow, onPick, 
               </p>
             )}
             {options.map(option => (
-              // biome-ignore lint/a11y/useKeyWithClickEvents: the field hears the keys
+              // biome-ignore lint/a11y/useKeyWithClickEvents: the input handles the keys
               // biome-ignore lint/a11y/useFocusableInteractive: the field keeps the focus
               <div
                 key={option.key}

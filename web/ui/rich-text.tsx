@@ -1,7 +1,9 @@
 import { splitLinks } from './links.ts'
 import { memo } from './memo.ts'
 
-/** What somebody wrote: text and links, never markup. Its direction is its own and ends with it. */
+/**
+ * Renders a message as plain text with links, never as markup. Its text direction is isolated from the surroundings.
+ */
 export const RichText = memo(({ text }: { text: string }) => (
   <span class="text" dir="auto">
     {splitLinks(text).map((piece, at) =>

@@ -2,5 +2,5 @@ import { useTranslator } from './translator.ts'
 import type { sharedEn } from './words/shared-en.ts'
 import type { Key, Translator } from './words.ts'
 
-/** What the administration and the page about the cluster both say. */
+/** Returns the translator for texts that the admin pages and the cluster page share. */
 export const useSharedWords = () => useTranslator() as Translator<Key | keyof typeof sharedEn>

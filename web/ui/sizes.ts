@@ -1,9 +1,9 @@
-// How large texts and files are.
+// Helpers for the sizes of texts and files.
 
 const encoder = new TextEncoder()
 export const byteLength = (text: string) => encoder.encode(text).length
 
-/** `1.2 MB` */
+/** Formats a size, such as `1.2 MB`. */
 export function fileSize(bytes: number, locale: string): string {
   const isLarge = bytes >= 1e6
   const size = isLarge ? bytes / 1e6 : Math.max(1, bytes / 1e3)
@@ -12,5 +12,5 @@ export function fileSize(bytes: number, locale: string): string {
   return new Intl.NumberFormat(locale, { style: 'unit', unit, maximumFractionDigits }).format(size)
 }
 
-/** What stands behind the last dot of a file's name, if that says something: `PDF`. */
+/** Returns a file's extension in uppercase, such as `PDF`, or '' if it has none of up to five characters. */
 export const fileKind = (name: string) => /\.([a-z0-9]{1,5})$/i.exec(name)?.[1]?.toUpperCase() ?? ''

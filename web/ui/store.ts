@@ -5,11 +5,11 @@ export interface Store<State> {
   subscribe(listener: (state: State) => void): () => void
 }
 
-/** The newest state, drawn whenever it changes. */
+/** Returns the store's current state, and rerenders the component when it changes. */
 export function useStore<State extends object>(store: Store<State>): State {
   const [state, setState] = useState(store.state)
   useEffect(() => {
-    // It may have changed between the first drawing and this.
+    // The state may have changed between the first render and this effect.
     setState(store.state)
     return store.subscribe(next => setState(next))
   }, [store])

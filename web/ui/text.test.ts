@@ -5,7 +5,7 @@ import { safeHref, sanitizeName } from './text.ts'
 
 const links = (text: string) => splitLinks(text).flatMap(piece => (piece.href ? [piece.text] : []))
 
-describe('pieces', () => {
+describe('splitLinks', () => {
   it('keeps every character of the text', () => {
     for (const text of [
       '',
@@ -22,7 +22,7 @@ describe('pieces', () => {
     }
   })
 
-  it('ends a link where the sentence goes on', () => {
+  it('excludes trailing punctuation from a link', () => {
     expect(links('See https://a.example/b, or (https://a.example/c).')).toEqual([
       'https://a.example/b',
       'https://a.example/c',
@@ -54,7 +54,7 @@ describe('pieces', () => {
     expect(splitLinks(unit.repeat(100_000)).length).toBeGreaterThan(0)
   })
 
-  it('makes no link of an address that does something else', () => {
+  it('does not link unsafe or malformed URLs', () => {
     const texts = [
       'javascript:alert(1)',
       'data:text/html,<b>',
@@ -66,29 +66,29 @@ describe('pieces', () => {
     for (const text of texts) expect(links(text)).toEqual([])
   })
 
-  it('ends a link before marks that turn its direction', () => {
+  it('ends a link before a direction override', () => {
     expect(links('https://a.example/\u202egpj.exe')).toEqual(['https://a.example/'])
   })
 })
 
-it('takes only http and https as an address', () => {
+it('accepts only http and https URLs', () => {
   expect(safeHref('https://a.example/b')).toBe('https://a.example/b')
   for (const address of [' javascript:alert(1)', 'blob:https://a.example/1', 'mailto:a@b.example', '/demo', ''])
     expect(safeHref(address)).toBeNull()
 })
 
-it('shows names without marks that turn their direction', () => {
+it('removes direction marks and control characters from names', () => {
   expect(sanitizeName('evil\u202egpj.exe')).toBe('evilgpj.exe')
   expect(sanitizeName(' a\nb\u0000 ')).toBe('a b')
 })
 
-it('draws only up to three emoji large', () => {
+it('treats only one to three emoji as emoji-only', () => {
   for (const text of ['👍', '👍🏽 🎉', '👩‍💻❤️']) expect(isEmojiOnly(text), text).toBe(true)
   for (const text of ['', '1', '#', 'ok 👍', '👍'.repeat(4), '🙂'.repeat(10_000)])
     expect(isEmojiOnly(text), text.slice(0, 9)).toBe(false)
 })
 
-it('says sizes as people read them', () => {
+it('formats file sizes in kB and MB', () => {
   expect(fileSize(214_000_000, 'en')).toBe('214 MB')
   expect(fileSize(1_234_567, 'en')).toBe('1.2 MB')
   expect(fileSize(9, 'en')).toBe('1 kB')

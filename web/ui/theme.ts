@@ -14,7 +14,7 @@ function storedTheme(): Theme | null {
 const systemTheme = () => (matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light')
 export const currentTheme = (): Theme => (document.documentElement.dataset.theme as Theme | undefined) ?? systemTheme()
 
-/** As the agent chose it on this device, or else the system's. */
+/** Applies the theme that the agent chose on this device. Without a choice, the system theme applies. */
 export function useTheme(): void {
   useEffect(() => {
     const theme = storedTheme()

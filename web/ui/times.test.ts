@@ -4,7 +4,7 @@ import { timeFormats } from './times.ts'
 const now = new Date(2026, 0, 14, 12, 0).getTime()
 const at = (day: number, hour: number, minute = 0) => new Date(2026, 0, day, hour, minute).getTime()
 
-it('names days by the calendar, not by hours', () => {
+it('names days by calendar date, not by elapsed hours', () => {
   const { day } = timeFormats('en-GB')
   expect(
     [at(14, 23, 59), at(13, 23, 59), at(15, 0), at(16, 9), at(21, 9), at(10, 9)].map(time => day(time, now)),
@@ -12,7 +12,7 @@ it('names days by the calendar, not by hours', () => {
   expect(timeFormats('zh-CN').day(at(15, 0), now)).toBe('明天')
 })
 
-it('says minutes up to an hour, then the time, then the day', () => {
+it('shows minutes for up to an hour, then the time, then the day', () => {
   const { ago } = timeFormats('en-GB')
   expect(
     [now, now + 5000, at(14, 11, 55), at(14, 9, 5), at(13, 23), at(2, 9)].map(time => ago(time, 'now', now)),

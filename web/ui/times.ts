@@ -1,20 +1,20 @@
-// Dates and times as a reader of a locale writes them.
+// Formats dates and times for a locale.
 import { createCache } from './cache.ts'
 
 export interface TimeFormats {
-  /** `14:05` */
+  /** Formats a time, such as `14:05`. */
   clock(at: number): string
-  /** `today`, `yesterday`, `Monday`, `12 January`: a day as it stands in a sentence. */
+  /** Formats a day for use in a sentence: `today`, `yesterday`, `Monday` or `12 January`. */
   day(at: number, now?: number): string
-  /** When something was last said, in one word: `now`, `5 min ago`, `14:05`, `yesterday`, `12 Jan`. */
+  /** Formats a past time briefly: `now`, `5 min ago`, `14:05`, `yesterday` or `12 Jan`. */
   ago(at: number, justNow: string, now?: number): string
 }
 
-const made = new Map<string, TimeFormats>()
+const cache = new Map<string, TimeFormats>()
 
 export function timeFormats(locale: string): TimeFormats {
-  const known = made.get(locale)
-  if (known) return known
+  const cached = cache.get(locale)
+  if (cached) return cached
   const format = (options: Intl.DateTimeFormatOptions) => createCache(() => new Intl.DateTimeFormat(locale, options))
   const clock = format({ hour: 'numeric', minute: '2-digit' })
   const weekday = format({ weekday: 'long' })
@@ -23,27 +23,27 @@ export function timeFormats(locale: string): TimeFormats {
   const days = createCache(() => new Intl.RelativeTimeFormat(locale, { numeric: 'auto' }))
   const minutes = createCache(() => new Intl.RelativeTimeFormat(locale, { style: 'short' }))
 
-  const fresh: TimeFormats = {
+  const formats: TimeFormats = {
     clock: at => clock().format(at),
     day(at, now = Date.now()) {
-      const away = dayNumber(at) - dayNumber(now)
-      if (Math.abs(away) <= 1) return days().format(away, 'day')
-      return away > 0 && away < 7 ? weekday().format(at) : date().format(at)
+      const dayOffset = dayNumber(at) - dayNumber(now)
+      if (Math.abs(dayOffset) <= 1) return days().format(dayOffset, 'day')
+      return dayOffset > 0 && dayOffset < 7 ? weekday().format(at) : date().format(at)
     },
     ago(at, justNow, now = Date.now()) {
-      const past = Math.floor((now - at) / 60_000)
-      if (past < 1) return justNow
-      if (past < 60) return minutes().format(-past, 'minute')
-      const away = dayNumber(at) - dayNumber(now)
-      if (away === 0) return clock().format(at)
-      return away === -1 ? days().format(away, 'day') : shortDate().format(at)
+      const minutesAgo = Math.floor((now - at) / 60_000)
+      if (minutesAgo < 1) return justNow
+      if (minutesAgo < 60) return minutes().format(-minutesAgo, 'minute')
+      const dayOffset = dayNumber(at) - dayNumber(now)
+      if (dayOffset === 0) return clock().format(at)
+      return dayOffset === -1 ? days().format(dayOffset, 'day') : shortDate().format(at)
     },
   }
-  made.set(locale, fresh)
-  return fresh
+  cache.set(locale, formats)
+  return formats
 }
 
-/** Counts days by the reader's calendar: midnight and changes of the clock are where the reader has them. */
+/** Numbers days by the user's local calendar, so that local midnight and daylight saving time are respected. */
 export function dayNumber(at: number): number {
   const date = new Date(at)
   return Date.UTC(date.getFullYear(), date.getMonth(), date.getDate()) / 86_400_000

@@ -7,7 +7,7 @@ export function setTranslator(say: Translator): void {
   current = say
 }
 
-/** The words of the reader's language. */
+/** Returns the translator for the user's language. */
 export function useTranslator(): Translator {
   if (!current) throw new Error('setTranslator must be called first')
   return current

@@ -2,22 +2,22 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { type ChatActions, FILES_MAX } from '../protocol/actions.ts'
 import type { Upload } from '../protocol/state.ts'
 
-/** What every browser can draw. */
-const PICTURES = new Set(['image/png', 'image/jpeg', 'image/gif', 'image/webp'])
+/** The image types that every browser can display. */
+const IMAGE_TYPES = new Set(['image/png', 'image/jpeg', 'image/gif', 'image/webp'])
 
 export type Files = ReturnType<typeof useFiles>
 
-/** Files on their way into a message: chosen, taken with the camera, pasted or dropped. `accept` can refuse them. */
+/** Attaches files to a message from the file picker, the camera, a paste or a drop. `accept` can reject them. */
 export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Upload[], accept = () => true) {
   const [isOver, setOver] = useState(false)
   const [isTooMany, setTooMany] = useState(false)
   const input = useRef<HTMLInputElement | null>(null)
   const depth = useRef(0)
-  /** Addresses of chosen pictures, by the upload's key. */
+  /** Object URLs for image previews, by upload key. */
   const previews = useRef(new Map<string, string>())
   useEffect(() => {
-    const gone = [...previews.current.keys()].filter(key => !uploads.some(upload => upload.key === key))
-    for (const key of gone) {
+    const removed = [...previews.current.keys()].filter(key => !uploads.some(upload => upload.key === key))
+    for (const key of removed) {
       URL.revokeObjectURL(previews.current.get(key) ?? '')
       previews.current.delete(key)
     }
@@ -29,7 +29,7 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
     setTooMany(files.length > room)
     for (const file of files.slice(0, Math.max(0, room))) {
       const key = chat.upload(file)
-      if (PICTURES.has(file.type)) previews.current.set(key, URL.createObjectURL(file))
+      if (IMAGE_TYPES.has(file.type)) previews.current.set(key, URL.createObjectURL(file))
     }
   }
   const pick = (types = '', isCamera = false, onChosen?: () => void) => {
@@ -40,7 +40,7 @@ export function useFiles(chat: Pick<ChatActions, 'upload'>, uploads: readonly Up
       add(element.files)
       onChosen?.()
     })
-    // Kept, or some browsers forget it before the file is chosen.
+    // Keep a reference, or some browsers garbage-collect the element before a file is chosen.
     input.current = element
     element.click()
   }

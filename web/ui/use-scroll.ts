@@ -4,8 +4,9 @@ const NEAR_END = 60
 const NEAR_TOP = 240
 
 /**
- * Keeps a log where its reader is: at the end while they are there, and on the same line when something comes before it.
- * `first` and `last` are the keys of its outermost lines; `isMine`: the last one is what the reader has just written.
+ * Keeps the scroll position of a message log. It follows new messages while the user is at the end, and stays on the
+ * same message when earlier ones are added. `first` and `last` are the keys of the first and last items. `isMine` means
+ * that the user wrote the last one.
  */
 export function useScroll(first: string | undefined, last: string | undefined, isMine: boolean, onTop: () => void) {
   const log = useRef<HTMLDivElement>(null)
@@ -31,12 +32,12 @@ export function useScroll(first: string | undefined, last: string | undefined, i
     if (isMine) toEnd()
     else if (!isAtEnd.current) setHasMore(true)
   }, [last])
-  // Also when what is there does not fill the log.
+  // Load earlier messages also when the content is too short to scroll.
   useEffect(() => {
     if (log.current && log.current.scrollTop < NEAR_TOP) onTop()
   })
 
-  // The composer grows, a keyboard comes up, a picture arrives: the end stays in sight.
+  // Keep the end visible when the composer grows, the keyboard opens or an image loads.
   useEffect(() => {
     const element = log.current
     if (!element || typeof ResizeObserver === 'undefined') return
@@ -51,7 +52,7 @@ export function useScroll(first: string | undefined, last: string | undefined, i
   const onScroll = () => {
     const element = log.current
     if (!element) return
-    // What grows or shrinks around the log is no wish to leave its end; moving up is.
+    // Only scrolling up stops following the end. A layout change around the log does not.
     const isNearEnd = element.scrollHeight - element.scrollTop - element.clientHeight < NEAR_END
     if (isNearEnd || element.scrollTop < top.current) isAtEnd.current = isNearEnd
     top.current = element.scrollTop

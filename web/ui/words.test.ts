@@ -11,26 +11,26 @@ import { signInZhCN } from './words/sign-in-zh-CN.ts'
 import { zhCN } from './words/zh-CN.ts'
 import { createTranslator, resolveLanguage, type Word } from './words.ts'
 
-const places = (word: Word) => {
+const placeholders = (word: Word) => {
   const text = typeof word === 'string' ? word : word.other
   return [...text.matchAll(/\{\w+\}/g)].map(match => match[0]).sort()
 }
 
-it('says the same places in every language', () => {
+it('uses the same placeholders in every language', () => {
   const [english, chinese]: Record<string, Word>[] = [
     { ...en, ...consoleEn, ...adminEn, ...adminSystemsEn, ...signInEn },
     { ...zhCN, ...consoleZhCN, ...adminZhCN, ...adminSystemsZhCN, ...signInZhCN },
   ]
   for (const [key, word] of Object.entries(english ?? {}))
-    expect(places(chinese?.[key] ?? ''), key).toEqual(places(word))
+    expect(placeholders(chinese?.[key] ?? ''), key).toEqual(placeholders(word))
 })
 
-it('means one thing by a key', () => {
+it('defines each key only once', () => {
   const keys = [en, consoleEn, adminEn, adminSystemsEn, signInEn].flatMap(words => Object.keys(words))
   expect(keys.filter((key, at) => keys.indexOf(key) !== at)).toEqual([])
 })
 
-it('picks the language of the reader, or English', () => {
+it("picks the user's language, or else English", () => {
   expect(['zh-CN', 'zh-TW', 'ZH', 'en-GB', 'fr', '', 'x'].map(resolveLanguage)).toEqual([
     'zh-CN',
     'zh-CN',
@@ -42,8 +42,8 @@ it('picks the language of the reader, or English', () => {
   ])
 })
 
-describe('speaker', () => {
-  it('puts numbers and names in, whatever they hold', () => {
+describe('createTranslator', () => {
+  it('inserts numbers and names without interpreting them', () => {
     const say = createTranslator(en, 'en')
     expect(say('home.pace', { n: 1 })).toBe('Usually replies in about a minute')
     expect(say('home.pace', { n: 1200 })).toBe('Usually replies in about 1,200 minutes')

@@ -2,10 +2,10 @@
 import { createCache } from './cache.ts'
 import type { en } from './words/en.ts'
 
-/** A text with `{places}`; with plural forms where a number `n` is said. */
+/** A text with `{placeholders}`, or its plural forms, which the number `n` selects from. */
 export type Word = string | ({ readonly other: string } & { readonly [form in Intl.LDMLPluralRule]?: string })
 export type Key = keyof typeof en
-/** Every word of the widget: a language in which one is missing does not compile. */
+/** All texts of the widget. A language that lacks one does not compile. */
 export type Words = { readonly [key in Key]: Word }
 
 /** A language of the pages for staff. */
@@ -15,35 +15,35 @@ const RIGHT_TO_LEFT = /^(ar|ckb|dv|fa|he|ps|sd|ug|ur|yi)\b/i
 
 export const resolveLanguage = (locale: string): Language => (/^zh\b/i.test(locale) ? 'zh-CN' : 'en')
 
-/** Says things in one language. */
-export interface Translator<Known extends string = Key> {
-  (key: Known, places?: Readonly<Record<string, string | number>>): string
-  /** Of the words, for `lang`. */
+/** Returns texts in one language. */
+export interface Translator<TextKey extends string = Key> {
+  (key: TextKey, params?: Readonly<Record<string, string | number>>): string
+  /** The language of the texts, for the `lang` attribute. */
   readonly language: string
-  /** For dates and numbers: the reader's region, where it fits the words. */
+  /** The locale for dates and numbers. It has the user's region if their language matches the texts. */
   readonly locale: string
   readonly direction: 'ltr' | 'rtl'
 }
 
-export function createTranslator<Known extends string>(
-  words: Readonly<Record<Known, Word>>,
+export function createTranslator<TextKey extends string>(
+  words: Readonly<Record<TextKey, Word>>,
   language: string,
   locale = language,
-): Translator<Known> {
+): Translator<TextKey> {
   const plural = createCache(() => new Intl.PluralRules(locale))
-  const figure = createCache(() => new Intl.NumberFormat(locale))
-  const say = (key: Known, places: Readonly<Record<string, string | number>> = {}) => {
+  const numberFormat = createCache(() => new Intl.NumberFormat(locale))
+  const say = (key: TextKey, params: Readonly<Record<string, string | number>> = {}) => {
     const word = words[key]
-    const text = typeof word === 'string' ? word : (word[plural().select(Number(places.n))] ?? word.other)
-    return text.replace(/\{(\w+)\}/g, (hole, name) => {
-      const value = places[name]
-      return typeof value === 'number' ? figure().format(value) : (value ?? hole)
+    const text = typeof word === 'string' ? word : (word[plural().select(Number(params.n))] ?? word.other)
+    return text.replace(/\{(\w+)\}/g, (placeholder, name) => {
+      const value = params[name]
+      return typeof value === 'number' ? numberFormat().format(value) : (value ?? placeholder)
     })
   }
   return Object.assign(say, { language, locale, direction: directionOf(language) })
 }
 
-/** The reader's region, where it fits the words. */
+/** Returns the user's locale if it matches the language of the texts, or else that language. */
 export const localeOf = (locale: string, language: string) => (isSameLanguage(locale, language) ? locale : language)
 
 const directionOf = (language: string): Translator['direction'] => (RIGHT_TO_LEFT.test(language) ? 'rtl' : 'ltr')

@@ -6,12 +6,12 @@ const [route] = routesOf(sample)
 const schemas = new Schemas(sample)
 const named = (name: string) => ({ $ref: `#/components/schemas/${name}` })
 
-it('lists a route with what a caller fills in', () => {
-  expect(route).toMatchObject({ method: 'PUT', group: 'labels', takesFile: false, answers: [['200', 'Done']] })
+it('lists a route with its path and query parameters', () => {
+  expect(route).toMatchObject({ method: 'PUT', group: 'labels', takesFile: false, responses: [['200', 'Done']] })
   expect(route?.parameters.map(({ name }) => name)).toEqual(['label', 'team'])
 })
 
-it('names the fields of a body with their limits, required ones first', () => {
+it('lists body fields with their limits, required ones first', () => {
   expect(schemas.fields(named('Label')).map(({ name, type, isRequired }) => [name, type, isRequired])).toEqual([
     ['colour', 'string', true],
     ['note', 'string, 0 to 64 characters', false],
@@ -21,12 +21,12 @@ it('names the fields of a body with their limits, required ones first', () => {
   expect(schemas.type({ type: 'array', items: { enum: ['a', 'b'] } })).toBe('array of "a", "b"')
 })
 
-it('makes an example of what must be there, also of a schema that holds itself', () => {
+it('builds an example from required fields, even if recursive', () => {
   expect(schemas.example(named('Label'))).toEqual({ colour: '#0f6b4f' })
   expect(JSON.stringify(schemas.example(named('Tree'))).length).toBeLessThan(200)
 })
 
-it('keeps what was typed whole in the address and in the command', () => {
+it('escapes user input in the URL and in the curl command', () => {
   if (!route) throw new Error('no route')
   expect(buildUrl(route, { label: 'a/b?', team: 'Käse & Wein' })).toBe('/v1/labels/a%2Fb%3F?team=K%C3%A4se+%26+Wein')
   expect(buildUrl(route, {})).toBe('/v1/labels/{label}')

@@ -1,4 +1,4 @@
-// Reads an OpenAPI 3.1 document as nodes write it: what a route takes, and an example of its body.
+// Extracts routes, their parameters and example bodies from a node's OpenAPI 3.1 document.
 
 export interface Schema {
   $ref?: string
@@ -49,12 +49,12 @@ export interface Route {
   group: string
   summary: string
   description: string
-  /** Those of the path and the query. */
+  /** The path and query parameters. */
   parameters: readonly Parameter[]
-  /** Null: it takes none, or a file. */
+  /** Null if the route takes no body or a file. */
   body: Schema | null
   takesFile: boolean
-  answers: readonly (readonly [status: string, meaning: string])[]
+  responses: readonly (readonly [status: string, meaning: string])[]
 }
 
 export interface Field {
@@ -64,7 +64,7 @@ export interface Field {
   description: string
 }
 
-/** An example goes no deeper: schemas may hold themselves. */
+/** Limits the depth of examples, because schemas can be recursive. */
 const DEPTH_MAX = 6
 
 export function routesOf(document: Document): Route[] {
@@ -80,23 +80,23 @@ export function routesOf(document: Document): Route[] {
         parameters: (operation.parameters ?? []).filter(parameter => parameter.in !== 'header'),
         body: content['application/json']?.schema ?? null,
         takesFile: 'application/octet-stream' in content,
-        answers: Object.entries(operation.responses).map(([status, { description }]) => [status, description] as const),
+        responses: Object.entries(operation.responses).map(([status, { description }]) => [status, description] as const),
       }
     }),
   )
 }
 
 export class Schemas {
-  readonly #known: Readonly<Record<string, Schema>>
+  readonly #schemas: Readonly<Record<string, Schema>>
 
   constructor(document: Document) {
-    this.#known = document.components?.schemas ?? {}
+    this.#schemas = document.components?.schemas ?? {}
   }
 
-  /** Without the reference, and without the choice of null. */
+  /** Resolves references, merges `allOf`, and picks the first alternative that is not null. */
   #resolve(schema: Schema): Schema {
     const name = schema.$ref?.split('/').at(-1)
-    const named = name === undefined ? {} : this.#resolve(this.#known[name] ?? {})
+    const named = name === undefined ? {} : this.#resolve(this.#schemas[name] ?? {})
     const [first] = (schema.oneOf ?? schema.anyOf ?? []).filter(choice => choice.type !== 'null')
     const chosen = first ? this.#resolve(first) : {}
     const parts = (schema.allOf ?? []).map(part => this.#resolve(part))
@@ -106,7 +106,7 @@ export class Schemas {
     return { ...Object.assign({}, ...all), properties, required }
   }
 
-  /** The fields of a body, those that must be there first. */
+  /** Returns the fields of a body, with the required ones first. */
   fields(schema: Schema): Field[] {
     const { properties = {}, required = [] } = this.#resolve(schema)
     const fields = Object.entries(properties).map(([name, property]) => ({
@@ -118,32 +118,32 @@ export class Schemas {
     return fields.sort((a, b) => Number(b.isRequired) - Number(a.isRequired))
   }
 
-  /** In the words of JSON, with its limits. */
+  /** Describes a schema's JSON type and limits. */
   type(schema: Schema): string {
     const choices = (schema.oneOf ?? schema.anyOf ?? []).filter(choice => choice.type !== 'null')
     if (choices.length > 1) return choices.map(choice => this.type(choice)).join(' or ')
-    const plain = this.#resolve(schema)
-    if (plain.enum) return plain.enum.map(value => JSON.stringify(value)).join(', ')
-    if (plain.const !== undefined) return JSON.stringify(plain.const)
-    const kind = [plain.type ?? 'any'].flat().find(each => each !== 'null') ?? 'null'
-    if (kind === 'array') return `array of ${plain.items ? this.type(plain.items) : 'any'}`
-    const [from, to] = [plain.minimum ?? plain.minLength, plain.maximum ?? plain.maxLength]
+    const resolved = this.#resolve(schema)
+    if (resolved.enum) return resolved.enum.map(value => JSON.stringify(value)).join(', ')
+    if (resolved.const !== undefined) return JSON.stringify(resolved.const)
+    const kind = [resolved.type ?? 'any'].flat().find(each => each !== 'null') ?? 'null'
+    if (kind === 'array') return `array of ${resolved.items ? this.type(resolved.items) : 'any'}`
+    const [from, to] = [resolved.minimum ?? resolved.minLength, resolved.maximum ?? resolved.maxLength]
     const unit = kind === 'string' ? ' characters' : ''
     if (to !== undefined) return `${kind}, ${from ?? 0} to ${to}${unit}`
     return from ? `${kind}, at least ${from}${unit}` : kind
   }
 
-  /** A body to begin with: what must be there, or else everything. */
+  /** Builds an example body from the required fields, or from all fields if none is required. */
   example(schema: Schema, depth = 0): unknown {
-    const plain = this.#resolve(schema)
-    const given = plain.example ?? plain.const ?? plain.default ?? plain.enum?.[0]
+    const resolved = this.#resolve(schema)
+    const given = resolved.example ?? resolved.const ?? resolved.default ?? resolved.enum?.[0]
     if (given !== undefined && given !== null) return given
-    const kind = [plain.type ?? 'object'].flat().find(each => each !== 'null')
-    if (kind === 'array') return plain.items && depth < DEPTH_MAX ? [this.example(plain.items, depth + 1)] : []
+    const kind = [resolved.type ?? 'object'].flat().find(each => each !== 'null')
+    if (kind === 'array') return resolved.items && depth < DEPTH_MAX ? [this.example(resolved.items, depth + 1)] : []
     if (kind === 'boolean') return true
-    if (kind === 'integer' || kind === 'number') return plain.minimum ?? 0
+    if (kind === 'integer' || kind === 'number') return resolved.minimum ?? 0
     if (kind !== 'object') return ''
-    const { properties = {}, required = [] } = plain
+    const { properties = {}, required = [] } = resolved
     if (depth >= DEPTH_MAX) return {}
     const names = Object.keys(properties)
     const shown = required.length > 0 ? names.filter(name => required.includes(name)) : names
@@ -151,16 +151,16 @@ export class Schemas {
   }
 }
 
-/** The path with what was filled in, and the query of what is not empty. */
-export function buildUrl({ path, parameters }: Route, filled: Readonly<Record<string, string>>): string {
-  const value = (name: string) => filled[name]?.trim() ?? ''
-  const place = path.replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(value(name)) || `{${name}}`)
-  const asked = parameters.filter(parameter => parameter.in === 'query' && value(parameter.name))
-  const query = new URLSearchParams(asked.map(({ name }) => [name, value(name)]))
-  return asked.length > 0 ? `${place}?${query}` : place
+/** Builds the URL from the entered path parameters and the query parameters that are not empty. */
+export function buildUrl({ path, parameters }: Route, values: Readonly<Record<string, string>>): string {
+  const value = (name: string) => values[name]?.trim() ?? ''
+  const pathname = path.replace(/\{(\w+)\}/g, (_, name) => encodeURIComponent(value(name)) || `{${name}}`)
+  const queryParameters = parameters.filter(parameter => parameter.in === 'query' && value(parameter.name))
+  const query = new URLSearchParams(queryParameters.map(({ name }) => [name, value(name)]))
+  return queryParameters.length > 0 ? `${pathname}?${query}` : pathname
 }
 
-/** The same as a command. In single quotes a shell changes nothing. */
+/** Formats the request as a curl command. Single quotes prevent shell expansion. */
 export function curlCommand(method: string, url: string, body: string | null): string {
   const quoted = (text: string) => `'${text.replaceAll("'", `'\\''`)}'`
   const parts = [`curl -X ${method} ${quoted(url)}`, `-H "Authorization: Bearer $TOKEN"`]

@@ -7,23 +7,23 @@ import { type Send, TryRequest } from './try.tsx'
 
 interface ReferenceProps {
   document: Document
-  /** Where the routes begin, without a slash at the end. */
+  /** The API's base URL, without a trailing slash. */
   base: string
-  /** The address of the document itself. */
+  /** The URL of the OpenAPI document. */
   source: string
   send: Send
 }
 
-/** Every route of an API, to read and to try. What nodes say of them is English. */
+/** Lists all routes of an API and lets the user try them. The descriptions come from the node and are in English. */
 export function ApiReference({ document, base, source, send }: ReferenceProps) {
   const say = useSharedWords()
-  const [wanted, setWanted] = useState('')
+  const [query, setQuery] = useState('')
   const schemas = useMemo(() => new Schemas(document), [document])
   const routes = useMemo(() => routesOf(document), [document])
-  const words = wanted.split(/\s+/)
-  const isWanted = ({ method, path, summary }: Route) =>
+  const words = query.split(/\s+/)
+  const matches = ({ method, path, summary }: Route) =>
     words.every(word => matchesQuery(`${method} ${path} ${summary}`, word))
-  const shown = routes.filter(isWanted)
+  const shown = routes.filter(matches)
   const groups = [...new Set(shown.map(({ group }) => group))]
   return (
     <div class="api">
@@ -36,8 +36,8 @@ export function ApiReference({ document, base, source, send }: ReferenceProps) {
           type="search"
           aria-label={say('api.find')}
           placeholder={say('api.find')}
-          value={wanted}
-          onInput={event => setWanted(event.currentTarget.value)}
+          value={query}
+          onInput={event => setQuery(event.currentTarget.value)}
         />
         <a href={source} target="_blank" rel="noopener">
           {say('api.raw')}
@@ -83,7 +83,7 @@ function RouteRow({ route, schemas, base, send }: RouteProps) {
           <TryRequest route={route} schemas={schemas} base={base} send={send} />
           <h3 lang={say.language}>{say('api.answers')}</h3>
           <dl class="api-answers">
-            {route.answers.map(([status, meaning]) => (
+            {route.responses.map(([status, meaning]) => (
               <div key={status}>
                 <dt>{status}</dt>
                 <dd>{meaning}</dd>

@@ -1,4 +1,4 @@
-// A small document, for tests and the pages of states.
+// A small OpenAPI document for tests and preview pages.
 import type { Document } from './document.ts'
 
 export const sample: Document = {

@@ -3,8 +3,8 @@ import { Alert } from '../alert.tsx'
 import { useSharedWords } from '../shared-words.ts'
 import { buildUrl, curlCommand, type Parameter, type Route, type Schemas } from './document.ts'
 
-/** Asks in the name of who is logged in. Rejects when no node answers. */
-export type Send = (address: string, init: RequestInit) => Promise<Response>
+/** Sends a request as the signed-in user. Rejects if no node responds. */
+export type Send = (url: string, init: RequestInit) => Promise<Response>
 
 interface TryProps {
   route: Route
@@ -18,36 +18,36 @@ interface TryResponse {
   text: string
 }
 
-/** Fills in a route, sends it, and shows what came back. */
+/** A form that takes a route's parameters, sends the request and shows the response. */
 export function TryRequest({ route, schemas, base, send }: TryProps) {
   const say = useSharedWords()
   const bodyId = useId()
-  const [filled, setFilled] = useState<Readonly<Record<string, string>>>({})
+  const [values, setValues] = useState<Readonly<Record<string, string>>>({})
   const [body, setBody] = useState(() => (route.body ? JSON.stringify(schemas.example(route.body), null, 2) : null))
-  const [answer, setAnswer] = useState<TryResponse | null>(null)
+  const [response, setResponse] = useState<TryResponse | null>(null)
   const [problem, setProblem] = useState<string | null>(null)
-  const [isAsking, setAsking] = useState(false)
-  const address = buildUrl(route, filled)
-  const go = async () => {
+  const [isSending, setSending] = useState(false)
+  const url = buildUrl(route, values)
+  const submit = async () => {
     setProblem(null)
-    const fault = body === null ? null : jsonError(body)
-    if (fault) return setProblem(say('api.bad_json', { why: fault }))
-    setAsking(true)
+    const syntaxError = body === null ? null : jsonError(body)
+    if (syntaxError) return setProblem(say('api.bad_json', { why: syntaxError }))
+    setSending(true)
     const headers: Record<string, string> = body === null ? {} : { 'Content-Type': 'application/json' }
     const init: RequestInit = { method: route.method, headers, ...(body !== null && { body }) }
-    await send(address, init).then(
-      async told => setAnswer({ status: told.status, text: pretty(await told.text()) }),
+    await send(url, init).then(
+      async result => setResponse({ status: result.status, text: pretty(await result.text()) }),
       () => setProblem(say('api.no_answer')),
     )
-    setAsking(false)
+    setSending(false)
   }
-  const fill = (name: string, text: string) => setFilled({ ...filled, [name]: text })
+  const setValue = (name: string, text: string) => setValues({ ...values, [name]: text })
   return (
     <form
       class="api-try"
       onSubmit={event => {
         event.preventDefault()
-        if (!isAsking) void go()
+        if (!isSending) void submit()
       }}
     >
       {route.parameters.map(parameter => (
@@ -55,8 +55,8 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
           key={parameter.name}
           parameter={parameter}
           about={[schemas.type(parameter.schema), parameter.description].filter(Boolean).join('. ')}
-          value={filled[parameter.name] ?? ''}
-          onText={text => fill(parameter.name, text)}
+          value={values[parameter.name] ?? ''}
+          onText={text => setValue(parameter.name, text)}
         />
       ))}
       {body !== null && (
@@ -80,23 +80,23 @@ export function TryRequest({ route, schemas, base, send }: TryProps) {
         <p lang={say.language}>{say('api.file')}</p>
       ) : (
         <p class="api-send" lang={say.language}>
-          <button type="submit" class="btn main" aria-disabled={isAsking}>
+          <button type="submit" class="btn main" aria-disabled={isSending}>
             {say('api.send')}
           </button>
           {route.method !== 'GET' && <span class="quiet">{say('api.real')}</span>}
         </p>
       )}
       <output>
-        {answer && (
+        {response && (
           <>
-            <b class={answer.status < 400 ? '' : 'is-bad'}>{answer.status}</b>
-            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: long answers are scrolled by keys. */}
-            {answer.text && <pre tabIndex={0}>{answer.text}</pre>}
+            <b class={response.status < 400 ? '' : 'is-bad'}>{response.status}</b>
+            {/* biome-ignore lint/a11y/noNoninteractiveTabindex: long responses must be scrollable by keyboard. */}
+            {response.text && <pre tabIndex={0}>{response.text}</pre>}
           </>
         )}
       </output>
       <h3 lang={say.language}>{say('api.command')}</h3>
-      <pre class="api-command">{curlCommand(route.method, base + address, body)}</pre>
+      <pre class="api-command">{curlCommand(route.method, base + url, body)}</pre>
     </form>
   )
 }

@@ -74,11 +74,11 @@ export async function readTable<Key extends string>(
     delimiter,
     ...findHeader(split(delimiter, HEADER_ROW_MAX).data, columns),
   })).reduce((a, b) => (b.places.size > a.places.size ? b : a))
-  const taken = new Set(header.places.values())
+  const usedColumns = new Set(header.places.values())
   const layout = {
     delimiter: header.delimiter,
     headers: new Map(Array.from(header.places, ([key, place]) => [key, header.cells[place]?.trim() ?? ''])),
-    ignored: header.cells.map(cell => cell.trim()).filter((cell, place) => cell && !taken.has(place)),
+    ignored: header.cells.map(cell => cell.trim()).filter((cell, place) => cell && !usedColumns.has(place)),
   }
   if (header.at < 0) return { rows: [], faults: [{ row: null, text: 'csv.no_header' }], ...layout }
 
@@ -117,8 +117,8 @@ function findHeader<Key extends string>(rows: readonly (readonly string[])[], co
     const names = cells.map(normalizeHeader)
     const places = new Map<Key, number>()
     for (const { key, names: known } of columns) {
-      const taken = [...places.values()]
-      const found = known.map(name => names.findIndex((each, place) => each === name && !taken.includes(place)))
+      const usedColumns = [...places.values()]
+      const found = known.map(name => names.findIndex((each, place) => each === name && !usedColumns.includes(place)))
       const place = found.find(each => each >= 0)
       if (place !== undefined) places.set(key, place)
     }

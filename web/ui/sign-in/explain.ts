@@ -2,7 +2,7 @@
 import { ApiError, type ProblemBody, retryAfterMs } from '../../protocol/api.ts'
 import type { SignInKey, SignInTranslator } from './words.ts'
 
-/** By the end of the problem's `type`. */
+/** Text keys, by the suffix of the problem's `type`. */
 const KINDS: Readonly<Record<string, SignInKey>> = {
   'wrong-code': 'failed.wrong_code',
   'used-code': 'failed.used_code',
@@ -18,10 +18,10 @@ const KINDS: Readonly<Record<string, SignInKey>> = {
   'no-account': 'failed.no_account',
   'provider-failed': 'failed.provider',
 }
-/** The node's English reason adds something to these texts. */
+/** These texts are followed by the node's English detail. */
 const HAS_DETAIL: readonly SignInKey[] = ['failed.passkey', 'failed.provider', 'failed.other']
 
-/** By the name of the `DOMException` from the WebAuthn API. */
+/** Text keys, by the name of the `DOMException` from the WebAuthn API. */
 const BROWSER_ERRORS: Readonly<Record<string, SignInKey>> = {
   NotAllowedError: 'failed.passkey_canceled',
   InvalidStateError: 'failed.passkey_exists',

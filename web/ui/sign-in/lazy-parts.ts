@@ -1,4 +1,4 @@
-// The parts of the sign-in pages that are loaded on demand, together with their words.
+// The parts of the sign-in pages that are loaded on demand, together with their texts.
 import { lazy } from '../lazy.tsx'
 
 export const OtherMethods = lazy(() => import('./other-methods.tsx').then(file => file.OtherMethods))
