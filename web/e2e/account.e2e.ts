@@ -1,15 +1,15 @@
-// What an agent sets for themselves, on a real node: name, picture, password and views.
+// An agent's personal settings on a real node: name, picture, password and views.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch } from './browser.ts'
 import { Cluster } from './cluster.ts'
-import { Desks } from './desk.ts'
-import { Front } from './front.ts'
+import { ConsoleHarness } from './desk.ts'
+import { TestProxy } from './proxy.ts'
 
 let browser: Browser
 let cluster: Cluster
-let front: Front
-let desks: Desks
+let proxy: TestProxy
+let harness: ConsoleHarness
 let page: Page
 let errors: string[]
 
@@ -17,24 +17,24 @@ beforeAll(async () => {
   cluster = await Cluster.start(1)
   const token = await cluster.agent('fern', 'owner')
   await cluster.agent('alder', 'supervisor')
-  front = await Front.start('/desk/')
-  front.nodes = cluster.nodes.map(({ port }) => port)
-  desks = new Desks(front, token)
-  await desks.ask('PUT', 'teams/t2', { name: 'Advice' })
+  proxy = await TestProxy.start('/desk/')
+  proxy.nodes = cluster.nodes.map(({ port }) => port)
+  harness = new ConsoleHarness(proxy, token)
+  await harness.api('PUT', 'teams/t2', { name: 'Advice' })
   browser = await launch()
-  ;({ page, errors } = await desks.logIn(browser, 'alder'))
+  ;({ page, errors } = await harness.logIn(browser, 'alder'))
 })
 
 afterAll(async () => {
   await browser?.close()
-  front?.stop()
+  proxy?.stop()
   await cluster?.stop()
 })
 
 const dialog = () => page.getByRole('dialog', { name: 'Profile' })
 
 test('colleagues see the name and picture that an agent chooses', async () => {
-  const { page: colleague } = await desks.logIn(browser, 'fern')
+  const { page: colleague } = await harness.logIn(browser, 'fern')
   await page.keyboard.press('Control+k')
   await page.keyboard.type('profile')
   await page.getByRole('option', { name: 'Profile', exact: true }).click()
@@ -46,7 +46,7 @@ test('colleagues see the name and picture that an agent chooses', async () => {
   await dialog().getByLabel('Display name').fill('小满')
   await page.keyboard.press('Enter')
   await dialog().getByText('Saved').waitFor()
-  await desks.visitorWrites('Which tent is green?', 't2')
+  await harness.visitorWrites('Which tent is green?', 't2')
   await colleague.reload()
   await colleague.getByText('1 conversation is waiting').waitFor()
   await colleague.keyboard.press('g')
@@ -56,13 +56,13 @@ test('colleagues see the name and picture that an agent chooses', async () => {
   await colleague.keyboard.press('n')
   await colleague.keyboard.type('@')
   const option = colleague.getByRole('option', { name: '小满' })
-  // Nodes and pages may show people as they were a minute ago.
+  // Profiles can be cached for up to a minute.
   await option.locator('img').waitFor({ timeout: 150_000 })
   await colleague.close()
 })
 
-test('a new password logs out every other device, and this one goes on', async () => {
-  const { page: other } = await desks.logIn(browser, 'alder')
+test('changing the password signs out all devices except this one', async () => {
+  const { page: other } = await harness.logIn(browser, 'alder')
   await dialog().getByLabel('Current password').fill('not this one')
   await dialog().getByLabel('New password').fill('a new one for today')
   await page.keyboard.press('Enter')
@@ -75,11 +75,11 @@ test('a new password logs out every other device, and this one goes on', async (
   await page.reload()
   await page.getByRole('button', { name: '小满' }).waitFor()
   await other.close()
-  // Both pages were told that their login had ended.
+  // Both pages logged errors when their old login ended.
   errors.length = 0
 })
 
-test('a filter is kept as a view, with how many it has', async () => {
+test('a filter can be saved as a view that shows its count', async () => {
   await page.keyboard.press('f')
   await page.getByRole('combobox', { name: 'Filter' }).fill('queue')
   await page.keyboard.press('Enter')
@@ -92,7 +92,7 @@ test('a filter is kept as a view, with how many it has', async () => {
   await page.getByLabel('Everyone').check()
   await page.keyboard.press('Enter')
   await page.getByRole('button', { name: '建议 advice 1' }).waitFor()
-  const { views } = await desks.ask<{ views: unknown[] }>('GET', 'views')
+  const { views } = await harness.api<{ views: unknown[] }>('GET', 'views')
   expect(views).toEqual([{ name: '建议 advice', filters: { state: 'waiting', team: 't2' }, mine: false }])
   expect(errors).toEqual([])
 })

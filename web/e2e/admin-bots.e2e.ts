@@ -100,7 +100,7 @@ async function expectNoBot(path: string, question: string) {
   })
 }
 
-test('two steps lead from an empty page to a bot that answers', async () => {
+test('importing entries and creating a bot makes the bot answer', async () => {
   await openTab('Add entries')
   await click('Import')
   const rows = FAQ.flatMap(([title, answer, ...questions]) =>

@@ -1,4 +1,4 @@
-// The widget's look, the chat link, invitations by email and report exports, from the admin pages to their effect.
+// Tests the effect of admin settings: the widget's appearance, the chat link, email invitations and report exports.
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { encode } from 'uqr'
@@ -66,7 +66,7 @@ test('the chat link opens the chat, and the QR code contains it', async () => {
   await admin.getByRole('heading', { name: 'QR code' }).waitFor()
   await field('Language').selectOption('de')
   const link = await admin.locator('pre').innerText()
-  await (await node.open(link.replace(node.front.origin, ''))).getByText('Hallo aus dem Wald').waitFor()
+  await (await node.open(link.replace(node.proxy.origin, ''))).getByText('Hallo aus dem Wald').waitFor()
 
   const { size, data } = encode(link, { ecc: 'M', border: 4 })
   const png = await download(() => click('Download PNG'))
@@ -96,10 +96,10 @@ test('a teammate joins through an emailed invitation', async () => {
   await click('Send invitation')
   await admin.getByText('was sent to clover@shop.example').waitFor()
   const [link = ''] = /\/desk\/console\/(\?site=demo)?#invite\.[\w.-]+/.exec(textOf(smtp.emails[0]?.data ?? '')) ?? []
-  const theirs = await node.open(link)
-  await theirs.getByLabel('Password').fill(PASSWORD)
-  await theirs.keyboard.press('Enter')
-  await theirs.getByText("You're all caught up").waitFor()
+  const teammatePage = await node.open(link)
+  await teammatePage.getByLabel('Password').fill(PASSWORD)
+  await teammatePage.keyboard.press('Enter')
+  await teammatePage.getByText("You're all caught up").waitFor()
 
   await click('More actions for clover')
   await admin.getByRole('menuitem', { name: 'Email a password link' }).click()
@@ -133,15 +133,15 @@ test("exports contain the page's figures and the conversations", async () => {
 
 test("a switch hides the team's pictures in the widget", async () => {
   await node.api('PUT', 'me/profile', { name: 'Olga' })
-  const faces = async (settings: object) => {
+  const countAvatarGroups = async (settings: object) => {
     await expect.poll(() => node.api('GET', 'sites/demo/widget')).toMatchObject(settings)
     const panel = await openWidget(await node.open('/'))
     await panel.locator('.start').waitFor()
     return panel.locator('.faces').count()
   }
-  expect(await faces({ agents: [{ name: 'Olga' }] })).toBe(1)
+  expect(await countAvatarGroups({ agents: [{ name: 'Olga' }] })).toBe(1)
   await follow('Appearance')
   await admin.getByRole('switch', { name: 'Show your teammates before a chat starts' }).click()
   await click('Publish')
-  expect(await faces({ appearance: { hide_agents: true } })).toBe(0)
+  expect(await countAvatarGroups({ appearance: { hide_agents: true } })).toBe(0)
 })

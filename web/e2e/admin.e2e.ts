@@ -1,4 +1,4 @@
-// An owner sets up a site on a real node, and a colleague begins to work there.
+// An owner sets up a site on a real node, and a new teammate signs in.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
@@ -30,26 +30,26 @@ afterAll(async () => {
   await cluster?.stop()
 })
 
-const ask = async (path: string) =>
+const get = async (path: string) =>
   (await fetch(`${base}v1/${path}`, { headers: { Authorization: `Bearer ${token}` } })).json()
 const open = (name: string) => page.getByRole('link', { name, exact: true }).click()
 const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
 const dialog = () => page.getByRole('dialog').last()
-const saved = () => until('the dialog closes', 10_000, async () => (await page.getByRole('dialog').count()) === 0)
+const waitForSave = () => until('the dialog closes', 10_000, async () => (await page.getByRole('dialog').count()) === 0)
 
 test('visitors see the appearance once it is published', async () => {
   await page.getByLabel('Name', { exact: true }).fill('Pinemoss')
   await page.getByLabel('Custom color').fill('#a8431f')
   await page.getByLabel('Greeting').fill('Hello from the preview')
   await page.frameLocator('iframe').getByText('Hello from the preview').waitFor()
-  expect(await ask('appearance')).toEqual({})
+  expect(await get('appearance')).toEqual({})
   await page.getByLabel('Privacy policy URL').fill('www.shop.example')
   await button('Publish').click()
   await page.getByText('Enter a full URL').waitFor()
   await page.getByLabel('Privacy policy URL').fill('https://shop.example/privacy')
   await button('Publish').click()
   await page.getByText('Saved').waitFor()
-  await expect.poll(() => ask('appearance')).toMatchObject({ name: 'Pinemoss', color: '#a8431f' })
+  await expect.poll(() => get('appearance')).toMatchObject({ name: 'Pinemoss', color: '#a8431f' })
 })
 
 test('leaving with unsaved changes asks first', async () => {
@@ -62,13 +62,13 @@ test('leaving with unsaved changes asks first', async () => {
   await page.getByRole('heading', { name: 'Teammates' }).waitFor()
 })
 
-test('a colleague chooses a password by a link, and is in the console', async () => {
+test('an invited teammate sets a password and reaches the console', async () => {
   await open('Teams')
   await button('New team').click()
   await dialog().getByLabel('Name').fill('Returns')
   await dialog().getByLabel('fern').check()
   await button('Save').click()
-  await saved()
+  await waitForSave()
   await open('Teammates')
   await button('Invite teammate').click()
   await dialog().getByLabel('Username').fill('clover')
@@ -77,21 +77,21 @@ test('a colleague chooses a password by a link, and is in the console', async ()
   await button('Create invite link').click()
   const link = await dialog().locator('pre').innerText()
   await button('Done').click()
-  const { page: theirs } = await openPage(await browser.newContext({ locale: 'en-GB' }))
-  await theirs.goto(link)
-  await theirs.getByLabel('Password').fill(PASSWORD)
-  await theirs.keyboard.press('Enter')
-  await theirs.getByText("You're all caught up").waitFor()
-  await theirs.goto(`${base}admin/`)
-  await theirs.getByRole('heading', { name: "You don't have access to admin settings" }).waitFor()
-  await theirs.context().close()
-  await expect.poll(() => ask('agents/a2/profile')).toMatchObject({ name: 'Clover Reed' })
+  const { page: teammatePage } = await openPage(await browser.newContext({ locale: 'en-GB' }))
+  await teammatePage.goto(link)
+  await teammatePage.getByLabel('Password').fill(PASSWORD)
+  await teammatePage.keyboard.press('Enter')
+  await teammatePage.getByText("You're all caught up").waitFor()
+  await teammatePage.goto(`${base}admin/`)
+  await teammatePage.getByRole('heading', { name: "You don't have access to admin settings" }).waitFor()
+  await teammatePage.context().close()
+  await expect.poll(() => get('agents/a2/profile')).toMatchObject({ name: 'Clover Reed' })
   await expect
-    .poll(async () => (await ask('desk')).seats)
+    .poll(async () => (await get('desk')).seats)
     .toContainEqual(expect.objectContaining({ agent: 'a2', teams: ['t1'], capacity: 6 }))
 })
 
-test('rules keep their order, and a newer change of a colleague is not lost', async () => {
+test('rules can be reordered, and a concurrent change is not overwritten', async () => {
   await open('Routing and hours')
   for (const language of ['zh', 'de']) {
     await button('New rule').click()
@@ -100,17 +100,17 @@ test('rules keep their order, and a newer change of a colleague is not lost', as
     await dialog().getByLabel('Value', { exact: true }).fill(language)
     await dialog().getByLabel('Assign to').selectOption('Returns')
     await button('Save').click()
-    await saved()
+    await waitForSave()
   }
   const languages = async () =>
-    (await ask('rules')).routes.map((route: { when: { is: string[] }[] }) => route.when[0]?.is[0])
-  // The page reads the rules again behind each change, and must have done so before the colleague's.
+    (await get('rules')).routes.map((route: { when: { is: string[] }[] }) => route.when[0]?.is[0])
+  // The page reloads the rules after each change. That must finish before the concurrent change below.
   const reloaded = page.waitForResponse(
-    answer => answer.url().endsWith('/v1/rules') && answer.request().method() === 'GET',
+    response => response.url().endsWith('/v1/rules') && response.request().method() === 'GET',
   )
   await button(/move rule 2/).press('Alt+ArrowUp')
   await reloaded
-  await until('the rules have changed places', 10_000, async () => (await languages()).join() === 'de,zh')
+  await until('the rules are reordered', 10_000, async () => (await languages()).join() === 'de,zh')
   await fetch(`${base}v1/rules`, {
     method: 'PUT',
     headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
@@ -118,12 +118,12 @@ test('rules keep their order, and a newer change of a colleague is not lost', as
   })
   await page.getByLabel('Timeout for disconnected agents').selectOption('10 minutes')
   await button('Load latest version').click()
-  await until('the new version is there', 10_000, async () => {
+  await until('the new version is loaded', 10_000, async () => {
     return (await page.getByLabel('Keep the same agent for visitors who return within').inputValue()) === '3600'
   })
 })
 
-test('the rules tell who would get a visitor', async () => {
+test('the routing test shows which rule and team match', async () => {
   await open('Routing and hours')
   await page.getByLabel('Language', { exact: true }).fill('de')
   await button('Run test').click()
@@ -134,16 +134,16 @@ test('the rules tell who would get a visitor', async () => {
   await page.getByText('No rules match.').waitFor()
 })
 
-test('opening hours are set, and can be taken away', async () => {
+test('business hours can be set', async () => {
   await button('Set business hours').click()
   await dialog().getByLabel('Time zone').fill('Asia/Shanghai')
   await button('Save').click()
   await page.getByText('Mon to Fri').waitFor()
   await page.getByText('Email replies are off').waitFor()
-  await expect.poll(async () => (await ask('rules')).hours).toMatchObject({ zone: 'Asia/Shanghai' })
+  await expect.poll(async () => (await get('rules')).hours).toMatchObject({ zone: 'Asia/Shanghai' })
 })
 
-test('canned replies come from a spreadsheet', async () => {
+test('canned replies can be imported from a spreadsheet', async () => {
   await open('Triggers and replies')
   await open('Canned replies')
   await button('Import').click()
@@ -155,48 +155,48 @@ test('canned replies come from a spreadsheet', async () => {
   await dialog().getByText('1 imported').waitFor()
   await button('Done').click()
   await expect
-    .poll(async () => (await ask('canned')).canned)
+    .poll(async () => (await get('canned')).canned)
     .toMatchObject([{ shortcut: 'hi', text: 'Schöne Grüße; bis bald', team: null }])
 })
 
-test('triggers, macros, labels and attributes are made', async () => {
+test('triggers, macros, labels and attributes can be created', async () => {
   await open('Triggers')
   await button('New trigger').click()
   await dialog().getByLabel('Name', { exact: true }).fill('Shoes')
   await dialog().getByLabel('Message').fill('Which size?')
   await dialog().getByLabel('Page URLs').fill('*/shoes')
   await button('Save').click()
-  await saved()
+  await waitForSave()
   await open('Macros')
   await button('New macro').click()
   await dialog().getByLabel('Name', { exact: true }).fill('solved')
   await dialog().getByRole('textbox', { name: 'Reply' }).fill('Goodbye!')
   await button('Save').click()
-  await saved()
+  await waitForSave()
   await open('Labels and attributes')
   await button('New label').click()
   await dialog().getByLabel('Name', { exact: true }).fill('refund')
   await button('Save').click()
-  await saved()
+  await waitForSave()
   await open('Attributes')
   await button('New attribute').click()
   await dialog().getByLabel('Name', { exact: true }).fill('plan')
   await button('Save').click()
-  await saved()
+  await waitForSave()
   await expect
-    .poll(async () => (await ask('triggers')).triggers)
+    .poll(async () => (await get('triggers')).triggers)
     .toMatchObject([{ name: 'Shoes', when: { page: ['*/shoes'] } }])
   await expect
-    .poll(async () => (await ask('macros')).macros)
+    .poll(async () => (await get('macros')).macros)
     .toEqual([{ name: 'solved', actions: [{ say: 'Goodbye!' }] }])
-  await expect.poll(async () => (await ask('labels')).labels).toMatchObject([{ label: 'refund' }])
+  await expect.poll(async () => (await get('labels')).labels).toMatchObject([{ label: 'refund' }])
   await expect
-    .poll(async () => (await ask('attributes')).attributes)
+    .poll(async () => (await get('attributes')).attributes)
     .toMatchObject([{ name: 'plan', whose: 'visitor' }])
 })
 
 test('editing a macro keeps its transfer to an agent', async () => {
-  const transfer = { transfer: { agent: (await ask('me')).agent.agent } }
+  const transfer = { transfer: { agent: (await get('me')).agent.agent } }
   await fetch(`${base}v1/macros/escalate`, {
     method: 'PUT',
     headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
@@ -207,9 +207,9 @@ test('editing a macro keeps its transfer to an agent', async () => {
   await button('Edit escalate').click()
   await dialog().getByRole('textbox', { name: 'Reply' }).fill('One moment, please')
   await button('Save').click()
-  await saved()
+  await waitForSave()
   const actions = [{ say: 'One moment, please' }, transfer]
-  await expect.poll(async () => (await ask('macros')).macros).toContainEqual({ name: 'escalate', actions })
+  await expect.poll(async () => (await get('macros')).macros).toContainEqual({ name: 'escalate', actions })
 })
 
 test('keys are shown once, and can be revoked', async () => {
@@ -220,15 +220,15 @@ test('keys are shown once, and can be revoked', async () => {
   await dialog().getByLabel('desk:read').check()
   await button('Create').click()
   const key = await dialog().locator('pre').innerText()
-  const asked = () => fetch(`${base}v1/desk`, { headers: { Authorization: `Bearer ${key}` } })
-  expect((await asked()).status).toBe(200)
+  const requestWithKey = () => fetch(`${base}v1/desk`, { headers: { Authorization: `Bearer ${key}` } })
+  expect((await requestWithKey()).status).toBe(200)
   await button('Done').click()
   await button('Revoke crm').click()
   await button('Revoke').last().click()
-  await until('the key is refused', 10_000, async () => (await asked()).status === 401)
+  await until('the key is refused', 10_000, async () => (await requestWithKey()).status === 401)
 })
 
-test('every other page shows what the node answers', async () => {
+test('all other pages load without errors', async () => {
   for (const [name, title] of [
     ['Email', 'Email'],
     ['Data and audit log', 'Audit log'],
@@ -242,6 +242,6 @@ test('every other page shows what the node answers', async () => {
     await until(`${name} is loaded`, 10_000, async () => (await page.locator('.ghosts').count()) === 0)
     expect(await page.getByRole('alert').allInnerTexts(), name).toEqual(expect.not.arrayContaining([/./]))
   }
-  // The refused change of the rules is the only thing that a browser complains about.
+  // The only expected console error is the 412 from the conflicting change to the rules.
   expect(errors.filter(error => !error.includes('412'))).toEqual([])
 })

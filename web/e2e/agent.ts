@@ -1,12 +1,13 @@
-// An agent who answers: a console's socket, so that the desk gives them conversations, and the API of a site for what they say.
+// A scripted agent. It keeps a socket open, so that the desk assigns it conversations, and replies through the REST
+// API.
 import './socket.ts'
 import { Connection } from '../protocol/connection.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { connectWebSocket } from '../protocol/transport.ts'
 
-export class AgentAtWork {
-  /** Everything that this agent was told, in order. */
-  heard: SessionEvent[] = []
+export class TestAgent {
+  /** All events that this agent has received, in order. */
+  received: SessionEvent[] = []
   #nodes: readonly string[]
   #token: string
   #connection: Connection
@@ -20,8 +21,8 @@ export class AgentAtWork {
       heads: () => this.#heads(),
       onWelcome: () => {},
       onPush: ({ event }) => {
-        if (event && !this.heard.some(({ session, seq }) => session === event.session && seq === event.seq))
-          this.heard.push(event)
+        if (event && !this.received.some(({ session, seq }) => session === event.session && seq === event.seq))
+          this.received.push(event)
       },
       onUnauthorized: () => {},
       onStatus: () => {},
@@ -30,44 +31,44 @@ export class AgentAtWork {
   }
 
   #heads() {
-    const heads = new Map(this.heard.map(({ session, seq }) => [session, seq]))
+    const heads = new Map(this.received.map(({ session, seq }) => [session, seq]))
     return Array.from(heads, ([session, seq]) => ({ session, seq }))
   }
 
   get texts(): string[] {
-    return this.heard.flatMap(({ kind, text }) => (kind === 'message' && text ? [text] : []))
+    return this.received.flatMap(({ kind, text }) => (kind === 'message' && text ? [text] : []))
   }
 
   get session(): string {
-    return this.heard.at(-1)?.session ?? ''
+    return this.received.at(-1)?.session ?? ''
   }
 
-  /** Asks until a node has done it: a repetition under the same key is done once. */
-  async do(path: string, body: unknown, session = this.session): Promise<void> {
+  /** Posts to a conversation's route, and retries until a node succeeds. The idempotency key makes retries safe. */
+  async post(path: string, body: unknown, session = this.session): Promise<void> {
     const key = `${path}-${++this.#count}`
-    for (let turn = 0; turn < 60; turn++) {
-      const answer = await fetch(`${this.#nodes[turn % this.#nodes.length]}v1/conversations/${session}/${path}`, {
+    for (let attempt = 0; attempt < 60; attempt++) {
+      const response = await fetch(`${this.#nodes[attempt % this.#nodes.length]}v1/conversations/${session}/${path}`, {
         method: 'POST',
         headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.#token}`, 'Idempotency-Key': key },
         body: JSON.stringify(body),
       }).catch(() => null)
-      if (answer?.ok) return
-      if (answer && answer.status < 500 && answer.status !== 409) throw new Error(`${path}: ${await answer.text()}`)
+      if (response?.ok) return
+      if (response && response.status < 500 && response.status !== 409) throw new Error(`${path}: ${await response.text()}`)
       await new Promise(resolve => setTimeout(resolve, 250))
     }
-    throw new Error(`${path}: no node did it`)
+    throw new Error(`${path}: all attempts failed`)
   }
 
   say(text: string): Promise<void> {
-    return this.do('events', { text })
+    return this.post('events', { text })
   }
 
-  /** What happened in the session, also after the conversation ended. */
+  /** Fetches the session's events, including those after the conversation ended. */
   async events(): Promise<SessionEvent[]> {
     const path = `v1/conversations/${this.session}/events?limit=100`
     for (const node of this.#nodes) {
-      const answer = await fetch(node + path, { headers: { Authorization: `Bearer ${this.#token}` } }).catch(() => null)
-      if (answer?.ok) return ((await answer.json()) as { events: SessionEvent[] }).events
+      const response = await fetch(node + path, { headers: { Authorization: `Bearer ${this.#token}` } }).catch(() => null)
+      if (response?.ok) return ((await response.json()) as { events: SessionEvent[] }).events
     }
     return []
   }

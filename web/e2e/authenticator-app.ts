@@ -4,7 +4,7 @@ import { createHmac } from 'node:crypto'
 const BASE32 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
 const STEP_MS = 30_000
 
-/** `secret`: base32, with or without spaces. A node also accepts the next step's code, so tests need not wait for it. */
+/** `secret` is base32, with or without spaces. Nodes accept the next step's code, so tests need not wait for it. */
 export function totpCode(secret: string, stepsAhead = 0): string {
   const bits = [...secret.replaceAll(' ', '')].map(char => BASE32.indexOf(char).toString(2).padStart(5, '0')).join('')
   const key = Uint8Array.from(bits.match(/.{8}/g) ?? [], byte => Number.parseInt(byte, 2))

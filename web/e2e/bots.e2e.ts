@@ -35,7 +35,7 @@ let first: FrameLocator
 beforeAll(async () => {
   llmUrl = await llm.start()
   await site.start(3, ['--webhook-allow', '127.0.0.1/32'])
-  site.front.servesDist = true
+  site.proxy.servesDist = true
   for (const [name, entry] of Object.entries(ENTRIES)) await site.api('PUT', `knowledge/${name}`, entry)
   await site.api('PUT', 'bots/tents', BOT)
   await untilBotAnswers('How do I return an item?', ENTRIES.Returns.answer)

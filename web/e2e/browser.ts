@@ -1,4 +1,4 @@
-// The system's Chromium, for stories.
+// Launches the system's Chromium for browser tests.
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -59,7 +59,7 @@ export async function saveTraces(): Promise<void> {
   console.error(`Browser traces and screenshots: ${folder}`)
 }
 
-/** A page whose errors fail the test that looks at them. */
+/** Opens a page and collects its errors, so that a test can assert that there are none. */
 export async function openPage(context: BrowserContext): Promise<{ page: Page; errors: string[] }> {
   const page = await context.newPage()
   const errors: string[] = []

@@ -1,4 +1,5 @@
-// Bulk actions on 1,000 conversations on a real node. Times are meaningless on a busy machine, so this runs only with MEASURE=1.
+// Measures bulk actions on 1,000 conversations on a real node. Timings are meaningless on a busy machine, so this runs
+// only with MEASURE=1.
 
 import type { Page } from 'playwright-core'
 import { afterAll, expect, test } from 'vitest'
@@ -8,7 +9,7 @@ import { writeAsVisitor } from './desk.ts'
 import { SingleNode } from './single-node.ts'
 
 const COUNT = 1000
-const AT_ONCE = 20
+const CONCURRENCY = 20
 const DONE_WITHIN_MS = 180_000
 
 const node = new SingleNode()
@@ -42,11 +43,11 @@ test.runIf(process.env.MEASURE)(
   'measures selecting, labeling and resolving 1,000 conversations',
   async () => {
     await node.start(1, SHARDED)
-    node.front.servesDist = true
+    node.proxy.servesDist = true
     await node.api('PUT', 'teams/t2', { name: 'Advice' })
-    for (let made = 0; made < COUNT; made += AT_ONCE) {
+    for (let created = 0; created < COUNT; created += CONCURRENCY) {
       await Promise.all(
-        Array.from({ length: AT_ONCE }, (_, at) => writeAsVisitor(node.base, `Spam ${made + at}`, 't2')),
+        Array.from({ length: CONCURRENCY }, (_, at) => writeAsVisitor(node.base, `Spam ${created + at}`, 't2')),
       )
     }
     const page = await node.logIn('/desk/console/#waiting')

@@ -15,7 +15,7 @@ const smtp = new SmtpServer()
 beforeAll(async () => {
   await wechat.start()
   await node.start(1, ['--webhook-allow', '127.0.0.1/32', ...(await smtp.start())])
-  node.front.servesDist = true
+  node.proxy.servesDist = true
 })
 afterAll(async () => {
   wechat.stop()
@@ -23,7 +23,7 @@ afterAll(async () => {
   await node.stop()
 })
 
-test('a WeChat visitor gets replies until the quota is used, and a failed one is resent', async () => {
+test('WeChat replies count against the quota, and a failed one is resent', async () => {
   const admin = await node.logIn('/desk/admin/#channels')
   await admin.getByRole('button', { name: 'Add channel' }).click()
   const sheet = admin.getByRole('dialog')

@@ -1,4 +1,4 @@
-// What operators see in a browser while `make chaos` breaks the cluster under talking people. It takes minutes and needs root:
+// Checks the cluster page while `make chaos` injects faults under load. It takes minutes and needs root:
 // MEASURE=1 npx vitest run --config e2e/vitest.config.ts e2e/chaos
 
 import { type ChildProcess, spawn } from 'node:child_process'
@@ -18,43 +18,43 @@ const SEED = process.env.MEASURE_SEED ?? '1'
 const KINDS = (
   process.env.MEASURE_KINDS ?? 'kills,stops,power,cuts,loss,delay,clocks,disks,data,drain,transfer,restart,join'
 ).split(',')
-/** Whoever is down is shown, and a leader that has changed is corrected, this soon. */
+/** The page must show a failed node or a new leader within this time. */
 const SEEN_WITHIN_MS = 2000
-/** With fewer clients, a node cannot tell that they are cut off. */
+/** With fewer clients, a node cannot detect that they are cut off. */
 const CLIENTS_MIN = 5
-const ANSWERS_WITHIN_MS = 1000
-const LOOK_EVERY_MS = 100
+const REQUEST_TIMEOUT_MS = 1000
+const POLL_INTERVAL_MS = 100
 
 interface ClusterView {
   node: string
   shards: { shard: string; epoch: number; serving: boolean }[]
 }
 
-/** What the page has shown wrongly, and since when. */
-class Wrong {
+/** Tracks the longest time for which the page showed something incorrect. */
+class MismatchTracker {
   longest_ms = 0
-  what = ''
+  description = ''
   readonly #since = new Map<string, number>()
 
-  see(key: string, isWrong: boolean, since: number, what: string) {
+  record(key: string, isWrong: boolean, since: number, description: string) {
     if (!isWrong) {
       this.#since.delete(key)
       return
     }
-    const begun = this.#since.get(key) ?? since
-    this.#since.set(key, begun)
-    const lasts_ms = Date.now() - begun
-    if (lasts_ms <= this.longest_ms) return
-    const fault = findLast(said, line => / #\d+ /.test(line))?.trim()
-    ;[this.longest_ms, this.what] = [lasts_ms, `${what}, after ${fault}`]
+    const startedAt = this.#since.get(key) ?? since
+    this.#since.set(key, startedAt)
+    const duration_ms = Date.now() - startedAt
+    if (duration_ms <= this.longest_ms) return
+    const fault = findLast(logLines, line => / #\d+ /.test(line))?.trim()
+    ;[this.longest_ms, this.description] = [duration_ms, `${description}, after ${fault}`]
   }
 }
 
-/** A fault of the run, as its line on standard error tells it: `#7 clock-jump [2] 10000 ms off, for 9120 ms`. */
+/** An injected fault, parsed from a line on standard error: `#7 clock-jump [2] 10000 ms off, for 9120 ms`. */
 interface Fault {
   line: string
   kind: string
-  /** The nodes that it hits. */
+  /** The affected nodes. */
   nodes: string[]
   at: number
   /** How many clients these nodes had. */
@@ -62,43 +62,43 @@ interface Fault {
   seen_ms?: number
 }
 
-/** What the page says of the cluster. */
-interface Said {
+/** The cluster's state as shown on the page. */
+interface PageState {
   /** `good`, `warn` or `bad`. */
   tone: string
-  /** The nodes that it calls up. */
+  /** The nodes that are shown as up. */
   up: string[]
   down: string[]
   drained: string[]
   warnings: string[]
-  /** Who leads each shard. */
+  /** The leader of each shard. */
   leaders: Leaders
   /** How many clients each node has. */
   clients: Record<string, number>
 }
 
-/** The figure in a fault's line that this expression finds. */
-const size = (line: string, expression: RegExp): number => Math.abs(Number(expression.exec(line)?.[1] ?? 0))
+/** Returns the absolute value of the number that `expression` captures in a fault's line. */
+const numberIn = (line: string, expression: RegExp): number => Math.abs(Number(expression.exec(line)?.[1] ?? 0))
 
 /** The number of the fault, e.g. `#7`. */
 const idOf = (line: string): string => /#\d+/.exec(line)?.[0] ?? line
 
-/** Whether people would notice the fault: nodes warn of differences, not of everything that can be measured. */
-function isFelt({ kind, line, clients }: Fault): boolean {
-  // Most damage is in what the other replicas have, too: the node is back before anybody could look.
+/** Whether users would notice the fault. Nodes warn only about significant deviations. */
+function isNoticeable({ kind, line, clients }: Fault): boolean {
+  // Most corruption is repaired from other replicas, and the node is back before the page could show it.
   if (kind === 'corrupt')
-    return !said.some(each => each.includes('came back by itself') && each.includes(`${idOf(line)} `))
-  if (kind.startsWith('clock-')) return size(line, /(-?\d+) ms off/) > 2000
-  if (kind === 'fsync-slow') return size(line, /takes (\d+) ms/) >= 200
-  if (kind === 'delay') return size(line, /(\d+) to \d+ ms/) > 80
-  if (kind === 'loss') return size(line, /(\d+) %/) >= 5
-  if (kind === 'clients-cut') return clients >= CLIENTS_MIN && size(line, /for (\d+) ms/) > SEEN_WITHIN_MS
-  // The cluster takes its time for these orders. What comes of them is compared all the time: who leads, and who answers.
+    return !logLines.some(each => each.includes('came back by itself') && each.includes(`${idOf(line)} `))
+  if (kind.startsWith('clock-')) return numberIn(line, /(-?\d+) ms off/) > 2000
+  if (kind === 'fsync-slow') return numberIn(line, /takes (\d+) ms/) >= 200
+  if (kind === 'delay') return numberIn(line, /(\d+) to \d+ ms/) > 80
+  if (kind === 'loss') return numberIn(line, /(\d+) %/) >= 5
+  if (kind === 'clients-cut') return clients >= CLIENTS_MIN && numberIn(line, /for (\d+) ms/) > SEEN_WITHIN_MS
+  // These operations have no deadline. Their effect on leaders and node status is checked continuously.
   return !['join', 'transfer', 'restart'].includes(kind)
 }
 
-function isShown({ kind, nodes }: Fault, { tone, up, down, drained, warnings }: Said): boolean {
-  // A node that is down has no other fault that counts.
+function isShown({ kind, nodes }: Fault, { tone, up, down, drained, warnings }: PageState): boolean {
+  // If a node is shown as down, its other faults need no warning.
   if (nodes.length > 0 && nodes.every(node => down.includes(node))) return true
   const named = (text: RegExp) => warnings.some(each => text.test(each) && nodes.some(node => each.includes(node)))
   if (kind.startsWith('clock-')) return named(/clock/)
@@ -112,9 +112,9 @@ function isShown({ kind, nodes }: Fault, { tone, up, down, drained, warnings }: 
   return tone === 'bad' || nodes.some(node => down.includes(node)) || named(/can't reach/)
 }
 
-const whatItSays = async (page: Page): Promise<Said> => {
+const readPageState = async (page: Page): Promise<PageState> => {
   const leaders = await shownLeaders(page)
-  const says = await page.evaluate(() => {
+  const shown = await page.evaluate(() => {
     const texts = (selector: string) => [...document.querySelectorAll(selector)].map(each => each.textContent ?? '')
     const health = document.querySelector('.health')
     return {
@@ -131,15 +131,15 @@ const whatItSays = async (page: Page): Promise<Said> => {
       ),
     }
   })
-  return { ...says, leaders }
+  return { ...shown, leaders }
 }
 
 let browser: Browser
 let chaos: ChildProcess | undefined
 const out = mkdtempSync(join(tmpdir(), 'everdesk-chaos-'))
-const said: string[] = []
+const logLines: string[] = []
 const faults: Fault[] = []
-let last: Said | undefined
+let lastState: PageState | undefined
 /** The names of the run's machines, which are numbered from 1. */
 const names: string[] = []
 
@@ -153,22 +153,22 @@ afterAll(async () => {
   rmSync(out, { recursive: true, force: true })
 })
 
-function note(line: string, kind: string, nodes: string[]) {
-  const clients = nodes.reduce((sum, node) => sum + (last?.clients[node] ?? 0), 0)
+function recordFault(line: string, kind: string, nodes: string[]) {
+  const clients = nodes.reduce((sum, node) => sum + (lastState?.clients[node] ?? 0), 0)
   faults.push({ line: line.trim(), kind, nodes, at: Date.now(), clients })
 }
 
-function hear(line: string) {
-  said.push(line)
+function handleLogLine(line: string) {
+  logLines.push(line)
   const newcomer = /joined as (n\d+)/.exec(line)?.[1]
-  if (newcomer) note(line, 'joined', [newcomer])
+  if (newcomer) recordFault(line, 'joined', [newcomer])
   const [, kind, machines] = / #\d+ (\S+) \[([\d, ]*)\]/.exec(line) ?? []
   if (!kind || machines === undefined) return
   const nodes = machines.split(', ').map(machine => names[Number(machine) - 1] ?? `n${machine}`)
-  note(line, kind, nodes)
+  recordFault(line, kind, nodes)
 }
 
-/** Starts the run; answers the pages of its nodes and the token for them, once the cluster is founded. */
+/** Starts the chaos run. Once the cluster is up, returns the URLs of the nodes' pages and their token. */
 async function startChaos(): Promise<{ pages: string[]; token: string }> {
   const binary = process.env.EVERDESK_BIN ?? ''
   const kinds = KINDS.flatMap(kind => ['--only', kind])
@@ -187,47 +187,47 @@ async function startChaos(): Promise<{ pages: string[]; token: string }> {
   chaos = spawn(join(dirname(binary), 'everdesk-chaos'), [...args, ...kinds, '--out', out], {
     stdio: ['ignore', 'ignore', 'pipe'],
   })
-  if (chaos.stderr) createInterface(chaos.stderr).on('line', hear)
-  const line = await until('the cluster is founded', 120_000, () => said.find(line => line.includes('watch it at')))
+  if (chaos.stderr) createInterface(chaos.stderr).on('line', handleLogLine)
+  const line = await until('the cluster is up', 120_000, () => logLines.find(line => line.includes('watch it at')))
   return { pages: line.match(/http:\S+/g) ?? [], token: line.split(' ').at(-1) ?? '' }
 }
 
-const cluster = (page: string, token: string): Promise<ClusterView | null> =>
+const fetchClusterView = (page: string, token: string): Promise<ClusterView | null> =>
   fetch(new URL('/admin/v1/cluster', page), {
     headers: { Authorization: `Bearer ${token}` },
-    signal: AbortSignal.timeout(ANSWERS_WITHIN_MS),
+    signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
   })
-    .then(answer => (answer.ok ? (answer.json() as Promise<ClusterView>) : null))
+    .then(response => (response.ok ? (response.json() as Promise<ClusterView>) : null))
     .catch(() => null)
 
-/** What a node says itself. */
-interface Watched {
+/** A node's own view of the cluster. */
+interface NodeStatus {
   view: ClusterView | null
-  /** Since when it has not answered. */
+  /** When the node stopped responding. */
   silentSince: number | null
 }
 
-/** Asks each node again and again. One that hangs holds up nobody else. */
-function watchNodes(pages: readonly string[], token: string, isOver: () => boolean): Watched[] {
+/** Polls each node in its own loop, so that a hung node does not delay the others. */
+function watchNodes(pages: readonly string[], token: string, isOver: () => boolean): NodeStatus[] {
   return pages.map((page, at) => {
-    const watched: Watched = { view: null, silentSince: null }
+    const status: NodeStatus = { view: null, silentSince: null }
     const watch = async () => {
       while (!isOver()) {
-        const begun = Date.now()
-        watched.view = await cluster(page, token)
-        watched.silentSince = watched.view ? null : (watched.silentSince ?? begun)
-        names[at] = watched.view?.node ?? names[at] ?? `n${at + 1}`
+        const startedAt = Date.now()
+        status.view = await fetchClusterView(page, token)
+        status.silentSince = status.view ? null : (status.silentSince ?? startedAt)
+        names[at] = status.view?.node ?? names[at] ?? `n${at + 1}`
         await pause()
       }
     }
     void watch()
-    return watched
+    return status
   })
 }
 
-const pause = () => new Promise(resolve => setTimeout(resolve, LOOK_EVERY_MS))
+const pause = () => new Promise(resolve => setTimeout(resolve, POLL_INTERVAL_MS))
 
-/** Who serves each shard: of several who say so, the one with the newest term. */
+/** Returns the leader of each shard. If several nodes claim a shard, the highest epoch wins. */
 function leadersOf(views: readonly ClusterView[]): Map<string, string> {
   const newest = new Map<string, { node: string; epoch: number }>()
   for (const { node, shards } of views) {
@@ -239,48 +239,48 @@ function leadersOf(views: readonly ClusterView[]): Map<string, string> {
 }
 
 test.skipIf(!process.env.MEASURE)(
-  'the page shows who is down and who leads within two seconds, whatever breaks',
+  'the page shows failed nodes and new leaders within 2 s of any fault',
   async () => {
     const { pages, token } = await startChaos()
     const { page } = await openPage(await browser.newContext({ locale: 'en-GB' }))
     await openCluster(page, pages[0] ?? '', token)
-    const [leaders, silent] = [new Wrong(), new Wrong()]
-    const isOver = () => said.some(line => line.includes('all serve again')) || chaos?.exitCode !== null
-    const calledDownAt = new Map<string, number>()
+    const [leaders, silent] = [new MismatchTracker(), new MismatchTracker()]
+    const isOver = () => logLines.some(line => line.includes('all serve again')) || chaos?.exitCode !== null
+    const shownDownAt = new Map<string, number>()
     const nodes = watchNodes(pages, token, isOver)
     while (!isOver()) {
-      const begun = Date.now()
-      const says = await whatItSays(page)
-      last = says
+      const startedAt = Date.now()
+      const shown = await readPageState(page)
+      lastState = shown
       nodes.forEach(({ silentSince }, at) => {
         const name = names[at] ?? ''
-        if (!says.up.includes(name)) calledDownAt.set(name, begun)
-        const since = Math.max(silentSince ?? 0, calledDownAt.get(name) ?? 0)
-        silent.see(name, silentSince !== null && says.up.includes(name), since, `${name} does not answer`)
+        if (!shown.up.includes(name)) shownDownAt.set(name, startedAt)
+        const since = Math.max(silentSince ?? 0, shownDownAt.get(name) ?? 0)
+        silent.record(name, silentSince !== null && shown.up.includes(name), since, `${name} does not answer`)
       })
-      for (const fault of faults.filter(fault => fault.seen_ms === undefined && isShown(fault, says))) {
+      for (const fault of faults.filter(fault => fault.seen_ms === undefined && isShown(fault, shown))) {
         fault.seen_ms = Date.now() - fault.at
       }
       const real = leadersOf(nodes.flatMap(({ view }) => view ?? []))
-      for (const [shard, leader] of Object.entries(says.leaders)) {
+      for (const [shard, leader] of Object.entries(shown.leaders)) {
         const now = real.get(shard)
-        // Between two leaders there is nobody whom the page could name.
+        // During an election, there is no leader to compare with.
         const isWrong = Boolean(leader && now && now !== leader)
-        leaders.see(shard, isWrong, begun, `${shard}: ${leader}, which is led by ${now}`)
+        leaders.record(shard, isWrong, startedAt, `${shard}: ${leader}, which is led by ${now}`)
       }
       await pause()
     }
-    console.log(`${faults.length} faults; a wrong leader for ${leaders.longest_ms} ms at most (${leaders.what})`)
-    console.log(`a node that did not answer was called up for ${silent.longest_ms} ms at most (${silent.what})`)
-    const late = faults.filter(isFelt).filter(fault => (fault.seen_ms ?? Infinity) > SEEN_WITHIN_MS)
+    console.log(`${faults.length} faults; a wrong leader for ${leaders.longest_ms} ms at most (${leaders.description})`)
+    console.log(`an unresponsive node was shown as up for ${silent.longest_ms} ms at most (${silent.description})`)
+    const late = faults.filter(isNoticeable).filter(fault => (fault.seen_ms ?? Infinity) > SEEN_WITHIN_MS)
     for (const fault of faults)
-      console.log(`${isFelt(fault) ? `${fault.seen_ms} ms` : 'not felt'} (${fault.clients} clients): ${fault.line}`)
+      console.log(`${isNoticeable(fault) ? `${fault.seen_ms} ms` : 'not noticeable'} (${fault.clients} clients): ${fault.line}`)
     expect(faults.length).toBeGreaterThan(2 * MINUTES)
-    // It has recovered by itself, also from the death of the node that served it.
+    // The page must recover without a reload, even if the node that served it was killed.
     await until(
       'the page shows the whole cluster',
       20_000,
-      async () => (await whatItSays(page)).up.length === pages.length,
+      async () => (await readPageState(page)).up.length === pages.length,
     )
     expect(leaders.longest_ms).toBeLessThan(SEEN_WITHIN_MS)
     expect(silent.longest_ms).toBeLessThan(SEEN_WITHIN_MS)

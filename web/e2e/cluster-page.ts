@@ -1,9 +1,9 @@
-// Reads the operators' page of the cluster, as operators do.
+// Helpers that read and operate the cluster page.
 import type { Locator, Page } from 'playwright-core'
 
 export type Leaders = Record<string, string>
 
-/** Who leads each shard on the page. */
+/** Returns the leader that the page shows for each shard. */
 export function shownLeaders(page: Page): Promise<Leaders> {
   return page.evaluate(() => {
     const nodes = [...document.querySelectorAll('.shards thead th')].map(cell => cell.textContent ?? '')
@@ -17,7 +17,7 @@ export function shownLeaders(page: Page): Promise<Leaders> {
   })
 }
 
-/** Logs in at the page of a node, and waits for a cluster of three. */
+/** Signs in to a node's cluster page, and waits until it shows three nodes. */
 export async function openCluster(page: Page, address: string, credential: string): Promise<void> {
   await page.goto(address)
   await page.getByLabel('Admin password or API token').fill(credential)

@@ -1,4 +1,4 @@
-// What operators see in a browser while nodes die, the one that served their page too.
+// Checks the cluster page while nodes fail, including the node that served it.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
@@ -9,15 +9,15 @@ import { type Leaders, nodeCard, openCluster, shownLeaders } from './cluster-pag
 
 /** Speed depends on the machine, so only `MEASURE=1` asserts it. */
 const { MEASURE } = process.env
-/** A fault is seen, and a leader that has changed is corrected, this soon. */
+/** The page must show a failed node or a new leader within this time. */
 const SEEN_WITHIN_MS = 2000
-const LOOK_EVERY_MS = 100
+const POLL_INTERVAL_MS = 100
 
 let browser: Browser
 let cluster: Cluster
 let page: Page
 
-/** The token that the commands on a node's machine use. */
+/** Returns the admin token that CLI commands on the node's machine use. */
 function credential({ data }: Node): string {
   return JSON.parse(readFileSync(join(data, 'admin.json'), 'utf8')).token
 }
@@ -25,7 +25,7 @@ function credential({ data }: Node): string {
 beforeAll(async () => {
   cluster = await Cluster.start()
   browser = await launch()
-  const home = at(0)
+  const home = nodeAt(0)
   ;({ page } = await openPage(await browser.newContext({ locale: 'en-GB' })))
   await openCluster(page, `http://127.0.0.1:${home.admin}/cluster/`, credential(home))
 })
@@ -35,24 +35,24 @@ afterAll(async () => {
   await cluster?.stop()
 })
 
-function at(index: number): Node {
+function nodeAt(index: number): Node {
   const node = cluster.nodes[index]
   if (!node) throw new Error(`there is no node ${index + 1}`)
   return node
 }
 
-/** Who leads each shard, as a node says that is up. */
-async function trueLeaders(node: Node): Promise<Leaders> {
+/** Returns the leader of each shard, as reported by a running node. */
+async function actualLeaders(node: Node): Promise<Leaders> {
   const headers = { Authorization: `Bearer ${credential(node)}` }
-  const answer = await fetch(`http://127.0.0.1:${node.admin}/admin/v1/cluster`, { headers })
-  const { shards } = (await answer.json()) as { shards: { shard: string; leader: string | null }[] }
+  const response = await fetch(`http://127.0.0.1:${node.admin}/admin/v1/cluster`, { headers })
+  const { shards } = (await response.json()) as { shards: { shard: string; leader: string | null }[] }
   return Object.fromEntries(shards.map(({ shard, leader }) => [shard, leader ?? '']))
 }
 
-/** The shards for which the page shows another leader than a node that is up. */
+/** Returns the shards whose leader on the page differs from the one that `witness` reports. */
 async function wrongShards(witness: Node): Promise<string[]> {
-  const [shown, real] = await Promise.all([shownLeaders(page), trueLeaders(witness)])
-  // Between two leaders there is nobody whom the page could name.
+  const [shown, real] = await Promise.all([shownLeaders(page), actualLeaders(witness)])
+  // During an election, there is no leader to compare with.
   return Object.keys(real).filter(shard => real[shard] && shown[shard] && shown[shard] !== real[shard])
 }
 
@@ -65,15 +65,15 @@ async function longestWrong(witness: Node, during_ms: number): Promise<number> {
     const now = Date.now()
     wrongSince = new Map(wrong.map(shard => [shard, wrongSince.get(shard) ?? now]))
     for (const since of wrongSince.values()) longest = Math.max(longest, now - since)
-    await new Promise(resolve => setTimeout(resolve, LOOK_EVERY_MS))
+    await new Promise(resolve => setTimeout(resolve, POLL_INTERVAL_MS))
   }
   return longest
 }
 
 const card = (name: string) => nodeCard(page, name)
 
-/** The page shows that a node is down, and who leads its shards now. */
-async function isSeenDown(name: string, witness: Node, within_ms = SEEN_WITHIN_MS): Promise<void> {
+/** Waits until the page shows the node as down, and shows the new leaders of its shards. */
+async function expectShownDown(name: string, witness: Node, within_ms = SEEN_WITHIN_MS): Promise<void> {
   const since = Date.now()
   const wrong = MEASURE ? longestWrong(witness, 15_000) : undefined
   await card(name).getByText(/^Down/).waitFor()
@@ -90,42 +90,42 @@ async function isSeenDown(name: string, witness: Node, within_ms = SEEN_WITHIN_M
 
 test('a dead node is shown as down, and its shards with their new leaders', async () => {
   await expect.poll(async () => Object.values(await shownLeaders(page)).filter(Boolean).length).toBeGreaterThan(1)
-  cluster.kill(at(1))
-  await isSeenDown('n2', at(0))
+  cluster.kill(nodeAt(1))
+  await expectShownDown('n2', nodeAt(0))
 
-  await cluster.run(at(1))
+  await cluster.run(nodeAt(1))
   await card('n2').getByText('Up', { exact: true }).waitFor()
 })
 
-test('the page goes on by itself when the node dies that served it', async () => {
-  cluster.kill(at(0))
-  await isSeenDown('n1', at(2), 10_000)
+test('the page fails over when the node that served it dies', async () => {
+  cluster.kill(nodeAt(0))
+  await expectShownDown('n1', nodeAt(2), 10_000)
 
-  await cluster.run(at(0))
+  await cluster.run(nodeAt(0))
   await card('n1').getByText('Up', { exact: true }).waitFor()
 })
 
-test('a node that hangs is shown like a dead one, and is back when it goes on', async () => {
-  cluster.freeze(at(2))
-  await isSeenDown('n3', at(1))
+test('a hung node is shown as down until it resumes', async () => {
+  cluster.freeze(nodeAt(2))
+  await expectShownDown('n3', nodeAt(1))
 
-  cluster.goOn(at(2))
+  cluster.resume(nodeAt(2))
   await card('n3').getByText('Up', { exact: true }).waitFor()
 })
 
-test('without a majority the page says that chats stand still, until there is one again', async () => {
+test('the page reports a lost quorum until a majority is back', async () => {
   const line = page.getByRole('status').filter({ hasText: 'lost quorum' })
-  cluster.freeze(at(1))
-  cluster.freeze(at(2))
+  cluster.freeze(nodeAt(1))
+  cluster.freeze(nodeAt(2))
   await line.waitFor({ timeout: 10_000 })
-  cluster.goOn(at(1))
+  cluster.resume(nodeAt(1))
   await line.waitFor({ state: 'detached', timeout: 20_000 })
-  cluster.goOn(at(2))
+  cluster.resume(nodeAt(2))
   await card('n3').getByText('Up', { exact: true }).waitFor()
 })
 
-test('the demo is erased once nobody needs it', async () => {
-  const demo = `http://127.0.0.1:${at(0).port}/demo/`
+test('an operator can erase the demo site', async () => {
+  const demo = `http://127.0.0.1:${nodeAt(0).port}/demo/`
   expect((await fetch(demo)).status).toBe(200)
   await page.getByRole('link', { name: 'Sites' }).click()
   await page.getByRole('button', { name: 'Erase demo' }).click()
@@ -134,9 +134,9 @@ test('the demo is erased once nobody needs it', async () => {
   const erased = page.getByText(/^Erased demo/)
   // Leaders still move after the faults above. The dialog then asks the operator to try again.
   await until('the demo is erased', 30_000, async () => {
-    const answer = page.waitForResponse(response => response.request().method() === 'DELETE')
+    const deletion = page.waitForResponse(response => response.request().method() === 'DELETE')
     await dialog.getByRole('button', { name: 'Erase' }).click()
-    await answer
+    await deletion
     await erased.or(dialog.getByText(/no leader right now/)).waitFor({ timeout: 20_000 })
     return erased.isVisible()
   })

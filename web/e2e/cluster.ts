@@ -1,4 +1,4 @@
-// Three real nodes on free ports, with their data in a temporary directory. What was started here is ended by its pid.
+// Runs real nodes on free ports, with their data in a temporary directory. It stops only the processes that it started.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -12,13 +12,13 @@ const LOG_LINES_MAX = 30
 export const SHARDED = ['--shards', '6']
 export const PASSWORD = 'correct horse battery staple'
 
-/** Waits until it holds; throws with `what` when that takes too long. */
-export async function until<T>(what: string, within_ms: number, look: () => Promise<T> | T): Promise<NonNullable<T>> {
+/** Polls `check` until it returns a truthy value. On timeout, throws an error that names `what`. */
+export async function until<T>(what: string, within_ms: number, check: () => Promise<T> | T): Promise<NonNullable<T>> {
   const deadline = Date.now() + within_ms
   for (;;) {
-    const found = await look()
+    const found = await check()
     if (found) return found
-    if (Date.now() > deadline) throw new Error(`${what}: not within ${within_ms} ms`)
+    if (Date.now() > deadline) throw new Error(`${what}: timed out after ${within_ms} ms`)
     await new Promise(resolve => setTimeout(resolve, 50))
   }
 }
@@ -29,12 +29,12 @@ export interface Node {
   admin: number
   data: string
   process: ChildProcess | null
-  /** Fulfilled when the process that was killed last is gone: until then it has its data directory. */
-  gone: Promise<void>
+  /** Resolves when the last killed process has exited and released its data directory. */
+  exited: Promise<void>
 }
 
-/** Waits for a process to end; it may have ended already. */
-const ended = (running: ChildProcess) =>
+/** Resolves when the process has exited, or immediately if it already has. */
+const waitForExit = (running: ChildProcess) =>
   new Promise<void>(done => {
     if (running.exitCode !== null || running.signalCode !== null) done()
     else running.once('exit', () => done())
@@ -57,7 +57,7 @@ export class Cluster {
 
   /** `flags` are passed to every node. A single node has one shard, unless they include `SHARDED`. */
   static async start(count = 3, flags: readonly string[] = []): Promise<Cluster> {
-    if (!BINARY) throw new Error('EVERDESK_BIN names no binary: run this by `make test-web`')
+    if (!BINARY) throw new Error('EVERDESK_BIN is not set: run this with `make test-web`')
     const cluster = new Cluster()
     cluster.#flags = count === 1 && !flags.includes('--shards') ? [...flags, '--shards', '1'] : flags
     try {
@@ -78,22 +78,22 @@ export class Cluster {
       admin,
       data: join(this.#root, String(index)),
       process: null,
-      gone: Promise.resolve(),
+      exited: Promise.resolve(),
     }
     const [founder] = this.nodes
-    const join_ = founder ? ['--join', `127.0.0.1:${founder.peer}`, '--token', this.#joinToken(founder)] : []
+    const joinFlags = founder ? ['--join', `127.0.0.1:${founder.peer}`, '--token', this.#joinToken(founder)] : []
     this.nodes.push(node)
-    await this.run(node, join_)
+    await this.run(node, joinFlags)
   }
 
   #joinToken({ data, admin }: Node): string {
-    const told = execFileSync(BINARY, ['token', 'create', '--data-dir', data, '--admin', `http://127.0.0.1:${admin}`])
-    return told.toString().trim().split('\n').at(-1) ?? ''
+    const output = execFileSync(BINARY, ['token', 'create', '--data-dir', data, '--admin', `http://127.0.0.1:${admin}`])
+    return output.toString().trim().split('\n').at(-1) ?? ''
   }
 
-  /** Starts a node, also one that was killed. */
+  /** Starts a node, or restarts one that was killed. */
   async run(node: Node, more: string[] = []): Promise<void> {
-    await node.gone
+    await node.exited
     const at = (port: number) => `127.0.0.1:${port}`
     const listen = ['--listen', at(node.port), '--peer-listen', at(node.peer), '--admin-listen', at(node.admin)]
     const log = openSync(`${node.data}.log`, 'a')
@@ -104,33 +104,33 @@ export class Cluster {
     logs.add(`${node.data}.log`)
     node.process = running
     await until(`node on port ${node.port} is ready`, READY_WITHIN_MS, async () => {
-      if (running.exitCode !== null) throw new Error(`the node ended with ${running.exitCode}`)
+      if (running.exitCode !== null) throw new Error(`the node exited with code ${running.exitCode}`)
       return fetch(`http://${at(node.port)}/health/ready`).then(
-        answer => answer.ok,
+        response => response.ok,
         () => false,
       )
     })
   }
 
   kill(node: Node): void {
-    if (node.process) node.gone = ended(node.process)
+    if (node.process) node.exited = waitForExit(node.process)
     node.process?.kill('SIGKILL')
     node.process = null
   }
 
-  /** Stops a node in the middle of what it does, as a host does that hangs; `goOn` ends that. */
+  /** Suspends a node, to simulate a hung host. `resume` continues it. */
   freeze(node: Node): void {
     node.process?.kill('SIGSTOP')
   }
 
-  goOn(node: Node): void {
+  resume(node: Node): void {
     node.process?.kill('SIGCONT')
   }
 
   async stop(): Promise<void> {
     const running = this.nodes.flatMap(({ process }) => process ?? [])
     for (const each of running) each.kill('SIGKILL')
-    await Promise.all(running.map(ended))
+    await Promise.all(running.map(waitForExit))
     for (const { data } of this.nodes) logs.delete(`${data}.log`)
     rmSync(this.#root, { recursive: true, force: true })
   }
@@ -139,25 +139,25 @@ export class Cluster {
   admin(...args: string[]): string {
     const [node] = this.nodes
     if (!node) throw new Error('no node')
-    const where = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
-    return execFileSync(BINARY, ['admin', ...args, ...where]).toString()
+    const targetFlags = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
+    return execFileSync(BINARY, ['admin', ...args, ...targetFlags]).toString()
   }
 
-  /** Adds an agent and logs them in; answers their token. */
+  /** Creates an agent, signs them in and returns their token. */
   async agent(name: string, role = 'agent'): Promise<string> {
     const [node] = this.nodes
     if (!node) throw new Error('no node')
-    const where = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
-    execFileSync(BINARY, ['agent', 'add', '--site', 'demo', '--name', name, '--password-stdin', ...where], {
+    const targetFlags = ['--data-dir', node.data, '--admin', `http://127.0.0.1:${node.admin}`]
+    execFileSync(BINARY, ['agent', 'add', '--site', 'demo', '--name', name, '--password-stdin', ...targetFlags], {
       input: PASSWORD,
     })
-    const answer = await fetch(`http://127.0.0.1:${node.port}/v1/agents/login`, {
+    const response = await fetch(`http://127.0.0.1:${node.port}/v1/agents/login`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ site: 'demo', name, password: PASSWORD }),
     })
-    const { agent, token } = (await answer.json()) as { agent: string; token: string }
-    if (role !== 'agent') execFileSync(BINARY, ['admin', 'agents', 'set-role', agent, '--role', role, ...where])
+    const { agent, token } = (await response.json()) as { agent: string; token: string }
+    if (role !== 'agent') execFileSync(BINARY, ['admin', 'agents', 'set-role', agent, '--role', role, ...targetFlags])
     return token
   }
 }

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { seededRandom } from '../protocol/testing/random.ts'
 import { until } from './cluster.ts'
-import { bringFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
+import { attachFile, type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const { SEED, SEEDS = 2 } = process.env
 const seeds = SEED ? [Number(SEED)] : Array.from({ length: Number(SEEDS) }, (_, at) => at + 1)
@@ -17,7 +17,7 @@ let page: Page
 
 beforeAll(async () => {
   await node.start()
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   await node.api('PUT', 'macros/thanks', { actions: [{ say: 'Thank you' }] })
   page = await node.logIn()
@@ -72,7 +72,7 @@ class Shift {
       this.steps.push(`${action} (${this.#current.name} ${this.#kind})`)
       await this[action]()
     }
-    // This last note is in the outbox behind everything else that was sent to this customer.
+    // The outbox sends in order, so this last note arrives after everything else for this customer.
     await this.note()
     await this.drop()
     await this.send()
@@ -140,8 +140,8 @@ class Shift {
   enter = () => page.keyboard.press('Enter')
   bold = () => page.keyboard.press('Control+b')
   pasteText = () => page.keyboard.insertText(` ${this.#tag()} `)
-  pasteFile = () => bringFile(page, 'paste', `${this.#tag()}.txt`)
-  drop = () => bringFile(page, 'drop', `${this.#tag()}.txt`)
+  pasteFile = () => attachFile(page, 'paste', `${this.#tag()}.txt`)
+  drop = () => attachFile(page, 'drop', `${this.#tag()}.txt`)
 
   async send() {
     await this.type()

@@ -11,7 +11,7 @@ let page: Page
 
 beforeAll(async () => {
   await node.start()
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   await node.api('POST', 'agents', { name: 'alder', password: PASSWORD })
   await node.api('PUT', `canned/${encodeURIComponent('退货')}`, { text: '七天内可退' })

@@ -1,16 +1,16 @@
-// What an agent writes reaches the intended customer, as the intended kind, and once.
+// Checks that an agent's text reaches the intended customer exactly once, as a reply or a note as intended.
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { PASSWORD } from './cluster.ts'
-import { bringFile, type Customer, SingleNode } from './single-node.ts'
+import { attachFile, type Customer, SingleNode } from './single-node.ts'
 
 const node = new SingleNode()
 let page: Page
 
 beforeAll(async () => {
   await node.start()
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   await node.api('PUT', 'macros/refund', {
     actions: [{ say: 'Refunded. '.repeat(30) }, { label: 'paid' }, { close: 'done' }],
@@ -79,8 +79,8 @@ test('the composer stays on Note after a note is sent', async () => {
 test("a note's files stay with the note, and never join a reply", async () => {
   const dan = await open('Dan')
   await click('Note')
-  await bringFile(page, 'drop', 'dropped.txt')
-  await bringFile(page, 'paste', 'pasted.txt')
+  await attachFile(page, 'drop', 'dropped.txt')
+  await attachFile(page, 'paste', 'pasted.txt')
   await click('Reply')
   await send('Hello')
   await expectSent(dan, ['message: Hello'])
@@ -150,7 +150,7 @@ test('a reload names the file that must be attached again', async () => {
   const flo = await open('Flo')
   const notice = page.getByText('No longer attached: label.txt')
   const attach = async () => {
-    await bringFile(page, 'drop', 'label.txt')
+    await attachFile(page, 'drop', 'label.txt')
     await page.getByRole('button', { name: 'Remove label.txt' }).waitFor()
   }
   await attach()
@@ -191,10 +191,10 @@ test('a reply is kept when the chat ends, and sent after reopening', async () =>
   await expectSent(hal, ['message: Your number is R-1234'])
 })
 
-test('the palette transfers only after the verb', async () => {
+test('the palette transfers only if the query starts with "transfer"', async () => {
   const customer = await node.customer('Sam Hill')
   const ida = await open('Ida')
-  const colleague = new AgentAtWork([node.base], await node.cluster.agent('Sam'))
+  const colleague = new TestAgent([node.base], await node.cluster.agent('Sam'))
   try {
     await page.reload()
     const search = async (text: string, first: RegExp) => {
@@ -216,11 +216,11 @@ test('the palette transfers only after the verb', async () => {
 
 test('a reply is kept when a supervisor takes over, and does not become a note', async () => {
   const jo = await open('Jo')
-  const supervisor = new AgentAtWork([node.base], await node.cluster.agent('sue', 'supervisor'))
+  const supervisor = new TestAgent([node.base], await node.cluster.agent('sue', 'supervisor'))
   try {
     await field().pressSequentially('Your number is ')
     const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
-    await supervisor.do('transfer', { agent: agents.find(({ name }) => name === 'sue')?.agent }, jo.session)
+    await supervisor.post('transfer', { agent: agents.find(({ name }) => name === 'sue')?.agent }, jo.session)
     await page.getByRole('button', { name: 'Take over' }).waitFor()
     await send('R-1234')
     await expectDraft('Your number is R-1234')
@@ -233,7 +233,7 @@ test('a reply is kept when a supervisor takes over, and does not become a note',
   }
 })
 
-// This test ends the token that the others use, so it comes last.
+// This test revokes the token that the others use, so it comes last.
 test('a draft is shown after a forced sign-in, and typing continues it', async () => {
   const kim = await open('Kim')
   await field().fill('Before the break')

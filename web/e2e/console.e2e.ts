@@ -1,19 +1,19 @@
-// Two agents' morning on three real nodes, with the widget at the other end. After each fault the page's log and lists are what
-// the API answers.
+// Two agents work with a visitor in the widget, on three real nodes. After each step or fault, the console's log and
+// lists must match the API.
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
 import { Cluster, until } from './cluster.ts'
-import { Desks, replyField } from './desk.ts'
-import { Front } from './front.ts'
+import { ConsoleHarness, replyField } from './desk.ts'
+import { TestProxy } from './proxy.ts'
 
 /** Messages take a moment longer while nodes elect new leaders. */
 const AFTER_FAULT = { timeout: 30_000 }
 
 let browser: Browser
 let cluster: Cluster
-let front: Front
-let desks: Desks
+let proxy: TestProxy
+let harness: ConsoleHarness
 let shop: FrameLocator
 let page: Page
 let errors: string[]
@@ -23,24 +23,24 @@ beforeAll(async () => {
   cluster = await Cluster.start()
   const token = await cluster.agent('fern', 'owner')
   await cluster.agent('alder')
-  front = await Front.start('/desk/')
-  front.nodes = cluster.nodes.map(({ port }) => port)
-  front.pages['/'] = {
+  proxy = await TestProxy.start('/desk/')
+  proxy.nodes = cluster.nodes.map(({ port }) => port)
+  proxy.pages['/'] = {
     body: `<!doctype html><title>Tents</title><p>Tents</p>
-      <script async src="${front.origin}/desk/widget.js" data-site="demo"></script>`,
+      <script async src="${proxy.origin}/desk/widget.js" data-site="demo"></script>`,
   }
-  desks = new Desks(front, token)
-  // Its agents are asked before they get a conversation. Nobody answers for the other team.
-  await desks.ask('PUT', 'teams/t1', { name: 'Returns', accept_s: 60, shares: true })
-  await desks.ask('PUT', 'teams/t2', { name: 'Advice' })
-  await desks.ask('PUT', 'appearance', { teams: ['t1'] })
-  for (const agent of ['a1', 'a2']) await desks.ask('PUT', `seats/${agent}`, { capacity: 4, teams: ['t1'] })
+  harness = new ConsoleHarness(proxy, token)
+  // Agents of the first team must accept an offer to get a conversation. The second team has no agents.
+  await harness.api('PUT', 'teams/t1', { name: 'Returns', accept_s: 60, shares: true })
+  await harness.api('PUT', 'teams/t2', { name: 'Advice' })
+  await harness.api('PUT', 'appearance', { teams: ['t1'] })
+  for (const agent of ['a1', 'a2']) await harness.api('PUT', `seats/${agent}`, { capacity: 4, teams: ['t1'] })
   browser = await launch()
 })
 
 afterAll(async () => {
   await browser?.close()
-  front?.stop()
+  proxy?.stop()
   await cluster?.stop()
 })
 
@@ -53,11 +53,11 @@ async function write(text: string) {
 const log = (where = page) => where.getByRole('log')
 const composer = (where = page) => replyField(where)
 
-test('an agent logs in and is offered who writes', async () => {
-  ;({ page, errors } = await desks.logIn(browser, 'fern'))
+test('an agent signs in and is offered a new conversation', async () => {
+  ;({ page, errors } = await harness.logIn(browser, 'fern'))
   await page.getByText("You're all caught up").waitFor()
   const { page: tents } = await openPage(await browser.newContext())
-  await tents.goto(front.origin)
+  await tents.goto(proxy.origin)
   await tents.getByRole('button', { name: 'Open chat' }).click()
   shop = tents.frameLocator('iframe')
   await shop.getByRole('button', { name: 'Send us a message' }).click()
@@ -65,7 +65,7 @@ test('an agent logs in and is offered who writes', async () => {
   await page.getByRole('region', { name: 'Incoming' }).getByText('My tent leaks').waitFor()
 })
 
-test('they talk, and each sees what the other writes', async () => {
+test("agent and visitor see each other's messages", async () => {
   await page.keyboard.press('a')
   await log().getByText('My tent leaks').waitFor()
   await composer().and(page.locator(':focus')).waitFor()
@@ -76,11 +76,11 @@ test('they talk, and each sees what the other writes', async () => {
   await shop.getByRole('textbox', { name: 'Write a message' }).pressSequentially('The green o')
   await log().getByText('The green o').waitFor()
   await write('The green one')
-  for (const text of ['Do you ship to Norway?', '可以开发票吗？']) await desks.visitorWrites(text, 't2')
-  await desks.expectTrue(page)
+  for (const text of ['Do you ship to Norway?', '可以开发票吗？']) await harness.visitorWrites(text, 't2')
+  await harness.expectInSync(page)
 })
 
-test('a note stays in the team, and who is named is told', async () => {
+test('a note with a mention is hidden from the visitor', async () => {
   await page.keyboard.press('Escape')
   await page.keyboard.press('n')
   await page.keyboard.type('@al')
@@ -90,11 +90,11 @@ test('a note stays in the team, and who is named is told', async () => {
   await page.keyboard.press('Enter')
   await log().getByText('we have seen this one before').waitFor()
   await write('Are you there?')
-  await desks.expectTrueLog(page)
+  await harness.expectLogInSync(page)
   expect(await shop.getByText('we have seen this one before').count()).toBe(0)
 })
 
-test('a picture arrives', async () => {
+test("an agent's image reaches the visitor", async () => {
   const picture = Buffer.from(
     'iVBORw0KGgoAAAANSUhEUgAAAAgAAAAICAIAAABLbSncAAAAEklEQVR4nGP4z8CAFWEXHbQSACj/P8Fu7N9hAAAAAElFTkSuQmCC',
     'base64',
@@ -109,20 +109,20 @@ test('a picture arrives', async () => {
   await log().getByRole('img', { name: 'seam.png' }).waitFor()
 })
 
-test('two devices of one agent are in step', async () => {
+test('two tabs of one agent stay in sync', async () => {
   const { page: other } = await openPage(page.context())
   await other.goto(page.url())
   await composer(other).fill('From my other desk')
   await composer(other).press('Enter')
   await log().getByText('From my other desk').waitFor()
   await shop.getByRole('log').getByText('From my other desk').waitFor()
-  await desks.expectTrue(other)
-  await desks.expectTrueLog(page)
+  await harness.expectInSync(other)
+  await harness.expectLogInSync(page)
   await other.close()
 })
 
-test('a colleague gets the conversation with a note, and gives it back', async () => {
-  ;({ page: alder } = await desks.logIn(browser, 'alder'))
+test('a conversation is transferred with a note and transferred back', async () => {
+  ;({ page: alder } = await harness.logIn(browser, 'alder'))
   await page.keyboard.press('Escape')
   await page.keyboard.press('t')
   await page.getByRole('textbox', { name: 'Add a note for the next agent' }).fill('You know these seams')
@@ -134,7 +134,7 @@ test('a colleague gets the conversation with a note, and gives it back', async (
   await composer(alder).fill('Alder here')
   await composer(alder).press('Enter')
   await shop.getByRole('log').getByText('Alder here').waitFor()
-  await desks.expectTrue(alder)
+  await harness.expectInSync(alder)
   await alder.keyboard.press('Escape')
   await alder.keyboard.press('t')
   await alder.getByRole('combobox', { name: 'Transfer to' }).fill('fern')
@@ -142,10 +142,10 @@ test('a colleague gets the conversation with a note, and gives it back', async (
   await alder.keyboard.press('Enter')
   await page.getByRole('listbox', { name: 'Your inbox' }).getByRole('option').click()
   await log().getByText('Alder here').waitFor()
-  await desks.expectTrue(page)
+  await harness.expectInSync(page)
 })
 
-test('a supervisor follows a colleague, tells them something unheard, and takes over', async () => {
+test('a supervisor watches a conversation, adds a note and takes over', async () => {
   await page.keyboard.press('Escape')
   await page.keyboard.press('t')
   await page.getByRole('combobox', { name: 'Transfer to' }).fill('alder')
@@ -162,7 +162,7 @@ test('a supervisor follows a colleague, tells them something unheard, and takes 
   await page.keyboard.type('Offer a new one')
   await page.keyboard.press('Enter')
   await log(alder).getByText('Offer a new one').waitFor()
-  // On a busy node the conversation is theirs a moment after the click, and until then the field takes notes.
+  // On a busy node, the transfer takes a moment. Until it completes, the composer accepts only notes.
   await page.route('**/transfer', route => setTimeout(() => void route.continue(), 500), { times: 1 })
   await page.getByRole('button', { name: 'Take over' }).click()
   await page.getByRole('button', { name: 'Reply', exact: true }).click()
@@ -171,10 +171,10 @@ test('a supervisor follows a colleague, tells them something unheard, and takes 
   await shop.getByRole('log').getByText('Fern again').waitFor()
   expect(await shop.getByText('Offer a new one').count()).toBe(0)
   await alder.getByRole('listbox', { name: 'Your inbox' }).getByRole('option').waitFor({ state: 'detached' })
-  await desks.expectTrue(page)
+  await harness.expectInSync(page)
 })
 
-test('a node dies in mid-sentence, and nothing is lost', async () => {
+test('no message is lost when a node dies while the agent types', async () => {
   const [node] = cluster.nodes
   if (!node) throw new Error('no node')
   await composer().pressSequentially('It is the se')
@@ -184,36 +184,36 @@ test('a node dies in mid-sentence, and nothing is lost', async () => {
   await shop.getByRole('log').getByText('It is the seam').waitFor(AFTER_FAULT)
   await write('So it is')
   await log().getByText('So it is').waitFor(AFTER_FAULT)
-  await desks.visitorWrites('Is the shop open?', 't2')
-  await desks.expectTrue(page)
+  await harness.visitorWrites('Is the shop open?', 't2')
+  await harness.expectInSync(page)
   await cluster.run(node)
-  await desks.expectTrue(alder)
+  await harness.expectInSync(alder)
 })
 
-test('without a network there is one quiet line, and writing goes on', async () => {
-  front.cut()
-  const line = page.getByRole('region', { name: 'Your inbox' }).getByText('Reconnecting… You can keep typing.')
-  await line.waitFor()
+test('an offline console shows a notice and sends after reconnecting', async () => {
+  proxy.cut()
+  const notice = page.getByRole('region', { name: 'Your inbox' }).getByText('Reconnecting… You can keep typing.')
+  await notice.waitFor()
   await composer().fill('I send you a new one')
   await composer().press('Enter')
-  front.restore()
+  proxy.restore()
   await shop.getByRole('log').getByText('I send you a new one').waitFor(AFTER_FAULT)
-  await line.waitFor({ state: 'detached' })
-  await desks.expectTrue(page)
+  await notice.waitFor({ state: 'detached' })
+  await harness.expectInSync(page)
   errors.length = 0
 })
 
-test('a resolve is taken back, and done again', async () => {
+test('resolving a conversation can be undone and repeated', async () => {
   await page.getByRole('button', { name: 'Resolve' }).click()
   await shop.getByText('ended the conversation').waitFor()
   await page.keyboard.press('z')
   await page.getByRole('button', { name: 'Resolve' }).waitFor({ timeout: 15_000 })
   await page.getByRole('button', { name: 'Resolve' }).click()
   await page.getByText('Resolved today').waitFor()
-  await desks.expectTrueList(page, 'All open', 'state=open,waiting')
+  await harness.expectListInSync(page, 'All open', 'state=open,waiting')
 })
 
-test('what the visitor thought of it stands in the list of ratings and in the report', async () => {
+test('a rating appears in the ratings list and in the report', async () => {
   await shop.getByRole('radio', { name: 'Good' }).check({ force: true })
   await shop.getByRole('textbox', { name: 'Anything to add?' }).fill('Quick')
   await shop.getByRole('button', { name: 'Send' }).first().click()
@@ -221,7 +221,7 @@ test('what the visitor thought of it stands in the list of ratings and in the re
   const row = page.getByRole('listbox', { name: 'Ratings' }).getByRole('option')
   await expect.poll(() => row.textContent()).toContain('“Quick”4 of 5')
   const found = await until('the report counts it', 15_000, async () => {
-    const report = await desks.ask<{ rows: { csat: { ratings: number; mean: number } }[] }>('GET', 'reports/summary')
+    const report = await harness.api<{ rows: { csat: { ratings: number; mean: number } }[] }>('GET', 'reports/summary')
     return report.rows.find(({ csat }) => csat.ratings)
   })
   expect(found.csat).toMatchObject({ ratings: 1, mean: 4 })

@@ -10,7 +10,7 @@ let page: Page
 
 beforeAll(async () => {
   await node.start()
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await node.api('PUT', 'seats/a1', { capacity: 2, teams: [] })
   await node.api('POST', 'agents', { name: 'kim', password: PASSWORD })
   page = await node.logIn()

@@ -20,7 +20,7 @@ beforeAll(async () => {
   const options = [{ value: 'ret', label: { en: 'Returns', 'zh-CN': '退货' } }]
   const label = { en: 'What is it about?', 'zh-CN': '咨询类型' }
   await node.api('PUT', 'appearance', { fields: [{ name: 'topic', type: 'select', label, options }] })
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   page = await node.logIn()
   await page.evaluate(axe)
 })

@@ -1,27 +1,27 @@
-// Consoles of agents in browsers, for stories: the nodes serve them from behind a proxy.
+// Helpers for browser tests of the console, which the nodes serve behind a proxy.
 import type { Browser, Page } from 'playwright-core'
 import type { InboxPage } from '../api/types.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { openPage } from './browser.ts'
 import { PASSWORD, until } from './cluster.ts'
-import type { Front } from './front.ts'
+import type { TestProxy } from './proxy.ts'
 
-const EQUAL_WITHIN_MS = 20_000
+const SYNC_TIMEOUT_MS = 20_000
 
-/** The field for a reply to the visitor. Until the conversation is the agent's, the one for notes stands in its place. */
+/** The reply field. Until the conversation is assigned to the agent, the note field is shown instead. */
 export const replyField = (page: Page) => page.getByRole('textbox', { name: /^Reply to / })
 
-/** A new visitor writes to a team, and waits. */
+/** Creates a visitor who sends one message to a team. */
 export async function writeAsVisitor(base: string, text: string, team: string): Promise<void> {
-  const made = await fetch(`${base}v1/sites/demo/visitors`, { method: 'POST' })
-  const { session, token } = (await made.json()) as { session: string; token: string }
+  const created = await fetch(`${base}v1/sites/demo/visitors`, { method: 'POST' })
+  const { session, token } = (await created.json()) as { session: string; token: string }
   const post = (path: string, ...frames: object[]) =>
     fetch(`${base}v1/poll${path}`, {
       method: 'POST',
       body: frames.map(frame => JSON.stringify(frame)).join('\n'),
     })
-  const begun = await post('', { id: 1, hello: { token, device: 'd-e2e' } })
-  const { connection } = (await begun.json()) as { connection: string }
+  const opened = await post('', { id: 1, hello: { token, device: 'd-e2e' } })
+  const { connection } = (await opened.json()) as { connection: string }
   await fetch(`${base}v1/poll/${connection}?after=0`)
   const about = { session, facts: { name: text.slice(0, 8) }, team }
   const sent = await post(`/${connection}?n=1`, { id: 2, about }, { id: 3, send: { session, cid: 'c1', text } })
@@ -29,13 +29,13 @@ export async function writeAsVisitor(base: string, text: string, team: string): 
   await fetch(`${base}v1/poll/${connection}?after=1`)
 }
 
-export class Desks {
+export class ConsoleHarness {
   #base: string
   #token: string
 
-  /** `token`: of an owner, who asks the API what there is. */
-  constructor(front: Front, token: string) {
-    this.#base = `${front.origin}${front.prefix}`
+  /** `token` is an owner's token, used for API calls. */
+  constructor(proxy: TestProxy, token: string) {
+    this.#base = `${proxy.origin}${proxy.prefix}`
     this.#token = token
   }
 
@@ -51,60 +51,60 @@ export class Desks {
     return opened
   }
 
-  async ask<T>(method: string, path: string, body?: unknown): Promise<T> {
-    const answer = await fetch(`${this.#base}v1/${path}`, {
+  async api<T>(method: string, path: string, body?: unknown): Promise<T> {
+    const response = await fetch(`${this.#base}v1/${path}`, {
       method,
       headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.#token}` },
       ...(body !== undefined && { body: JSON.stringify(body) }),
     })
-    if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
-    return answer.json() as Promise<T>
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
+    return response.json() as Promise<T>
   }
 
   visitorWrites(text: string, team: string): Promise<void> {
     return writeAsVisitor(this.#base, text, team)
   }
 
-  /** The log of the conversation that is open, if one is, and the lists are what the API answers. */
-  async expectTrue(page: Page): Promise<void> {
-    if (sessionIn(page)) await this.expectTrueLog(page)
-    await this.expectTrueList(page, 'All open', 'state=open,waiting')
-    await this.expectTrueList(page, 'Queue', 'state=waiting')
+  /** Waits until the lists, and the log of the open conversation if there is one, match the API. */
+  async expectInSync(page: Page): Promise<void> {
+    if (sessionIn(page)) await this.expectLogInSync(page)
+    await this.expectListInSync(page, 'All open', 'state=open,waiting')
+    await this.expectListInSync(page, 'Queue', 'state=waiting')
     await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Your inbox' }).click()
   }
 
-  async expectTrueLog(page: Page): Promise<void> {
+  async expectLogInSync(page: Page): Promise<void> {
     const session = sessionIn(page)
-    let [shown, there] = ['', '?']
-    await until('the log equals the server', EQUAL_WITHIN_MS, async () => {
-      const { events } = await this.ask<{ events: SessionEvent[] }>('GET', `conversations/${session}/events?limit=200`)
-      const said = events.flatMap(({ kind, text }) => ((kind === 'message' || kind === 'note') && text ? [text] : []))
-      there = said.join('\n')
+    let [shown, expected] = ['', '?']
+    await until('the log equals the server', SYNC_TIMEOUT_MS, async () => {
+      const { events } = await this.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events?limit=200`)
+      const texts = events.flatMap(({ kind, text }) => ((kind === 'message' || kind === 'note') && text ? [text] : []))
+      expected = texts.join('\n')
       shown = (await page.locator('.said .m .text, .note-text').allTextContents()).join('\n')
-      return shown === there
+      return shown === expected
     }).catch(error => {
-      throw new Error(`${error}\n--- shown\n${shown}\n--- there\n${there}`)
+      throw new Error(`${error}\n--- shown\n${shown}\n--- expected\n${expected}`)
     })
   }
 
-  async expectTrueList(page: Page, view: string, query: string): Promise<void> {
+  async expectListInSync(page: Page, view: string, query: string): Promise<void> {
     await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: view }).click()
-    // Under the mouse rows keep their places.
+    // Move the mouse away, because the list does not reorder while the pointer is over it.
     await page.mouse.move(900, 300)
-    let [shown, there] = ['', '?']
-    await until(`the list "${view}" equals the server`, EQUAL_WITHIN_MS, async () => {
-      const { lines } = await this.ask<InboxPage>('GET', `inbox?${query}&sort=wait&limit=200`)
-      there = lines.map(({ session, text }) => `${session} ${text}`).join('\n')
+    let [shown, expected] = ['', '?']
+    await until(`the list "${view}" equals the server`, SYNC_TIMEOUT_MS, async () => {
+      const { lines } = await this.api<InboxPage>('GET', `inbox?${query}&sort=wait&limit=200`)
+      expected = lines.map(({ session, text }) => `${session} ${text}`).join('\n')
       const rows = await page
         .locator('.options .row')
         .evaluateAll(all => all.map(row => [row.id.replace('row-', ''), row.querySelector('.words')?.textContent]))
       shown = rows.map(([session, words]) => `${session} ${words?.replace(/^(You|fern|alder): /, '')}`).join('\n')
-      return shown === there
+      return shown === expected
     }).catch(error => {
-      throw new Error(`${error}\n--- shown\n${shown}\n--- there\n${there}`)
+      throw new Error(`${error}\n--- shown\n${shown}\n--- expected\n${expected}`)
     })
   }
 }
 
-/** That of the open conversation stands in the address. */
+/** Returns the session ID of the open conversation from the URL. */
 const sessionIn = (page: Page) => decodeURIComponent(new URL(page.url()).hash.split('/')[1] ?? '')

@@ -1,4 +1,4 @@
-// End-to-end encryption on two real nodes, from setup to key rotation. Each test continues where the previous one ended.
+// End-to-end encryption on two real nodes, from setup to key rotation. Each test builds on the previous one.
 import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -32,9 +32,9 @@ let session: string
 
 beforeAll(async () => {
   await node.start(2)
-  node.front.servesDist = true
-  node.front.pages['/blank'] = { body: '' }
-  node.front.onRequest = (url, body) => sent.push(`${url} ${body}`)
+  node.proxy.servesDist = true
+  node.proxy.pages['/blank'] = { body: '' }
+  node.proxy.onRequest = (url, body) => sent.push(`${url} ${body}`)
   await node.cluster.agent('alder')
   await node.api('PUT', 'knowledge/cards', { questions: ['My card is locked'], answer: 'Call us.' })
 })
@@ -47,10 +47,10 @@ const eventsOf = async (id: string) =>
   (await node.api<{ events: SessionEvent[] }>('GET', `conversations/${id}/events?limit=200`)).events
 const encryptedIn = async (id: string) => (await eventsOf(id)).filter(({ kind }) => kind === 'encrypted')
 
-async function visit(path: string, given?: Page): Promise<Page> {
-  const page = given ?? (await node.open('/blank'))
+async function visit(path: string, existingPage?: Page): Promise<Page> {
+  const page = existingPage ?? (await node.open('/blank'))
   page.on('websocket', socket => socket.on('framesent', ({ payload }) => sent.push(String(payload))))
-  await page.goto(node.front.origin + path)
+  await page.goto(node.proxy.origin + path)
   return page
 }
 
@@ -112,7 +112,7 @@ test('an owner sets up encryption, and the install code gets the fingerprint', a
   const fingerprint = await admin.locator('pre').innerText()
   await admin.getByRole('link', { name: 'Get the install code' }).click()
   const snippet = await admin.locator('pre', { hasText: `fingerprint: "${fingerprint}"` }).innerText()
-  node.front.pages['/bank'] = { body: `<!doctype html><title>Bank</title>${snippet}` }
+  node.proxy.pages['/bank'] = { body: `<!doctype html><title>Bank</title>${snippet}` }
   await admin.goBack()
 })
 
@@ -139,7 +139,7 @@ test('a visitor and an agent exchange texts and files', async () => {
   await expectAccessible(fern)
 })
 
-test('an agent reads the past after a transfer, once their device is approved', async () => {
+test('an agent can read transferred history once their device is approved', async () => {
   alder = await visit('/desk/console/', await node.logIn('/desk/console/', 'alder'))
   await button(alder, 'Request access').click()
   const fingerprint = await alder.locator('.device-fingerprint').innerText()
@@ -168,11 +168,11 @@ test('an agent reads the past after a transfer, once their device is approved', 
 })
 
 test('a message survives a reload without a network, and keeps the conversation key', async () => {
-  node.front.cut()
+  node.proxy.cut()
   await writeInWidget(panel, `No, ${SECRET} works`)
   await panel.getByText("Will send when you're back online").waitFor()
   await shop.reload()
-  node.front.restore()
+  node.proxy.restore()
   panel = await openWidget(shop)
   await shown(panel, REPLY)
   await shown(alder, `No, ${SECRET} works`)
@@ -251,7 +251,7 @@ test.runIf(process.env.HPKE_PYTHON)('pyhpke opens what Chromium encrypted', asyn
   })
   const script = join(import.meta.dirname, '../../scripts/hpke-open.py')
   const opened = JSON.parse(execFileSync(process.env.HPKE_PYTHON ?? '', [script], { input, encoding: 'utf8' }))
-  expect(node.front.pages['/bank']?.body).toContain(`"${opened.fingerprint}"`)
+  expect(node.proxy.pages['/bank']?.body).toContain(`"${opened.fingerprint}"`)
   expect(opened.texts).toEqual([
     QUESTION,
     REPLY,
@@ -277,18 +277,18 @@ async function expectStopped(page: Page) {
   await page.close()
 }
 
-test('a_swapped_site_key_stops_the_widget', async () => {
+test('a swapped site key stops the widget', async () => {
   const real = await node.api<object>('GET', 'sites/demo/end-to-end')
   const { owner } = await generateOwnerKey()
   const other = await createSiteKey(owner)
   for (const swap of [{ ...other, signing_key: owner.signingKey }, { public_key: other.public_key }]) {
-    node.front.pages[KEY_PATH] = {
+    node.proxy.pages[KEY_PATH] = {
       headers: { 'Content-Type': 'application/json' },
       body: JSON.stringify({ ...real, ...swap }),
     }
     await expectStopped(await visit('/bank'))
   }
-  delete node.front.pages[KEY_PATH]
+  delete node.proxy.pages[KEY_PATH]
 })
 
 test('a browser without WebCrypto stops the widget', async () => {
@@ -306,7 +306,7 @@ test('turning encryption off stops pages with a fingerprint, and open conversati
   node.addShopPage('/sends', '', `["send","Still ${SECRET}"]`)
   // Routing disables the browser's cache, which has the site's earlier settings.
   await shop.route('**/widget', route => route.continue())
-  await shop.goto(`${node.front.origin}/sends`)
+  await shop.goto(`${node.proxy.origin}/sends`)
   await expect.poll(() => encryptedIn(session)).toHaveLength(length + 1)
 })
 
@@ -320,7 +320,7 @@ test('no text, file or recovery code reaches a node', () => {
     `${data}.log`,
     ...readdirSync(data, { recursive: true, encoding: 'utf8' }).map(name => join(data, name)),
   ])
-  const holding = (text: string) => files.filter(file => statSync(file).isFile() && readFileSync(file).includes(text))
-  expect(holding('A plain question')).not.toEqual([])
-  expect(holding(SECRET)).toEqual([])
+  const filesContaining = (text: string) => files.filter(file => statSync(file).isFile() && readFileSync(file).includes(text))
+  expect(filesContaining('A plain question')).not.toEqual([])
+  expect(filesContaining(SECRET)).toEqual([])
 })

@@ -11,7 +11,7 @@ let admin: Page
 
 beforeAll(async () => {
   await node.start()
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   node.addShopPage('/tents')
   node.addShopPage('/checkout', '', '["conversion","purchase"]')
   await node.api('PUT', 'appearance', { greeting: { en: USUAL } })
@@ -46,7 +46,7 @@ test('a visitor gets the variant, and converts on a later page with the chat clo
     .poll(() => node.api('GET', 'inbox?state=waiting'))
     .toMatchObject({ lines: [{ labels: ['advice:new'], team: 't2' }] })
   await page.getByRole('button', { name: 'Close chat' }).click()
-  await Promise.all([page.waitForResponse(/conversions$/), page.goto(`${node.front.origin}/checkout`)])
+  await Promise.all([page.waitForResponse(/conversions$/), page.goto(`${node.proxy.origin}/checkout`)])
 
   await admin.reload()
   await admin.getByRole('heading', { name: 'No clear difference yet' }).waitFor()
@@ -65,14 +65,14 @@ test.each([
   ['opening the chat with proactive off', { site: 'demo', proactive: false }, ['open']],
 ])('%s creates no visitor', async (_, options, command) => {
   const commands = JSON.stringify([['boot', options], command])
-  node.front.pages['/blank'] = { body: '' }
-  node.front.pages['/tents/new'] = {
+  node.proxy.pages['/blank'] = { body: '' }
+  node.proxy.pages['/tents/new'] = {
     body: `<script>$everdesk=${commands}</script><script src="${node.base}widget.js"></script>`,
   }
   const page = await node.open('/blank')
   const posts: string[] = []
   page.on('request', request => request.method() === 'POST' && posts.push(request.url()))
-  await page.goto(`${node.front.origin}/tents/new`)
+  await page.goto(`${node.proxy.origin}/tents/new`)
   await page.getByRole('button', { name: /(Open|Close) chat/ }).waitFor()
   await page.waitForLoadState('networkidle')
   expect(posts).toEqual([])

@@ -1,4 +1,4 @@
-// From the first start of a node to a visitor's message that is answered, without a terminal after the first command.
+// Goes from a node's first start to the first answered message, using no terminal after the start command.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
@@ -6,17 +6,17 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
 import { replyField } from './desk.ts'
-import { Front } from './front.ts'
+import { TestProxy } from './proxy.ts'
 
 const TWO_MINUTES_MS = 120_000
 
 let browser: Browser
 let cluster: Cluster
-let shop: Front
+let shop: TestProxy
 
 beforeAll(async () => {
   cluster = await Cluster.start(1)
-  shop = await Front.start()
+  shop = await TestProxy.start()
   browser = await launch()
 })
 
@@ -27,10 +27,10 @@ afterAll(async () => {
 })
 
 test('a new user answers a visitor within two minutes', async () => {
-  const begun = Date.now()
+  const startedAt = Date.now()
   const [node] = cluster.nodes
-  // In a terminal the link is printed. Elsewhere it lies in a file.
-  const link = await until('the link is there', 10_000, () => {
+  // Without a terminal, the node writes the link to a file instead of printing it.
+  const link = await until('the setup link exists', 10_000, () => {
     try {
       return readFileSync(join(node?.data ?? '', 'setup-link'), 'utf8').trim()
     } catch {
@@ -51,7 +51,7 @@ test('a new user answers a visitor within two minutes', async () => {
   await page.getByRole('link', { name: 'Next: Installation' }).click()
   await page.getByRole('heading', { name: 'Install the chat widget' }).waitFor()
   await page.getByRole('link', { name: 'Next: Teammates' }).waitFor()
-  const snippet = await until('the snippet is there', 10_000, async () =>
+  const snippet = await until('the snippet is shown', 10_000, async () =>
     (await page.locator('pre, textarea').allTextContents()).find(text => text.includes('widget.js')),
   )
 
@@ -71,11 +71,11 @@ test('a new user answers a visitor within two minutes', async () => {
   await replyField(page).fill('Yes, in green.')
   await replyField(page).press('Enter')
   await chat.getByText('Yes, in green.').waitFor()
-  expect(Date.now() - begun).toBeLessThan(TWO_MINUTES_MS)
+  expect(Date.now() - startedAt).toBeLessThan(TWO_MINUTES_MS)
   // The browser logs the refused username.
   expect(errors.filter(error => !error.includes('422'))).toEqual([])
 
-  // The link has done its work.
+  // The setup link works only once.
   const { page: second } = await openPage(await browser.newContext({ locale: 'en-GB' }))
   await second.goto(link)
   await second.getByLabel('Username').fill('alder')

@@ -1,4 +1,4 @@
-// A link or a host page names a server that is not in the cluster. without-proxy.e2e.ts covers links that name members.
+// Tests links and host pages that name a server outside the cluster. without-proxy.e2e.ts covers cluster members.
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { FrameLocator, Page } from 'playwright-core'
@@ -15,7 +15,7 @@ beforeAll(async () => {
   await node.start()
   await new Promise<void>(done => server.listen(0, '127.0.0.1', done))
   foreign = `127.0.0.1:${(server.address() as AddressInfo).port}`
-  node.front.pages['/other'] = {
+  node.proxy.pages['/other'] = {
     body: `<!doctype html><title>Another shop</title>
       <script>window.$everdesk=[["boot",{site:"demo",nodes:["http://${foreign}/"]}]]</script>
       <script async src="${node.base}widget.js"></script>`,
@@ -31,19 +31,19 @@ afterAll(async () => {
   server.close()
 })
 
-/** Takes the node away until the page has tried its whole list of nodes and is back at the first. */
+/** Makes the node unreachable until the page has tried all its nodes and is back at the first. */
 async function interrupt(page: Page) {
   let tries = 0
   page.on('websocket', socket => {
     if (socket.url().includes(new URL(node.base).host)) tries++
   })
-  const { nodes } = node.front
-  node.front.nodes = []
-  node.front.hangUp()
+  const { nodes } = node.proxy
+  node.proxy.nodes = []
+  node.proxy.dropConnections()
   try {
     await until('the page tries again', 3 * WITHIN_MS, () => tries >= 2)
   } finally {
-    node.front.nodes = nodes
+    node.proxy.nodes = nodes
   }
 }
 
@@ -92,7 +92,7 @@ test('the demo ignores a foreign host in its link', async () => {
 test("a host page's nodes do not get a visitor from another page", async () => {
   const page = await node.open('/')
   await deliver(await startConversation(page))
-  await page.goto(`${node.front.origin}/other`)
+  await page.goto(`${node.proxy.origin}/other`)
   await (await openWidget(page)).getByText('Hello').first().waitFor()
   await interrupt(page)
   await page.context().close()
@@ -108,10 +108,10 @@ test("a host page's nodes serve its own visitors", async () => {
 })
 
 test('a host page that the site allows uses its nodes for every visitor', async () => {
-  await node.api('PUT', 'appearance', { origins: [node.front.origin] })
+  await node.api('PUT', 'appearance', { origins: [node.proxy.origin] })
   const page = await node.open('/')
   await deliver(await startConversation(page))
-  await page.goto(`${node.front.origin}/other`)
+  await page.goto(`${node.proxy.origin}/other`)
   await (await openWidget(page)).getByText('Hello').first().waitFor()
   await interrupt(page)
   await page.context().close()

@@ -9,7 +9,7 @@ import { launch } from './browser.ts'
 import { Cluster, PASSWORD } from './cluster.ts'
 import { replyField } from './desk.ts'
 import { freePort } from './ports.ts'
-import { bringFile, openWidget, writeInWidget } from './single-node.ts'
+import { attachFile, openWidget, writeInWidget } from './single-node.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'everdesk-https-'))
 let browser: Browser
@@ -70,7 +70,7 @@ test.each(['websocket', 'sse', 'poll'])('a visitor gets an answer and a file by 
   // The row of the previous visitor may still be in the list.
   await agent.getByRole('listbox', { name: 'Your inbox' }).getByRole('option').filter({ hasNotText: 'You:' }).click()
   await replyField(agent).fill('See the attachment')
-  await bringFile(agent, 'drop', 'rates.txt')
+  await attachFile(agent, 'drop', 'rates.txt')
   await agent.getByRole('button', { name: 'Remove rates.txt' }).waitFor()
   await replyField(agent).press('Enter')
 

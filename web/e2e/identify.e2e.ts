@@ -1,13 +1,13 @@
-// A visitor who writes first, and says who they are afterwards.
+// Tests visitors who write anonymously and are identified later.
 import { createHmac } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Chat, type MessageItem } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { Cluster, SHARDED, until } from './cluster.ts'
 
 let cluster: Cluster
-let agent: AgentAtWork
+let agent: TestAgent
 let base: string
 let secret: Buffer
 let token: string
@@ -16,12 +16,12 @@ beforeAll(async () => {
   cluster = await Cluster.start(1, SHARDED)
   base = `http://127.0.0.1:${cluster.nodes[0]?.port}/`
   token = await cluster.agent('eve', 'owner')
-  agent = new AgentAtWork([base], token)
-  const answer = await fetch(`${base}v1/identity-keys/page`, {
+  agent = new TestAgent([base], token)
+  const response = await fetch(`${base}v1/identity-keys/page`, {
     method: 'PUT',
     headers: { Authorization: `Bearer ${token}` },
   })
-  secret = Buffer.from(((await answer.json()) as { secret: string }).secret, 'base64url')
+  secret = Buffer.from(((await response.json()) as { secret: string }).secret, 'base64url')
 })
 
 afterAll(async () => {
@@ -38,23 +38,23 @@ async function open(store = memoryStore()): Promise<Chat> {
 const texts = (chat: Chat) =>
   chat.state.items.filter((item): item is MessageItem => item.kind === 'message').map(({ text }) => text)
 
-test('the talk goes on under the name, on every device', async () => {
+test('a conversation continues on every device after identify', async () => {
   const identity = { hmac: { user: 'u17', hash: createHmac('sha256', secret).update('u17').digest('hex') } }
   const phone = await open()
   phone.send('Where is my order?')
-  await until('the agent has it', 10_000, () => agent.texts.includes('Where is my order?'))
+  await until('the agent has the first message', 10_000, () => agent.texts.includes('Where is my order?'))
   await phone.identify(identity)
   phone.send('It is me, by the way')
-  await until('the agent has that, too', 10_000, () => agent.texts.includes('It is me, by the way'))
+  await until('the agent has the second message', 10_000, () => agent.texts.includes('It is me, by the way'))
   await expect.poll(() => texts(phone)).toEqual(['Where is my order?', 'It is me, by the way'])
   const laptop = await open()
   await laptop.identify(identity)
-  await until('the laptop has the talk', 10_000, () => texts(laptop).includes('It is me, by the way'))
+  await until('the laptop has the conversation', 10_000, () => texts(laptop).includes('It is me, by the way'))
   expect(laptop.state.visitor).toEqual(phone.state.visitor)
-  await agent.do('close', {})
+  await agent.post('close', {})
   await until('the phone may rate', 10_000, () => phone.state.canRate)
   phone.rate(5, 'quick')
-  await until('the laptop knows the rating', 10_000, () => laptop.state.conversation?.rating?.score === 5)
+  await until('the laptop has the rating', 10_000, () => laptop.state.conversation?.rating?.score === 5)
   await expect(laptop.identify({ hmac: { user: 'u18', hash: '00' } })).rejects.toThrow('401')
   phone.stop()
   laptop.stop()
@@ -67,8 +67,8 @@ async function factsAfterMessage(chat: Chat): Promise<Record<string, string>> {
   const key = chat.send('Hello')
   await until('it is delivered', 10_000, () => chat.state.items.find(item => item.key === key)?.seq)
   const headers = { Authorization: `Bearer ${token}` }
-  const answer = await fetch(`${base}v1/conversations/${chat.state.visitor?.session}`, { headers })
-  const { facts } = (await answer.json()) as { facts: { name: string; value: string }[] }
+  const response = await fetch(`${base}v1/conversations/${chat.state.visitor?.session}`, { headers })
+  const { facts } = (await response.json()) as { facts: { name: string; value: string }[] }
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 

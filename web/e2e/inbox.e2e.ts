@@ -2,14 +2,14 @@
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { InboxPage } from '../api/types.ts'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { SHARDED, until } from './cluster.ts'
 import { axe, barriers } from './screens.ts'
 import { type Customer, SingleNode, WITHIN_MS } from './single-node.ts'
 
 const node = new SingleNode()
 let page: Page
-let alder: AgentAtWork
+let alder: TestAgent
 let ids: Record<string, string>
 let wren: Customer
 
@@ -24,8 +24,8 @@ const assign = ({ session }: Customer, agent: string | undefined) =>
 
 beforeAll(async () => {
   await node.start(1, SHARDED)
-  node.front.servesDist = true
-  alder = new AgentAtWork([node.base], await node.cluster.agent('alder', 'supervisor'))
+  node.proxy.servesDist = true
+  alder = new TestAgent([node.base], await node.cluster.agent('alder', 'supervisor'))
   const { agents } = await node.api<{ agents: { agent: string; name: string }[] }>('GET', 'agents')
   ids = Object.fromEntries(agents.map(({ agent, name }) => [name, agent]))
   await node.api('PUT', `seats/${ids.alder}`, { capacity: 1 })
@@ -47,7 +47,7 @@ afterAll(async () => {
   await node.stop()
 })
 
-test('a transferred conversation rings, and its row has the question', async () => {
+test('a transfer plays a chime, and the row shows the last message', async () => {
   wren.chat.send('My tent leaks')
   await eventually(async () => (await listed('state=open'))[0]?.unread).toBe(2)
   await openView('Your inbox')
@@ -157,7 +157,7 @@ test('a supervisor assigns a queued conversation to a teammate who is at capacit
     .waitFor({ state: 'detached', timeout: 3 * WITHIN_MS })
 })
 
-test('a missed response target warns its agent, and is at risk until the reply', async () => {
+test('a missed SLA warns the agent and stays at risk until the reply', async () => {
   await node.api('PUT', 'sla', { first_response_seconds: 3600, next_response_seconds: 1 })
   await page.goto(`${node.base}console/#risk`)
   await page.reload()
@@ -178,7 +178,7 @@ test('a missed response target warns its agent, and is at risk until the reply',
   await row(wren).getByText('You: It ships today').waitFor()
 })
 
-test('the console can be installed from below a proxy path', async () => {
+test('the console can be installed as an app under a proxy subpath', async () => {
   const browser = await page.context().newCDPSession(page)
   const { url, data, errors } = await browser.send('Page.getAppManifest')
   const { start_url, display, icons } = JSON.parse(data ?? '')
@@ -198,7 +198,7 @@ test("a supervisor's menu switches the language and links to reports", async () 
   await other.close()
 })
 
-test('a forced sign-out gives its reason', async () => {
+test('a forced sign-out shows its reason', async () => {
   await node.api('DELETE', 'me/logins')
   await page.getByText("You've been signed out").waitFor({ timeout: 3 * WITHIN_MS })
 })

@@ -21,12 +21,12 @@ function limit(name: string, perMinute: number, burst: number) {
 async function setQuota(mib: number) {
   const [{ data = '', admin = 0 } = {}] = node.cluster.nodes
   const { token } = JSON.parse(readFileSync(join(data, 'admin.json'), 'utf8'))
-  const answer = await fetch(`http://127.0.0.1:${admin}/admin/v1/sites/demo/quota`, {
+  const response = await fetch(`http://127.0.0.1:${admin}/admin/v1/sites/demo/quota`, {
     method: 'PUT',
     headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
     body: JSON.stringify({ mib }),
   })
-  expect(answer.ok).toBe(true)
+  expect(response.ok).toBe(true)
 }
 
 async function startChat(text: string) {
@@ -52,7 +52,7 @@ async function startChat(text: string) {
   return { page, panel, session, frames, attach, hasSolver: requested.some(url => url.includes('/challenge-')) }
 }
 
-test("a visitor's limited messages arrive once and in order", async () => {
+test("a visitor's rate-limited messages arrive once and in order", async () => {
   limit('visitor_sends', 120, 1)
   const { page, panel, session, frames } = await startChat('Hello')
   for (const text of TEXTS) await writeInWidget(panel, text)
@@ -65,7 +65,7 @@ test("a visitor's limited messages arrive once and in order", async () => {
   await page.context().close()
 })
 
-test("an agent's limited replies arrive once and in order", async () => {
+test("an agent's rate-limited replies arrive once and in order", async () => {
   limit('agent_sends', 60, 1)
   const page = await node.logIn()
   const { session } = await node.customer('Ann')
@@ -85,7 +85,7 @@ test("an agent's limited replies arrive once and in order", async () => {
   await page.context().close()
 })
 
-test('a limited upload says so, and is retried', async () => {
+test('a rate-limited upload shows a notice and is retried', async () => {
   limit('visitor_uploads', 20, 1)
   const { page, panel, attach } = await startChat('Two files')
   await attach('first.txt')
@@ -96,7 +96,7 @@ test('a limited upload says so, and is retried', async () => {
   await page.context().close()
 })
 
-test('the widget loads its solver only for a challenge, and gets in', async () => {
+test('the widget loads its solver only when it gets a challenge', async () => {
   limit('site_visitors', 1, 1)
   const first = await startChat('No challenge')
   const second = await startChat('After a challenge')
@@ -119,7 +119,7 @@ test('a full quota refuses uploads, and the admin page shows it', async () => {
   await page.getByText('Storage is full').waitFor()
 })
 
-test('a full quota shows a new visitor that chat is unavailable, and keeps their message', async () => {
+test('a full quota makes chat unavailable, and keeps the unsent message', async () => {
   const page = await node.open('/')
   const panel = await openWidget(page)
   await panel.getByRole('button', { name: 'Send us a message' }).click()

@@ -1,35 +1,36 @@
-// A site with 10,000 conversations that wait, on three real nodes. Times say nothing on a busy machine: MEASURE=1 prints them.
+// Measures the console with 10,000 queued conversations on three real nodes. Timings are meaningless on a busy machine,
+// so this runs only with MEASURE=1.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, test } from 'vitest'
 import { launch } from './browser.ts'
 import { Cluster } from './cluster.ts'
-import { Desks } from './desk.ts'
-import { Front } from './front.ts'
+import { ConsoleHarness } from './desk.ts'
+import { TestProxy } from './proxy.ts'
 
 const COUNT = Number(process.env.MEASURE_COUNT ?? 10_000)
-const AT_ONCE = 20
+const CONCURRENCY = 20
 
 let browser: Browser
 let cluster: Cluster
-let front: Front
-let desks: Desks
+let proxy: TestProxy
+let harness: ConsoleHarness
 
 beforeAll(async () => {
   if (!process.env.MEASURE) return
   cluster = await Cluster.start()
   const token = await cluster.agent('fern', 'owner')
-  front = await Front.start('/desk/')
-  front.nodes = cluster.nodes.map(({ port }) => port)
-  desks = new Desks(front, token)
-  await desks.ask('PUT', 'teams/t2', { name: 'Advice' })
-  for (let made = 0; made < COUNT; made += AT_ONCE)
-    await Promise.all(Array.from({ length: AT_ONCE }, (_, at) => desks.visitorWrites(`Question ${made + at}`, 't2')))
+  proxy = await TestProxy.start('/desk/')
+  proxy.nodes = cluster.nodes.map(({ port }) => port)
+  harness = new ConsoleHarness(proxy, token)
+  await harness.api('PUT', 'teams/t2', { name: 'Advice' })
+  for (let created = 0; created < COUNT; created += CONCURRENCY)
+    await Promise.all(Array.from({ length: CONCURRENCY }, (_, at) => harness.visitorWrites(`Question ${created + at}`, 't2')))
   browser = await launch()
 }, 1_800_000)
 
 afterAll(async () => {
   await browser?.close()
-  front?.stop()
+  proxy?.stop()
   await cluster?.stop()
 })
 
@@ -37,12 +38,12 @@ interface TraceEvent {
   name: string
   pid: number
   tid: number
-  /** Time that the processor spent on it, in microseconds: other programs do not count. */
+  /** The task's CPU time in microseconds, which excludes other processes. */
   tdur?: number
   args: { name?: string }
 }
 
-/** The longest tasks of the page while the whole list is scrolled, in ms. */
+/** Scrolls through the whole list, and returns the durations of the page's longest tasks in ms. */
 async function scroll(page: Page): Promise<number[]> {
   await browser.startTracing(page, { categories: ['toplevel', '__metadata'] })
   await page.evaluate(async () => {
@@ -61,30 +62,30 @@ async function scroll(page: Page): Promise<number[]> {
     .slice(0, 5)
 }
 
-/** The usual time from a click on a row to its conversation, in ms. */
+/** Returns the median time from a click on a row until its conversation is shown, in ms. */
 const open = (page: Page) =>
   page.evaluate(async () => {
     const times: number[] = []
-    const said = () => document.querySelector('[role=log] .said .text')?.textContent
-    for (let turn = 0; turn < 15; turn++) {
-      const row = document.querySelectorAll<HTMLElement>('.options .row')[turn % 2 ? 9 : 11]
-      const wanted = row?.querySelector('.words')?.textContent
-      const begun = performance.now()
+    const firstMessage = () => document.querySelector('[role=log] .said .text')?.textContent
+    for (let round = 0; round < 15; round++) {
+      const row = document.querySelectorAll<HTMLElement>('.options .row')[round % 2 ? 9 : 11]
+      const expected = row?.querySelector('.words')?.textContent
+      const startedAt = performance.now()
       row?.click()
-      while (said() !== wanted) await new Promise(resolve => requestAnimationFrame(resolve))
-      times.push(performance.now() - begun)
+      while (firstMessage() !== expected) await new Promise(resolve => requestAnimationFrame(resolve))
+      times.push(performance.now() - startedAt)
       await new Promise(resolve => setTimeout(resolve, 200))
     }
     return times.sort((a, b) => a - b)[7] ?? 0
   })
 
-/** The usual time of the API for the first 50 lines, in ms. */
-async function firstLines(): Promise<number> {
+/** Returns the median API latency for the first 50 rows, in ms. */
+async function firstPageLatency(): Promise<number> {
   const times: number[] = []
-  for (let turn = 0; turn < 31; turn++) {
-    const begun = performance.now()
-    await desks.ask('GET', 'inbox?state=waiting&sort=wait&limit=50')
-    times.push(performance.now() - begun)
+  for (let round = 0; round < 31; round++) {
+    const startedAt = performance.now()
+    await harness.api('GET', 'inbox?state=waiting&sort=wait&limit=50')
+    times.push(performance.now() - startedAt)
   }
   return times.sort((a, b) => a - b)[15] ?? 0
 }
@@ -92,13 +93,13 @@ async function firstLines(): Promise<number> {
 test.runIf(process.env.MEASURE)(
   'measures a list of 10,000 conversations on real nodes',
   async () => {
-    console.log(`the API answers 50 lines of ${COUNT} after ${(await firstLines()).toFixed(1)} ms`)
-    const { page } = await desks.logIn(browser, 'fern')
-    const begun = Date.now()
+    console.log(`the API returns 50 rows of ${COUNT} after ${(await firstPageLatency()).toFixed(1)} ms`)
+    const { page } = await harness.logIn(browser, 'fern')
+    const startedAt = Date.now()
     await page.getByRole('navigation', { name: 'Views' }).getByRole('button', { name: 'Queue' }).click()
     await page.locator('.options .row').first().waitFor()
-    console.log(`first rows after ${Date.now() - begun} ms`)
-    for (let turn = 0; turn < 2; turn++) {
+    console.log(`first rows after ${Date.now() - startedAt} ms`)
+    for (let round = 0; round < 2; round++) {
       const tasks = await scroll(page)
       console.log(`the longest tasks while scrolling: ${tasks.map(ms => ms.toFixed()).join(', ')} ms`)
       console.log(`a conversation opens after ${(await open(page)).toFixed()} ms`)

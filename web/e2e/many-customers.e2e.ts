@@ -45,7 +45,7 @@ test(
     const node = new SingleNode()
     onTestFinished(() => node.stop())
     await node.start(1, SHARDED)
-    node.front.servesDist = true
+    node.proxy.servesDist = true
     const page = await node.logIn('/desk/console/#customers')
     page.setDefaultTimeout(WITHIN_MS)
     const button = (name: string | RegExp) => page.getByRole('button', { name })

@@ -1,4 +1,4 @@
-// A real OpenID Connect provider on the loopback address. Its sign-in page accepts any name, and NAME has the address NAME@example.com.
+// A real OpenID Connect provider on loopback. Its sign-in page accepts any NAME, whose email is NAME@example.com.
 import { generateKeyPairSync } from 'node:crypto'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -1,4 +1,4 @@
-// Keeps what explains a failed test, before its cluster and browser are removed.
+// Prints node logs and saves browser traces when a test fails, before its cluster and browser are removed.
 import { beforeEach } from 'vitest'
 import { saveTraces } from './browser.ts'
 import { printNodeLogs } from './cluster.ts'

@@ -1,19 +1,19 @@
-// The outbox against real nodes that die in turn, while a visitor writes and reloads the page.
+// Tests the outbox against real nodes that are killed in turn, while a visitor writes and reloads the page.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Chat, type MessageItem } from '../protocol/chat.ts'
 import { memoryStore } from '../protocol/store.ts'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { Cluster, until } from './cluster.ts'
 
 const ROUNDS = 6
 const MESSAGES_PER_ROUND = 40
 
 let cluster: Cluster
-let agent: AgentAtWork
+let agent: TestAgent
 
 beforeAll(async () => {
   cluster = await Cluster.start()
-  agent = new AgentAtWork(bases(), await cluster.agent('ben'))
+  agent = new TestAgent(bases(), await cluster.agent('ben'))
 })
 
 afterAll(async () => {
@@ -24,7 +24,7 @@ afterAll(async () => {
 const bases = () => cluster.nodes.map(({ port }) => `http://127.0.0.1:${port}/`)
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms))
 
-test('no message is lost, doubled or out of order while nodes are killed', async () => {
+test('no message is lost, duplicated or reordered while nodes are killed', async () => {
   const store = memoryStore()
   const [base = '', ...nodes] = bases()
   const open = async () => {

@@ -9,7 +9,7 @@ const smtp = new SmtpServer()
 
 beforeAll(async () => {
   await node.start(1, await smtp.start())
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await node.api('POST', 'agents', { name: 'kim', password: PASSWORD })
 })
 afterAll(async () => {

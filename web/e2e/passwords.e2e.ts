@@ -1,4 +1,4 @@
-// Pages explain why a node refuses a new password, and warn of an open password link.
+// Pages explain why a node rejects a new password, and warn about an unused password link.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { PASSWORD } from './cluster.ts'
 import { SingleNode } from './single-node.ts'
@@ -22,7 +22,7 @@ test('an invitation explains a refused password, and still works', async () => {
   }
 })
 
-test('the profile tells a wrong password from a common one', async () => {
+test('the profile distinguishes a wrong password from a common one', async () => {
   const page = await node.logIn()
   await page.keyboard.press('Control+k')
   await page.getByRole('option', { name: 'Profile', exact: true }).click()
@@ -55,12 +55,12 @@ test('the console warns of a password link, and revokes it', async () => {
   await revoke.click()
   await page.getByLabel('Site').waitFor()
   expect(await page.getByText("You've been signed out").count()).toBe(0)
-  const answer = await fetch(`${node.base}v1/agents/password`, {
+  const response = await fetch(`${node.base}v1/agents/password`, {
     method: 'POST',
     headers: { 'Content-Type': 'application/json' },
     body: JSON.stringify({ link, password: 'purple tent pegs' }),
   })
-  expect(await answer.text()).toContain('has expired')
+  expect(await response.text()).toContain('has expired')
 })
 
 test('a forced sign-out shows its reason', async () => {

@@ -26,7 +26,7 @@ let widget: FrameLocator
 beforeAll(async () => {
   await new Promise<void>(done => orders.listen(0, '127.0.0.1', done))
   await node.start(1, ['--webhook-allow', '127.0.0.1/32'])
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await removeDemoBot(node.base, node.token)
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
   admin = await node.logIn('/desk/admin/#plugins')

@@ -7,11 +7,11 @@ const [PORTS_START, PORTS_END] = [18_000, 32_000]
 /** The process that listens on the first port of a block may give out the others. */
 const BLOCK = 50
 
-const left: number[] = []
+const available: number[] = []
 
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = left.shift()
+    const port = available.shift()
     if (port === undefined) {
       await reserveBlock()
       continue
@@ -25,7 +25,7 @@ async function reserveBlock(): Promise<void> {
   for (let first = PORTS_START; first < PORTS_END; first += BLOCK) {
     // The listener stays open until this process ends.
     if (!(await listen(first))?.unref()) continue
-    for (let port = first + 1; port < first + BLOCK; port++) left.push(port)
+    for (let port = first + 1; port < first + BLOCK; port++) available.push(port)
     return
   }
   throw new Error(`no free port from ${PORTS_START} to ${PORTS_END}`)

@@ -1,9 +1,9 @@
-// How the pages react to rate limits and full storage. The browser injects the refusals in front of a real node.
+// Tests how the pages handle rate limits and full storage. The browser injects the errors in front of a real node.
 import { createChallenge, verifySolution } from 'altcha-lib'
 import { deriveKey } from 'altcha-lib/algorithms/pbkdf2'
 import type { Page, Route } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { bringFile, openWidget, SingleNode, writeInWidget } from './single-node.ts'
+import { attachFile, openWidget, SingleNode, writeInWidget } from './single-node.ts'
 
 const RETRY_AFTER_MS = 800
 const node = new SingleNode()
@@ -25,7 +25,7 @@ async function open(name: string): Promise<string> {
   return session
 }
 
-test('limited replies wait for retry_after_ms, and keep their order', async () => {
+test('rate-limited replies wait for retry_after_ms and keep their order', async () => {
   const session = await open('Ann')
   const times: number[] = []
   await page.route('**/events', route => (times.push(Date.now()) === 1 ? limit(route) : route.continue()))
@@ -37,16 +37,16 @@ test('limited replies wait for retry_after_ms, and keep their order', async () =
   expect((times[1] ?? 0) - (times[0] ?? 0)).toBeGreaterThanOrEqual(RETRY_AFTER_MS)
 })
 
-test('a limited upload is retried, and one refused for storage is not', async () => {
+test('an upload is retried after a rate limit, but not if storage is full', async () => {
   await open('Bob')
   let isLimited = true
   await page.route('**/attachments?name=limited.txt', route => (isLimited ? limit(route) : route.continue()))
   await page.route('**/attachments?name=full.txt', route => route.fulfill({ status: 507, json: {} }))
-  await bringFile(page, 'drop', 'limited.txt')
+  await attachFile(page, 'drop', 'limited.txt')
   await page.getByText('Too many uploads').waitFor()
   isLimited = false
   await page.getByRole('button', { name: 'Remove limited.txt' }).waitFor()
-  await bringFile(page, 'drop', 'full.txt')
+  await attachFile(page, 'drop', 'full.txt')
   await page.getByRole('alert').getByText('Storage is full').waitFor()
 })
 

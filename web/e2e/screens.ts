@@ -1,4 +1,4 @@
-// Opens the page of states in a real browser, for the tests beside it.
+// Opens the preview pages (`states.html`) in a real browser, and checks them for accessibility, overflow and injection.
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
@@ -7,15 +7,15 @@ import { launch } from './browser.ts'
 
 export const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 
-const READY_WITHIN_MS = 10_000
+const READY_TIMEOUT_MS = 10_000
 const TRIES_MAX = 3
-/** A page mostly waits, so a few are looked at side by side. */
-const WINDOWS = 2
-/** What a page complains about that is the machine's. */
-const NOT_OURS = /favicon|ERR_NETWORK_CHANGED/
+/** Pages are mostly idle, so several are checked in parallel. */
+const PARALLEL_WINDOWS = 2
+/** Console errors that are caused by the test host. */
+const HOST_ERRORS = /favicon|ERR_NETWORK_CHANGED/
 
-/** What stands in the address: see page.tsx. */
-export interface Shown {
+/** The query parameters of a preview page. See page.tsx. */
+export interface PreviewParams {
   state?: string
   live?: '1'
   theme?: 'light' | 'dark'
@@ -24,8 +24,8 @@ export interface Shown {
 }
 
 /**
- * The themes and languages that axe checks in a wide window. Each takes minutes, and the narrow window already covers light
- * English, so only `make test-long` checks that twice.
+ * The themes and languages that axe checks in a wide window. Each takes minutes, and the narrow window already covers
+ * light English, so only `make test-long` checks that twice.
  */
 export const WIDE_VARIANTS: readonly (readonly ['light' | 'dark', string])[] = [
   ['dark', 'zh-CN'],
@@ -50,59 +50,59 @@ export class Screens {
     await this.browser.close()
   }
 
-  /** A window of the panel's size. Everything that the browser complains about goes into `faults`. */
+  /** Opens a window of the panel's size, and collects its page errors, console errors and dialogs. */
   async window(options: BrowserContextOptions = {}): Promise<{ page: Page; faults: string[] }> {
     const context = await this.browser.newContext({
       viewport: { width: 376, height: 648 },
       reducedMotion: 'reduce',
       ...options,
     })
-    // An open page keeps its timers running. That of a failed test stays open for its trace.
+    // Close the page, because it keeps its timers running. A failed test's page stays open for its trace.
     onTestFinished(({ task }) => (task.result?.state === 'fail' ? undefined : context.close()))
     const page = await context.newPage()
     const faults: string[] = []
     page.on('pageerror', error => faults.push(String(error)))
     page.on('dialog', dialog => {
-      // The next screen takes the place of one with something unsaved.
+      // Allow navigating away from a screen with unsaved changes.
       if (dialog.type() === 'beforeunload') return void dialog.accept()
       faults.push(`dialog: ${dialog.message()}`)
       void dialog.dismiss()
     })
     page.on('console', message => {
-      if (message.type() === 'error' && !NOT_OURS.test(message.text())) faults.push(message.text())
+      if (message.type() === 'error' && !HOST_ERRORS.test(message.text())) faults.push(message.text())
     })
     return { page, faults }
   }
 
-  /** What `look` finds on each state, and what the browser complains about there, without those where there is nothing. */
+  /** Runs `check` on each state. Returns its findings and the browser's errors by state, omitting states with none. */
   async onEach(
     states: readonly string[],
-    { shown, ...options }: BrowserContextOptions & { shown?: Shown },
-    look: (page: Page) => Promise<string[]>,
+    { shown, ...options }: BrowserContextOptions & { shown?: PreviewParams },
+    check: (page: Page) => Promise<string[]>,
   ): Promise<Record<string, string[]>> {
     const found: Record<string, string[]> = {}
-    const left = [...states]
-    const walk = async () => {
+    const remaining = [...states]
+    const worker = async () => {
       const { page, faults } = await this.window(options)
-      for (let state = left.shift(); state !== undefined; state = left.shift()) {
+      for (let state = remaining.shift(); state !== undefined; state = remaining.shift()) {
         await this.show(page, { state, ...shown })
-        const all = [...(await look(page)), ...faults.splice(0)]
+        const all = [...(await check(page)), ...faults.splice(0)]
         if (all.length > 0) found[state] = all
       }
       await page.context().close()
     }
-    await Promise.all(Array.from({ length: WINDOWS }, walk))
+    await Promise.all(Array.from({ length: PARALLEL_WINDOWS }, worker))
     return found
   }
 
-  async show(page: Page, shown: Shown): Promise<void> {
-    // Chromium gives up on what a page loads when the machine's network changes meanwhile: then it is loaded again.
+  async show(page: Page, shown: PreviewParams): Promise<void> {
+    // Retry, because Chromium aborts page loads when the host's network changes.
     for (let tries = 1; ; tries++) {
       await page.goto(`${this.address}?${new URLSearchParams({ ...shown })}`)
-      const isThere = page.waitForFunction(isReady, undefined, { timeout: READY_WITHIN_MS })
-      if (tries === TRIES_MAX) return void (await isThere)
+      const loaded = page.waitForFunction(isReady, undefined, { timeout: READY_TIMEOUT_MS })
+      if (tries === TRIES_MAX) return void (await loaded)
       if (
-        await isThere.then(
+        await loaded.then(
           () => true,
           () => false,
         )
@@ -112,23 +112,23 @@ export class Screens {
   }
 }
 
-/** Screens come with code of their own: until it is there another one is seen, or grey lines. */
+/** Screens load lazily. Until then, the previous screen or a placeholder is visible. */
 function isReady(): boolean {
   if (/^\/(console|admin|cluster)\//.test(location.pathname)) return 'ready' in document.body.dataset
   const seen = [...document.querySelectorAll('main')].some(screen => screen.offsetParent !== null)
   return seen && document.querySelector('.lines') === null
 }
 
-/** What axe finds, in a line each. */
+/** Returns axe's accessibility violations, one line each. */
 export async function barriers(page: Page): Promise<string[]> {
-  const found = await barriersNow(page)
+  const found = await runAxe(page)
   if (found.length === 0) return found
-  // A screen that was still being drawn is looked at again.
+  // Check again, in case the screen was still rendering.
   await page.waitForTimeout(1000)
-  return barriersNow(page)
+  return runAxe(page)
 }
 
-async function barriersNow(page: Page): Promise<string[]> {
+async function runAxe(page: Page): Promise<string[]> {
   if (page.url().startsWith(inject('previewUrl'))) await loadAxe(page)
   return page.evaluate(async () => {
     const { axe } = window as unknown as { axe: typeof import('axe-core') }
@@ -148,40 +148,40 @@ async function loadAxe(page: Page): Promise<void> {
   }
 }
 
-/** What makes the window scroll sideways, or cannot be seen whole because it reaches over its side. */
+/** Returns the elements that scroll horizontally or extend past the sides of the window. */
 export async function tooWide(page: Page): Promise<string[]> {
   return page.evaluate(() => {
     const style = (element: Element) => getComputedStyle(element)
-    const isCut = (element: Element | null): boolean =>
+    const isClipped = (element: Element | null): boolean =>
       element !== null &&
       (style(element).textOverflow === 'ellipsis' ||
         style(element).overflowX === 'clip' ||
-        isCut(element.parentElement))
+        isClipped(element.parentElement))
     const all = [...document.querySelectorAll<HTMLElement>('body, body *')]
     const scrolls = all.filter(
       element => /auto|scroll/.test(style(element).overflowX) && element.scrollWidth > element.clientWidth + 1,
     )
     const outside = all.filter(element => {
-      const isSeen =
+      const hasContent =
         /^(BUTTON|INPUT|TEXTAREA|A)$/.test(element.tagName) || [...element.childNodes].some(node => node.nodeType === 3)
       const { left, right, width } = element.getBoundingClientRect()
-      return isSeen && width > 1 && (left < -1 || right > innerWidth + 1) && !isCut(element)
+      return hasContent && width > 1 && (left < -1 || right > innerWidth + 1) && !isClipped(element)
     })
     return [...scrolls, ...outside].map(element => `${element.tagName}.${element.className}`)
   })
 }
 
-/** What is too wide from left to right and, in the same window, from right to left. No language of ours is written like that yet. */
+/** Returns the overflowing elements for both text directions: left to right, then right to left in the same window. */
 export async function tooWideEitherWay(page: Page): Promise<string[]> {
   const found = await tooWide(page)
   await page.evaluate(() => document.documentElement.setAttribute('dir', 'rtl'))
   return [...found, ...(await tooWide(page)).map(each => `rtl: ${each}`)]
 }
 
-/** Scripts that ran, links that lead astray, and markup that somebody wrote. */
+/** Returns signs of injection: executed scripts, unsafe links, and markup from user text. */
 export function harmIn(page: Page): Promise<string[]> {
   return page.evaluate(() => {
-    // Buttons that open another view of the page are not made from anyone's text.
+    // Skip buttons that link to another view of the page, because they never come from user text.
     const links = [...document.querySelectorAll<HTMLAnchorElement>('a[href]:not(.btn[href^="#"])')]
     const wrong = links.filter(link => !/^https?:$/.test(link.protocol) || !link.relList.contains('noopener'))
     const markup = [...document.querySelectorAll('[onerror], [onload], [onfocus], body script')]

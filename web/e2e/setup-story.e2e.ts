@@ -5,7 +5,7 @@ import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
-import { Front } from './front.ts'
+import { TestProxy } from './proxy.ts'
 import { openWidget } from './single-node.ts'
 
 const WITHIN_MS = 20_000
@@ -13,16 +13,16 @@ const DAY_MS = 86_400_000
 
 let browser: Browser
 let cluster: Cluster
-let proxy: Front
-let shop: Front
+let proxy: TestProxy
+let shop: TestProxy
 let admin: Page
 let console_: Page
 
 beforeAll(async () => {
   cluster = await Cluster.start(3)
-  proxy = await Front.start('/')
+  proxy = await TestProxy.start('/')
   proxy.nodes = cluster.nodes.map(({ port }) => port)
-  shop = await Front.start()
+  shop = await TestProxy.start()
   browser = await launch()
 })
 

@@ -1,4 +1,5 @@
-// Second factors, passkeys and single sign-on, through the pages of real nodes. Later tests build on the settings of earlier ones.
+// Second factors, passkeys and single sign-on, tested through the pages of real nodes. Later tests build on the
+// settings of earlier ones.
 import { readFileSync } from 'node:fs'
 import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
@@ -268,14 +269,14 @@ describe('single sign-on', () => {
     await expectConsole(page, 'dana@example.com')
   })
 
-  test('a login begun at one node ends at another', async () => {
+  test('a sign-in can start on one node and finish on another', async () => {
     const page = await open('console/#customers')
     await startSso(page)
-    site.front.nodes.reverse()
+    site.proxy.nodes.reverse()
     await enter(page, 'Provider account', 'elm')
     await expectConsole(page, 'elm@example.com')
     await expect.poll(() => page.url()).toBe(`${base}console/#customers`)
-    site.front.nodes.reverse()
+    site.proxy.nodes.reverse()
   })
 
   test('a denied sign-in and one from another tab are explained', async () => {

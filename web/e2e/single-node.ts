@@ -1,11 +1,12 @@
-// One real node, or more, behind a proxy, with an owner named Fern, a shop page and a browser. The node serves the pages.
+// A test fixture: one or more real nodes behind a proxy, an owner named Fern, a shop page and a browser. The nodes
+// serve the pages.
 import type { Browser, FrameLocator, Page } from 'playwright-core'
 import { Chat } from '../protocol/chat.ts'
 import type { SessionEvent } from '../protocol/frames.ts'
 import { memoryStore } from '../protocol/store.ts'
 import { launch } from './browser.ts'
 import { Cluster, PASSWORD, until } from './cluster.ts'
-import { Front } from './front.ts'
+import { TestProxy } from './proxy.ts'
 import './socket.ts'
 
 export const WITHIN_MS = 15_000
@@ -18,7 +19,7 @@ export interface Customer {
 
 export class SingleNode {
   cluster!: Cluster
-  front!: Front
+  proxy!: TestProxy
   browser!: Browser
   token = ''
   #chats: Chat[] = []
@@ -26,8 +27,8 @@ export class SingleNode {
   async start(nodes = 1, flags: readonly string[] = []): Promise<void> {
     this.cluster = await Cluster.start(nodes, flags)
     this.token = await this.cluster.agent('fern', 'owner')
-    this.front = await Front.start('/desk/')
-    this.front.nodes = this.cluster.nodes.map(({ port }) => port)
+    this.proxy = await TestProxy.start('/desk/')
+    this.proxy.nodes = this.cluster.nodes.map(({ port }) => port)
     this.addShopPage('/')
     this.browser = await launch()
   }
@@ -35,16 +36,16 @@ export class SingleNode {
   async stop(): Promise<void> {
     for (const chat of this.#chats) chat.stop()
     await this.browser?.close()
-    this.front?.stop()
+    this.proxy?.stop()
     await this.cluster?.stop()
   }
 
   get base(): string {
-    return `${this.front.origin}/desk/`
+    return `${this.proxy.origin}/desk/`
   }
 
   addShopPage(path: string, html = '', commands = ''): void {
-    this.front.pages[path] = {
+    this.proxy.pages[path] = {
       body: `<!doctype html><title>Shop</title>${html}
         <script>window.$everdesk=[["boot",{site:"demo"}],${commands}]</script>
         <script async src="${this.base}widget.js"></script>`,
@@ -59,15 +60,15 @@ export class SingleNode {
         headers: { 'Content-Type': 'application/json', Authorization: `Bearer ${this.token}` },
         ...(body !== undefined && { body: JSON.stringify(body) }),
       })
-    let answer = await send()
-    if (method === 'GET' && answer.status === 503) {
-      answer = await until(`${path} is available`, WITHIN_MS, async () => {
-        const again = await send()
-        return again.status === 503 ? undefined : again
+    let response = await send()
+    if (method === 'GET' && response.status === 503) {
+      response = await until(`${path} is available`, WITHIN_MS, async () => {
+        const retry = await send()
+        return retry.status === 503 ? undefined : retry
       })
     }
-    if (!answer.ok) throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`)
-    return (answer.status === 204 ? undefined : await answer.json()) as T
+    if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${await response.text()}`)
+    return (response.status === 204 ? undefined : await response.json()) as T
   }
 
   /** The agents' messages and notes in a session, as "kind: text [file]". */
@@ -97,7 +98,7 @@ export class SingleNode {
     const context = await this.browser.newContext({ viewport: { width: 1366, height: 768 }, locale: 'en-US' })
     context.setDefaultTimeout(WITHIN_MS)
     const page = await context.newPage()
-    await page.goto(this.front.origin + path)
+    await page.goto(this.proxy.origin + path)
     return page
   }
 
@@ -139,7 +140,7 @@ export async function writeInWidget(panel: FrameLocator, text: string): Promise<
 }
 
 /** Drops or pastes a small file on the composer of the console. */
-export function bringFile(page: Page, how: 'drop' | 'paste', name: string): Promise<void> {
+export function attachFile(page: Page, how: 'drop' | 'paste', name: string): Promise<void> {
   return page.evaluate(
     ([how, name]) => {
       const data = new DataTransfer()

@@ -1,10 +1,10 @@
-// Node 20 has no WebSocket of its own. Import this for the chat's client to work in a test.
+// Node 20 has no built-in WebSocket. Import this file to make the chat client work in a test.
 import { WebSocket } from 'ws'
 
 class BrowserSocket extends WebSocket {
   constructor(address: string, protocol: string) {
     super(address, protocol)
-    // Browsers tell a failed connection by `close`; without a listener Node ends the process.
+    // Browsers report a failed connection with `close`. Node exits on an `error` that has no listener.
     this.on('error', () => {})
   }
 }

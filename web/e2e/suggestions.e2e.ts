@@ -72,7 +72,7 @@ test('Enter sends a suggestion only after an arrow key selects it', async () => 
   await page.getByRole('log').getByText(DRAFT, { exact: true }).waitFor()
 })
 
-test('chat_works_without_the_wasm_module', async () => {
+test('the chat works if the WASM module fails to load', async () => {
   const page = await node.open('/')
   const errors: Error[] = []
   page.on('pageerror', error => errors.push(error))

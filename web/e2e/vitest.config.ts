@@ -1,4 +1,4 @@
-// Stories in a real browser; those of e2e/ run on real nodes (EVERDESK_BIN).
+// Configures the browser tests. Those in e2e/ run against real nodes (EVERDESK_BIN).
 import { resolve } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { failureList } from './failure-list.ts'
@@ -9,7 +9,7 @@ export default defineConfig({
     include: ['{e2e,loader,widget,console,admin,cluster}/**/*.e2e.ts'],
     globalSetup: ['e2e/preview-server.ts'],
     setupFiles: ['e2e/on-failure.ts'],
-    // One file per core of a small machine. Measurements need the machine for themselves.
+    // Two workers suit a machine with two cores. Measurements run alone.
     maxWorkers: process.env.MEASURE || process.env.DAY ? 1 : 2,
     // A busy test machine must not switch features off, or depose a leader that waits for the CPU.
     env: {

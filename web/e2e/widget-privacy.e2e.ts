@@ -2,12 +2,12 @@
 import { createHmac } from 'node:crypto'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
 import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
 
 const node = new SingleNode()
-let agent: AgentAtWork
+let agent: TestAgent
 let identityKey: Buffer
 
 beforeAll(async () => {
@@ -16,7 +16,7 @@ beforeAll(async () => {
   await node.api('PUT', 'triggers/welcome', { text: 'Can we help?', when: { page: ['*/welcome'] } })
   node.addShopPage('/welcome')
   identityKey = Buffer.from((await node.api<{ secret: string }>('PUT', 'identity-keys/page')).secret, 'base64url')
-  agent = new AgentAtWork([node.base], node.token)
+  agent = new TestAgent([node.base], node.token)
 })
 afterAll(async () => {
   agent?.stop()
@@ -38,7 +38,7 @@ async function write(page: Page, text: string): Promise<string> {
 }
 
 const sessionOf = (text: string) =>
-  until(`the agent has "${text}"`, WITHIN_MS, () => agent.heard.find(event => event.text === text)?.session)
+  until(`the agent has "${text}"`, WITHIN_MS, () => agent.received.find(event => event.text === text)?.session)
 
 const SHUTDOWN_LINK = `<a href="/" onclick="$everdesk.push(['shutdown'])">Log out</a>`
 const LOGOUT_PAGE_LINK = '<a href="/logout">Log out</a>'
@@ -56,7 +56,7 @@ test.each([
   const before = await sessionOf(`Before ${name}`)
   if (user) expect(JSON.stringify(await node.api('GET', `conversations/${before}`))).toContain(user)
   await page.getByRole('link', { name: 'Log out' }).click()
-  await page.waitForURL(`${node.front.origin}/`)
+  await page.waitForURL(`${node.proxy.origin}/`)
   const session = await write(page, `After ${name}`)
   expect(session).not.toBe(before)
   // The logout is finished, so it does not also end the new visitor's chat.
@@ -74,15 +74,15 @@ test('a logout stays pending while the browser cannot open its database', async 
   await page.addInitScript(() => {
     if (top?.location.search === '?no-database') indexedDB.open = () => new EventTarget() as IDBOpenDBRequest
   })
-  await page.goto(`${node.front.origin}/?no-database`)
+  await page.goto(`${node.proxy.origin}/?no-database`)
   await page.evaluate(() => window.$everdesk?.push(['shutdown'], ['boot', { site: 'demo' }]))
   await write(page, 'While the database failed')
-  await page.goto(node.front.origin)
+  await page.goto(node.proxy.origin)
   await (await openWidget(page)).getByRole('log').getByText('While the database failed').waitFor()
   await page.context().close()
 })
 
-test('shutdown emits an event, and a boot right after it starts anew', async () => {
+test('shutdown emits an event, and a later boot creates a new visitor', async () => {
   const page = await startChat('First user')
   await page.evaluate(() => {
     const onShutdown = () => document.body.append('Logged out')
@@ -94,14 +94,14 @@ test('shutdown emits an event, and a boot right after it starts anew', async () 
 })
 
 test('U+2028 in a message does not break the event stream', async () => {
-  node.front.upgrades = 'refuse'
+  node.proxy.upgrades = 'refuse'
   try {
     const page = await startChat('Over a stream')
-    await agent.do('events', { text: 'One\u2028two\u2029three' }, await sessionOf('Over a stream'))
+    await agent.post('events', { text: 'One\u2028two\u2029three' }, await sessionOf('Over a stream'))
     await page.frameLocator('iframe').getByRole('log').getByText('three').waitFor()
     await page.context().close()
   } finally {
-    node.front.upgrades = 'pass'
+    node.proxy.upgrades = 'pass'
   }
 })
 
@@ -110,24 +110,24 @@ test.each([
   ['', []],
   ['?site=demo&site=demo', []],
 ])('a framing page cannot name the site of /widget/%s', async (query, expected) => {
-  node.front.pages['/blank'] = { body: '' }
+  node.proxy.pages['/blank'] = { body: '' }
   const page = await node.open('/blank')
-  const asked = new Set<string>()
+  const requestedSites = new Set<string>()
   page.on('request', request => {
     const site = /\/v1\/sites\/([^/]+)/.exec(request.url())?.[1]
-    if (site) asked.add(site)
+    if (site) requestedSites.add(site)
   })
-  node.front.pages['/framing'] = {
+  node.proxy.pages['/framing'] = {
     body: `<iframe src="${node.base}widget/${query}" width="400" height="600" onload="
       contentWindow.postMessage(['everdesk', { site: 'other' }], '*')
       contentWindow.postMessage('everdesk', '*', [new MessageChannel().port2])"></iframe>`,
   }
-  await page.goto(`${node.front.origin}/framing`)
+  await page.goto(`${node.proxy.origin}/framing`)
   await page
     .frameLocator('iframe')
     .getByText(/Send us a message|isn't set up/)
     .waitFor()
-  expect([...asked]).toEqual(expected)
+  expect([...requestedSites]).toEqual(expected)
   await page.context().close()
 })
 
@@ -140,8 +140,8 @@ test.each([
   // An open panel would stay open on the next page.
   await page.getByRole('button', { name: 'Close chat' }).click()
   await page.goto('about:blank')
-  await agent.do('events', { text: 'Your refund is on its way' }, session)
-  await agent.do('close', {}, session)
+  await agent.post('events', { text: 'Your refund is on its way' }, session)
+  await agent.post('close', {}, session)
   let isOffered = false
   await page.routeWebSocket(/v1\/ws/, socket => {
     const server = socket.connectToServer()
@@ -149,11 +149,11 @@ test.each([
       socket.send(message)
       if (!String(message).includes('"triggers":[{')) return
       isOffered = true
-      // An earlier widget fires the trigger as soon as the node offers it.
+      // Simulate an older widget, which fires the trigger as soon as the node offers it.
       if (hasFired) server.send(JSON.stringify({ id: 9999, trigger: { session, trigger: 'welcome' } }))
     })
   })
-  await page.goto(`${node.front.origin}/welcome`)
+  await page.goto(`${node.proxy.origin}/welcome`)
   await until('the node offers the trigger', WITHIN_MS, () => isOffered)
   await page.getByRole('button', { name: `Open chat (${hasFired ? 2 : 1})` }).click()
   await page.frameLocator('iframe').getByRole('log').getByText('Your refund is on its way').waitFor()

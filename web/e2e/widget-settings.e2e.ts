@@ -1,22 +1,22 @@
-// A site's settings take effect in the widget of a shop on another origin, against a real node with no agent online.
+// Tests the site's settings in the widget of a shop on another origin, against a real node with no agent online.
 import type { Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
 import { removeDemoBot } from './demo-bot.ts'
-import { Front } from './front.ts'
+import { TestProxy } from './proxy.ts'
 import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
 import { SmtpServer } from './smtp.ts'
 
 const node = new SingleNode()
 const smtp = new SmtpServer()
-let shop: Front
+let shop: TestProxy
 
 beforeAll(async () => {
   await node.start(1, await smtp.start())
-  node.front.servesDist = true
+  node.proxy.servesDist = true
   await removeDemoBot(node.base, node.token)
-  shop = await Front.start()
+  shop = await TestProxy.start()
   const body = `<!doctype html><title>Shop</title><script async src="${node.base}widget.js" data-site="demo"></script>`
   shop.pages = { '/': { body }, '/offers': { body } }
   // Before the first visit, which makes the node cache the site's triggers for a few seconds.
@@ -52,7 +52,7 @@ async function factsOf(page: Page): Promise<Record<string, string>> {
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 
-test('with nobody online the widget is away, asks for an address, and promises no email while email is off', async () => {
+test('an away widget asks for an address but promises no email if that is off', async () => {
   const page = await openShop({ available: false, bot: false, email_replies: false })
   const panel = await openWidget(page)
   await panel.getByRole('heading', { name: "We're away right now" }).waitFor()
@@ -68,7 +68,7 @@ test('with nobody online the widget is away, asks for an address, and promises n
   expect(await panel.getByRole('menuitem').allTextContents()).not.toContain('Email transcript')
 })
 
-test('with email on, a reply by email is promised, and a verified address can get the transcript', async () => {
+test('with email on, replies and transcripts can be sent by email', async () => {
   await node.api('PUT', 'mail', { on: true, base_url: node.base })
   const page = await openShop({ email_replies: true })
   const panel = await openWidget(page)
@@ -110,7 +110,7 @@ test('the listed teams can be chosen while an agent is online', async () => {
   const teams = ['t8', 't9']
   for (const [at, name] of ['Sales', 'Returns'].entries()) await node.api('PUT', `teams/${teams[at]}`, { name })
   await node.api('PUT', 'appearance', { teams })
-  const agent = new AgentAtWork([node.base], node.token)
+  const agent = new TestAgent([node.base], node.token)
   try {
     const page = await openShop({ available: true, choose_team: true })
     const panel = await openWidget(page)

@@ -1,24 +1,24 @@
-// The widget in a shop on another origin, against a real node: across pages, on phones, with media, and as a chat link.
+// Tests the widget in a shop on another origin against a real node: navigation, phones, media and the chat link.
 import { type BrowserContextOptions, devices, type FrameLocator, type Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import type { SessionEvent } from '../protocol/frames.ts'
-import { AgentAtWork } from './agent.ts'
+import { TestAgent } from './agent.ts'
 import { until } from './cluster.ts'
-import { Front } from './front.ts'
+import { TestProxy } from './proxy.ts'
 import { openWidget, SingleNode, WITHIN_MS, writeInWidget } from './single-node.ts'
 
 const VIEWPORT_TAG = '<meta name="viewport" content="width=device-width, initial-scale=1">'
 
 const node = new SingleNode()
-let shop: Front
-let agent: AgentAtWork
+let shop: TestProxy
+let agent: TestAgent
 
 beforeAll(async () => {
   await node.start()
-  node.front.servesDist = true
-  shop = await Front.start()
+  node.proxy.servesDist = true
+  shop = await TestProxy.start()
   await node.api('PUT', 'seats/a1', { capacity: 20, teams: [] })
-  agent = new AgentAtWork([node.base], node.token)
+  agent = new TestAgent([node.base], node.token)
 })
 afterEach(() => Promise.all(node.browser.contexts().map(context => context.close())))
 afterAll(async () => {
@@ -42,7 +42,7 @@ function openShop(html = '', options?: BrowserContextOptions): Promise<Page> {
 }
 
 const sessionOf = (text: string) =>
-  until(`the agent has "${text}"`, WITHIN_MS, () => agent.heard.find(event => event.text === text)?.session)
+  until(`the agent has "${text}"`, WITHIN_MS, () => agent.received.find(event => event.text === text)?.session)
 const eventsOf = async (session: string) =>
   (await node.api<{ events: SessionEvent[] }>('GET', `conversations/${session}/events`)).events
 const panelFrame = (page: Page) => page.frames().find(frame => frame.url().includes('/widget/'))
@@ -54,7 +54,7 @@ async function startChat(page: Page, text: string): Promise<{ panel: FrameLocato
   return { panel, session: await sessionOf(text) }
 }
 
-test('the panel stays open across pages, and a reply to a closed one has a preview, a sound and a title', async () => {
+test('the panel stays open across pages, and notifies of replies when closed', async () => {
   const page = await openShop('<a href="/next">Next</a><input autofocus aria-label="Search">')
   const { panel, session } = await startChat(page, 'Across pages')
   await page.getByRole('link', { name: 'Next' }).click()
@@ -69,7 +69,7 @@ test('the panel stays open across pages, and a reply to a closed one has a previ
     }
     OscillatorNode.prototype.stop = () => {}
   })
-  await agent.do('events', { text: 'It ships **today**' }, session)
+  await agent.post('events', { text: 'It ships **today**' }, session)
   await panel.getByRole('button', { name: 'It ships today' }).waitFor()
   await panel.locator('body[data-sound]').waitFor()
   await expect.poll(() => page.title()).toBe('(1) Shop')
@@ -77,12 +77,12 @@ test('the panel stays open across pages, and a reply to a closed one has a previ
   await panel.getByRole('log').getByRole('strong').getByText('today').waitFor()
   await expect.poll(() => page.title()).toBe('Shop')
 
-  await agent.do('close', {}, session)
+  await agent.post('close', {}, session)
   await panel.getByRole('radio', { name: 'Good' }).check()
   await expect.poll(async () => (await eventsOf(session)).at(-1)).toMatchObject({ kind: 'rated', score: 4 })
 })
 
-test("a visitor outlives the frame's storage, until they sign out", async () => {
+test("a visitor survives loss of the frame's storage until sign-out", async () => {
   const page = await openShop()
   await startChat(page, 'Remember me')
   const { origins } = await page.context().storageState()
@@ -139,7 +139,7 @@ test('images open in a viewer, which Escape closes before the panel', async () =
   await expect.poll(() => page.getByRole('button', { name: 'Close chat' }).count()).toBe(1)
 })
 
-test('the chat link takes a language and a text, and has nothing to close', async () => {
+test('the chat link accepts a language and a text, and has no close button', async () => {
   const page = await open(`${node.base}widget/?site=demo&locale=zh-HK&text=From+a+QR+code`, {
     timezoneId: 'Asia/Hong_Kong',
   })
@@ -155,7 +155,7 @@ async function factsOf(session: string) {
   return Object.fromEntries(facts.map(({ name, value }) => [name, value]))
 }
 
-test("the demo shop writes to the site of this browser's console, and the panel leaves its link free", async () => {
+test("the demo shop uses the console's site and keeps its link clickable", async () => {
   const page = await open(`${node.base}demo/`, { viewport: { width: 1280, height: 720 } })
   await openWidget(page)
   await page.getByRole('link', { name: 'Open the console' }).click({ trial: true })

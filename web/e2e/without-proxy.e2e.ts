@@ -1,4 +1,5 @@
-// The README's first try of three nodes: no proxy in front, each page knows the other nodes, and the node of both pages is killed.
+// Follows the README's three-node setup without a proxy. Each page knows the other nodes, and the node that served both
+// pages is killed.
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { launch, openPage } from './browser.ts'
@@ -31,7 +32,7 @@ async function write(composer: ReturnType<Page['getByRole']>, text: string) {
   await composer.press('Enter')
 }
 
-test('visitor and agent go on with another node, and both may write there', async () => {
+test('visitor and agent fail over to another node and keep writing', async () => {
   const console_ = await open('console')
   await console_.getByLabel('Site').fill('demo')
   await console_.getByLabel('Username').fill('ann')
@@ -59,7 +60,7 @@ test('visitor and agent go on with another node, and both may write there', asyn
   await console_.getByRole('log').getByText('I take both').waitFor()
   for (const log of [chat.getByRole('log'), console_.getByRole('log')])
     for (const text of ['Let me look', 'We have two', 'I take both']) expect(await log.getByText(text).count()).toBe(1)
-  // What goes over HTTP, not over the socket.
+  // Resolving uses HTTP instead of the socket, so it must fail over too.
   await console_.keyboard.press('Escape')
   await console_.keyboard.press('e')
   await chat.getByText('ended', { exact: false }).first().waitFor()

@@ -1,22 +1,22 @@
-// The loader on other people's pages: nothing here needs a node.
+// Tests the loader on third-party pages. These tests need no node.
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { launch, openPage } from '../e2e/browser.ts'
-import { Front } from '../e2e/front.ts'
+import { TestProxy } from '../e2e/proxy.ts'
 
 const STRICT = "default-src 'none'; style-src 'self'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 let browser: Browser
-/** Another origin than the host's page, and below a sub-path. */
-let chat: Front
-let host: Front
+/** Serves the chat from a different origin than the host page, under a subpath. */
+let chat: TestProxy
+let host: TestProxy
 
 beforeAll(async () => {
   browser = await launch()
-  chat = await Front.start('/desk/')
-  host = await Front.start()
+  chat = await TestProxy.start('/desk/')
+  host = await TestProxy.start()
 })
 
 beforeEach(() => {
@@ -80,7 +80,7 @@ test('nothing is stored before the visitor acts', async () => {
   expect(stored).toEqual([])
 })
 
-test('a strict policy of the host forbids nothing that the loader does', async () => {
+test('the loader works under a strict Content-Security-Policy', async () => {
   const policy = `${STRICT}; script-src 'nonce-n' ${chat.origin}; frame-src ${chat.origin}`
   const { page, errors } = await visit(snippet(), policy)
   await bubble(page).click()
@@ -93,18 +93,18 @@ test('a strict policy of the host forbids nothing that the loader does', async (
   expect(errors).toEqual([])
 })
 
-test('two snippets make one bubble, and a late body does no harm', async () => {
+test('two snippets before the body create only one bubble', async () => {
   const { page } = await visit(`${snippet()}${snippet()}<body><p>late</p>`)
   await bubble(page).waitFor()
   await page.waitForTimeout(300)
   expect(await bubble(page).count()).toBe(1)
 })
 
-test("the host's styles and globals stay apart from the chat's", async () => {
-  const wild =
+test("the host's styles and globals are isolated from the chat", async () => {
+  const aggressiveStyles =
     '<style>*{--color:red;--ink:red;display:none!important;all:unset!important}button{width:1px!important}</style>'
   const { page } = await visit(
-    `<script>window.before=new Set(Object.getOwnPropertyNames(window))</script>${wild}${snippet()}`,
+    `<script>window.before=new Set(Object.getOwnPropertyNames(window))</script>${aggressiveStyles}${snippet()}`,
   )
   await bubble(page).waitFor()
   await expect.poll(() => bubble(page).boundingBox()).toMatchObject({ width: 56, height: 56 })
@@ -118,19 +118,19 @@ test("the host's styles and globals stay apart from the chat's", async () => {
   expect(added).toEqual(['$everdesk'])
 })
 
-test('libraries that change the language itself do no harm', async () => {
-  const old = `<script>
+test('the loader works with libraries that patch built-in prototypes', async () => {
+  const legacyLibrary = `<script>
     Array.prototype.toJSON = function () { return 'of an old library' }
     Object.prototype.each = Array.prototype.first = function () { throw Error('an old library') }
     window.$ = window.jQuery = function () {}
   </script>`
-  const { page, errors } = await visit(`${old}${snippet('["boot",{site:"demo",facts:{plan:"pro"}}]')}`)
+  const { page, errors } = await visit(`${legacyLibrary}${snippet('["boot",{site:"demo",facts:{plan:"pro"}}]')}`)
   await bubble(page).click()
   await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   expect(errors).toEqual([])
 })
 
-test('a page in a frame has its chat there', async () => {
+test('the widget works on a page inside a frame', async () => {
   host.pages['/inner'] = { body: `<!doctype html><title>Shop</title>${snippet()}` }
   const { page } = await visit('<iframe src="/inner" style="width:500px;height:700px"></iframe>')
   const inner = page.frameLocator('iframe')
@@ -138,31 +138,31 @@ test('a page in a frame has its chat there', async () => {
   await inner.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
 })
 
-test('an app that changes its address without loading tells its pages', async () => {
-  const ears = `<script>
-    window.told = []
+test('a single-page app reports page views when its URL changes', async () => {
+  const spyScript = `<script>
+    window.posted = []
     const post = MessagePort.prototype.postMessage
-    MessagePort.prototype.postMessage = function (said) { told.push(said); return post.call(this, said) }
+    MessagePort.prototype.postMessage = function (message) { posted.push(message); return post.call(this, message) }
   </script>`
-  const { page } = await visit(`${ears}${snippet()}`)
+  const { page } = await visit(`${spyScript}${snippet()}`)
   await bubble(page).click()
   await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => history.pushState(null, '', '/tents/ridgeline'))
   const visits = () =>
     page.evaluate(() => {
-      const { told } = window as unknown as { told: [string, { url: string }][] }
-      return told.flatMap(([what, { url }]) => (what === 'visit' ? [url] : []))
+      const { posted } = window as unknown as { posted: [string, { url: string }][] }
+      return posted.flatMap(([kind, { url }]) => (kind === 'visit' ? [url] : []))
     })
   await expect.poll(visits).toEqual([`${host.origin}/`, `${host.origin}/tents/ridgeline`])
 })
 
-test('commands and events go through, also those from before the loader', async () => {
+test('commands and events work, including those queued before loading', async () => {
   const { page } = await visit(
-    `<script nonce="n">window.heard=[]</script>${snippet(
-      '["boot",{site:"demo"}],["on","open",()=>heard.push("open")],["on","ready",()=>heard.push("ready")],["open"]',
+    `<script nonce="n">window.received=[]</script>${snippet(
+      '["boot",{site:"demo"}],["on","open",()=>received.push("open")],["on","ready",()=>received.push("ready")],["open"]',
     )}`,
   )
-  await page.waitForFunction(() => (window as unknown as { heard: string[] }).heard.length === 2)
+  await page.waitForFunction(() => (window as unknown as { received: string[] }).received.length === 2)
   await page.evaluate(() => window.$everdesk?.push(['close'], ['hide']))
   await expect.poll(() => bubble(page).count()).toBe(0)
   await page.evaluate(() => window.$everdesk?.push(['show'], ['toggle']))
@@ -171,26 +171,26 @@ test('commands and events go through, also those from before the loader', async 
   await page.waitForFunction(() => !document.documentElement.lastElementChild?.shadowRoot)
 })
 
-test('the npm package loads the same, once, and stops listening when told', async () => {
+test('the npm package loads the script once and can remove listeners', async () => {
   const module = readFileSync(resolve(import.meta.dirname, '../npm/index.js'), 'utf8')
   host.pages['/widget-module.js'] = { headers: { 'Content-Type': 'text/javascript' }, body: module }
   const { page } = await visit(`<script type="module">
     import { boot, everdesk, on } from '/widget-module.js'
-    window.heard = []
+    window.received = []
     boot('${chat.origin}/desk', { site: 'demo' })
     boot('${chat.origin}/desk', { site: 'demo' })
-    const stop = on('open', () => { window.heard.push('open'); stop() })
+    const stop = on('open', () => { window.received.push('open'); stop() })
     everdesk('open')
   </script>`)
   await page.frameLocator('iframe').getByRole('button', { name: 'Send us a message' }).waitFor()
   await page.evaluate(() => window.$everdesk?.push(['close'], ['open']))
-  await expect.poll(() => page.evaluate(() => (window as unknown as { heard: string[] }).heard)).toEqual(['open'])
+  await expect.poll(() => page.evaluate(() => (window as unknown as { received: string[] }).received)).toEqual(['open'])
   await expect.poll(() => page.locator('script[src$="widget.js"]').count()).toBe(1)
 })
 
 const LOG_ERRORS = '["on","error",({reason})=>document.title=reason]'
 
-test('a page that may not embed the panel shows nothing, and the loader gives up after three tries', async () => {
+test('a page that may not embed the panel gives up after three tries', async () => {
   chat.pages['/desk/widget/'] = { headers: { 'Content-Security-Policy': "frame-ancestors 'none'" }, body: 'Panel' }
   host.pages['/'] = {
     body: `<!doctype html><title>Shop</title>${snippet(`["boot",{site:"demo"}],["open"],${LOG_ERRORS}`)}`,

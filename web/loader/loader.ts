@@ -1,5 +1,5 @@
-// widget.js: the script that a host page loads. It runs the page's commands, creates the panel's frame and relays events.
-// Everything visible is in launcher/, which loads with the frame and shows nothing until the panel has answered.
+// widget.js: the script that a host page loads. It runs the page's commands, creates the panel's frame and relays
+// events. Everything visible is in launcher/, which loads with the frame and shows nothing until the panel responds.
 import type { BootOptions, Command, Events, Queue } from '../npm/index.d.ts'
 import type { Cause, Launcher, Mount } from './launcher/types.ts'
 import { type EarlyStart, HELLO, type Look, type ToLoader, type ToPanel, type View } from './messages.ts'
@@ -35,22 +35,22 @@ let unread: number
 let cardHeight: number
 /** The visitor has written, so the widget may use this page's storage. */
 let mayStore: boolean
-const waiting: ToPanel[] = []
+const pendingMessages: ToPanel[] = []
 /** Commands that wait for a shutdown to finish; undefined when none is in progress. */
 let afterShutdown: QueuedCommand[] | undefined
-let seen = ''
-let depth = 0
-let ticking: ReturnType<typeof setInterval>
-let retrying: ReturnType<typeof setTimeout>
+let lastPage = ''
+let scrollDepth = 0
+let tickTimer: ReturnType<typeof setInterval>
+let retryTimer: ReturnType<typeof setTimeout>
 
 const emit = (event: string, detail?: unknown) => {
-  // Separately, so that a listener that throws does not affect the next.
+  // Each listener runs in its own microtask, so that one that throws does not affect the others.
   for (const [name, listener] of listeners) if (name === event) queueMicrotask(() => listener(detail))
 }
 
 const postToPanel = (...message: ToPanel) => {
   if (port) port.postMessage(message)
-  else waiting.push(message)
+  else pendingMessages.push(message)
 }
 
 /**
@@ -105,30 +105,30 @@ function tick() {
   if (!port) return
   const visited = page()
   const now = visited.url + visited.title
-  if (now !== seen) {
-    seen = now
-    depth = 0
+  if (now !== lastPage) {
+    lastPage = now
+    scrollDepth = 0
     postToPanel('visit', visited)
     render()
   }
   const { scrollTop, scrollHeight, clientHeight } = document.documentElement
   const scrolled = Math.round((100 * scrollTop) / (scrollHeight - clientHeight || 1))
-  if (scrolled <= depth) return
-  depth = scrolled
-  postToPanel('scroll', depth)
+  if (scrolled <= scrollDepth) return
+  scrollDepth = scrolled
+  postToPanel('scroll', scrollDepth)
 }
 
 /** Browsers cache a failed import, so each try has its own URL. */
-function loadLauncher(own: HTMLElement, tries = 0) {
+function loadLauncher(iframe: HTMLElement, tries = 0) {
   import(/* @vite-ignore */ `${base.href}widget/launcher.js?${tries}`).then(
     ({ mount }: { mount: Mount }) => {
-      if (own !== frame) return
+      if (iframe !== frame) return
       launcher = mount(stage, frame, next => show(next, 'visitor'))
       render()
     },
     () => {
-      if (own !== frame) return
-      if (++tries < TRIES_MAX) setTimeout(loadLauncher, RETRY_MS * tries, own, tries)
+      if (iframe !== frame) return
+      if (++tries < TRIES_MAX) setTimeout(loadLauncher, RETRY_MS * tries, iframe, tries)
       else giveUp('unavailable')
     },
   )
@@ -139,13 +139,13 @@ function createFrame() {
   // The newest features that the panel needs.
   if (!window.structuredClone || !window.HTMLDialogElement) return giveUp('unsupported_browser')
   let tries = 0
-  // The node tells the panel which of these are members of its cluster.
+  // The node checks which of these are members of its cluster, and lists them for the panel.
   const url = panelUrl() + (options?.nodes?.length ? `&nodes=${encodeURIComponent(`${options.nodes}`)}` : '')
-  const own = document.createElement('iframe')
-  frame = own
-  own.hidden = true
-  own.allow = 'clipboard-write; microphone; autoplay; fullscreen'
-  own.onload = () => {
+  const iframe = document.createElement('iframe')
+  frame = iframe
+  iframe.hidden = true
+  iframe.allow = 'clipboard-write; microphone; autoplay; fullscreen'
+  iframe.onload = () => {
     const { port1, port2 } = new MessageChannel()
     port = undefined
     port1.onmessage = ({ data }) => {
@@ -154,31 +154,31 @@ function createFrame() {
       handleMessage(data)
     }
     const start: EarlyStart = [HELLO, options as BootOptions, !!stored('logout'), stored('visitor')]
-    own.contentWindow?.postMessage(start, base.origin)
-    own.contentWindow?.postMessage(HELLO, base.origin, [port2])
+    iframe.contentWindow?.postMessage(start, base.origin)
+    iframe.contentWindow?.postMessage(HELLO, base.origin, [port2])
     // An error page also fires `load`.
-    clearTimeout(retrying)
-    retrying = setTimeout(() => {
+    clearTimeout(retryTimer)
+    retryTimer = setTimeout(() => {
       if (port) return
       render()
-      if (tries < TRIES_MAX) own.src = url
+      if (tries < TRIES_MAX) iframe.src = url
       else giveUp('unavailable')
     }, RETRY_MS * ++tries)
   }
-  own.src = url
-  stage.append(own)
-  loadLauncher(own)
-  ticking = setInterval(tick, 1000)
+  iframe.src = url
+  stage.append(iframe)
+  loadLauncher(iframe)
+  tickTimer = setInterval(tick, 1000)
 }
 
-/** Sends the panel everything that has waited for it. */
-function connectPanel(its: MessagePort) {
-  port = its
+/** Sends the panel its options and all queued messages. */
+function connectPanel(newPort: MessagePort) {
+  port = newPort
   postToPanel('start', options as BootOptions)
   syncView()
-  seen = ''
+  lastPage = ''
   tick()
-  for (const message of waiting.splice(0)) postToPanel(...message)
+  for (const message of pendingMessages.splice(0)) postToPanel(...message)
 }
 
 function handleMessage(message: ToLoader) {
@@ -202,8 +202,8 @@ function handleMessage(message: ToLoader) {
 }
 
 function removeFrame() {
-  clearInterval(ticking)
-  clearTimeout(retrying)
+  clearInterval(tickTimer)
+  clearTimeout(retryTimer)
   launcher?.()
   port?.close()
   frame?.remove()
@@ -224,24 +224,24 @@ function remove() {
   removeFrame()
   root?.remove()
   root = options = afterShutdown = undefined
-  waiting.length = 0
+  pendingMessages.length = 0
   emit('shutdown')
   commands?.forEach(run)
 }
 
 function update(changes: Partial<BootOptions>) {
-  // Also for a panel that has to be loaded again.
+  // Keep the changes in the options too, in case the panel has to be reloaded.
   Object.assign(options ?? {}, changes)
   render()
   postToPanel('update', changes)
 }
 
-function boot(given: BootOptions) {
-  if (options) return update(given)
+function boot(bootOptions: BootOptions) {
+  if (options) return update(bootOptions)
   options = {
     locale: document.documentElement.lang || navigator.language,
     fingerprint: script?.dataset.fingerprint,
-    ...given,
+    ...bootOptions,
   }
   look = {}
   unread = 0

@@ -1,7 +1,9 @@
-// What the loader and the panel say to each other, over a port that only the two of them have.
+// The messages that the loader and the panel exchange over their private port.
 import type { BootOptions, Commands, EventName, Events } from '../npm/index.d.ts'
 
-/** The first word, with the port; the panel takes it from the page around it only. Before it comes `EarlyStart`. */
+/**
+ * The handshake message, which carries the port and follows `EarlyStart`. The panel accepts it only from its parent.
+ */
 export const HELLO = 'everdesk'
 
 /** Lets the panel start before it has the port. Loaders that cannot store a visitor omit `storedVisitor`. */
@@ -16,7 +18,7 @@ export interface Look extends Pick<BootOptions, 'color' | 'corner' | 'offsetX' |
 
 export type View = 'closed' | 'card' | 'open'
 
-/** Commands that the loader does by itself. */
+/** Commands that the loader handles itself. */
 type ForLoader = 'boot' | 'open' | 'close' | 'toggle' | 'hide' | 'show' | 'page'
 type ForPanel = Exclude<keyof Commands, ForLoader>
 
@@ -28,17 +30,17 @@ export type ToPanel =
   | { [C in ForPanel]: [C, ...Commands[C]] }[ForPanel]
 
 export type ToLoader =
-  /** The panel has the port, and wants to know everything. */
+  /** The panel has received the port and requests the current state. */
   | ['hello']
   | { [E in EventName]: ['event', E, Events[E]] }[EventName]
   | ['close']
   | ['open']
-  /** Height of the card, null: none. */
+  /** Sets the card's height. Null hides the card. */
   | ['card', height: number | null]
   | ['look', Look]
   /** The visitor has written. A string replaces the host page's copy of their account, and null deletes it. */
   | ['visitor', account?: string | null]
   /** The panel has handled a logout that an earlier page began. `isUnfinished`: the next page must repeat it. */
   | ['logged out', isUnfinished?: boolean]
-  /** The visitor is forgotten: the panel may go. */
+  /** The logout is complete, so the loader may remove the panel. */
   | ['gone', isUnfinished?: boolean]

@@ -1,4 +1,4 @@
-// widget.js has a name that never changes, and is one classic script: it runs on pages of any age and policy.
+// widget.js is a single classic script with a fixed name, so that it runs on old pages and under strict policies.
 import { resolve } from 'node:path'
 import { defineConfig } from 'vite'
 

@@ -1,7 +1,7 @@
 // The steps of docs/guides/getting-started.md.
 import type { Page } from 'playwright-core'
 import { PASSWORD } from '../e2e/cluster.ts'
-import { Front } from '../e2e/front.ts'
+import { TestProxy } from '../e2e/proxy.ts'
 import { composer, type Studio, select, send } from './studio.ts'
 
 /** Returns the owner's console. */
@@ -69,7 +69,7 @@ export async function killNode(studio: Studio): Promise<void> {
 }
 
 async function install(studio: Studio, admin: Page, snippet: string): Promise<void> {
-  const website = await Front.start()
+  const website = await TestProxy.start()
   try {
     website.pages['/'] = { body: `<!doctype html><title>Pinemoss</title><body>${snippet}</body>` }
     const page = await studio.open(website.origin)

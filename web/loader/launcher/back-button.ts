@@ -1,4 +1,4 @@
-// While the panel covers the screen it has a history entry of its own, so that Back closes it instead of leaving the page.
+// While the panel covers the screen, it has its own history entry, so that Back closes it and stays on the page.
 
 const hasEntry = () => history.state?.everdesk === true
 

@@ -1,4 +1,4 @@
-// launcher.js: what visitors see on the host page. It draws the bubble and positions the panel's frame.
+// launcher.js: the visible part of the widget on the host page. It renders the bubble and positions the panel's frame.
 import { brandOf } from '../../ui/brand.ts'
 import { unreadBadge, unreadTitle } from '../../ui/unread-title.ts'
 import { closeOnBack } from './back-button.ts'
@@ -11,12 +11,12 @@ const DEFAULT_OFFSET = 20
 
 export const mount: Mount = (stage, frame, show) => {
   const shadow = stage.parentNode as ShadowRoot
-  const life = new AbortController()
+  const controller = new AbortController()
   const create = <Tag extends keyof HTMLElementTagNameMap>(tag: Tag) => document.createElement(tag)
   const [button, label, badge] = [create('button'), create('span'), create('b')]
   const setUnread = unreadTitle()
-  const fit = fitToViewport(stage, life.signal)
-  const setCovering = closeOnBack(() => show('closed'), life.signal)
+  const fit = fitToViewport(stage, controller.signal)
+  const setCovering = closeOnBack(() => show('closed'), controller.signal)
   let wasOpen = false
 
   addStyles(shadow)
@@ -27,7 +27,7 @@ export const mount: Mount = (stage, frame, show) => {
   stage.prepend(button)
   frame.hidden = false
 
-  function drawBubble(state: LauncherState, isOpen: boolean) {
+  function renderBubble(state: LauncherState, isOpen: boolean) {
     const { labels = ['Open chat', 'Close chat'], unread } = state
     label.textContent = isOpen ? '' : (state.label ?? '')
     badge.textContent = unreadBadge(unread)
@@ -40,7 +40,7 @@ export const mount: Mount = (stage, frame, show) => {
   return state => {
     setUnread(state?.unread ?? 0)
     if (!state) {
-      life.abort()
+      controller.abort()
       return button.remove()
     }
     const { isReady, isSmall, cause } = state
@@ -49,7 +49,7 @@ export const mount: Mount = (stage, frame, show) => {
     const hadFocus = document.activeElement === shadow.host
     stage.className = `${view} ${state.corner === 'left' ? 'left' : ''} ${isSmall ? 'small' : ''}`
     setVariables(stage, state)
-    drawBubble(state, isOpen)
+    renderBubble(state, isOpen)
     frame.title = state.title ?? 'Chat'
     frame.style.height = view === 'card' ? `${state.cardHeight}px` : ''
     fit(isSmall, isOpen)

@@ -1,5 +1,5 @@
-// On phones, fixed elements follow the layout viewport. That is larger than the screen when the page is too wide, has no
-// viewport tag, or is behind the keyboard. The stage then follows the visual viewport, at the device's own scale.
+// On phones, fixed elements follow the layout viewport. That is larger than the screen when the page is too wide, has
+// no viewport tag, or is behind the keyboard. The stage then follows the visual viewport, at the device's own scale.
 
 /** Differences below this many pixels are scrollbars or rounding. */
 const TOLERANCE = 20
