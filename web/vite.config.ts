@@ -1,9 +1,9 @@
-// The pages that nodes serve: scripts/build.mjs builds them one by one, and the loader by loader/vite.config.ts.
+// Configures the pages that nodes serve. scripts/build.mjs builds each separately, and the loader has its own config.
 import { defineConfig } from 'vitest/config'
 
 export default defineConfig({
   root: import.meta.dirname,
-  // Relative addresses, so that everything works below a sub-path of a proxy.
+  // Relative URLs work under a proxy's subpath.
   base: './',
   build: {
     // This covers syntax only: `lib` in tsconfig.json limits the built-in methods. README.md lists the oldest browsers.
@@ -15,7 +15,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
   },
   server: {
-    // `npm run dev` beside a node of `make run`.
+    // `npm run dev` forwards API requests to a node that `make run` has started.
     proxy: { '/v1': { target: process.env.EVERDESK_URL ?? 'http://127.0.0.1:8080', ws: true } },
   },
   test: {

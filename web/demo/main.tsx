@@ -1,4 +1,4 @@
-// A made-up shop with the real chat, as any site has it: see the line in index.html.
+// A fictional shop that embeds the real chat as any site would. See the script tag in index.html.
 import { render } from 'preact'
 import { loadAccount } from '../api/account.ts'
 import type { Queue } from '../npm/index.d.ts'
@@ -11,11 +11,11 @@ const language = languageOf(query.get('lang') ?? navigator.language)
 document.documentElement.lang = language
 document.title = texts[language].title
 
-/** What the chat is told before and after it is there. */
+/** The widget's command queue, which works before and after the widget has loaded. */
 const chat: Queue = window.$everdesk ?? ([] as unknown as Queue)
 window.$everdesk = chat
 
-// `/demo?nodes=127.0.0.1:8082,127.0.0.1:8083`: the chat goes on with these when this node dies.
+// With `/demo?nodes=127.0.0.1:8082,127.0.0.1:8083`, the chat fails over to those nodes if this one dies.
 const nodes = nodesFromUrl()
 // Messages should reach the console that this browser is signed in to.
 const site = query.get('site') || loadAccount()?.site || 'demo'

@@ -10,7 +10,7 @@ import './shop.css'
 import { type Language, type Texts, texts } from './texts.ts'
 
 type Name = keyof Texts['articles']
-const ARTICLES: readonly { name: Name; picture: string; price: number; section: 'tents' | 'cooking' | 'sleeping' }[] = [
+const PRODUCTS: readonly { name: Name; picture: string; price: number; section: 'tents' | 'cooking' | 'sleeping' }[] = [
   { name: 'tent', picture: tent, price: 289, section: 'tents' },
   { name: 'bag', picture: bag, price: 149, section: 'sleeping' },
   { name: 'pack', picture: pack, price: 129, section: 'tents' },
@@ -82,7 +82,7 @@ export function Shop({ language, site, chat }: { language: Language; site: strin
         <section id="new">
           <h2>{text.fresh}</h2>
           <ul class="articles">
-            {ARTICLES.filter(each => !section || each.section === section).map(({ name, picture, price: amount }) => {
+            {PRODUCTS.filter(each => !section || each.section === section).map(({ name, picture, price: amount }) => {
               const [title = '', about] = text.articles[name]
               const isAdded = cart.includes(name)
               return (

@@ -1,15 +1,15 @@
-// What visitors load before they see something, as it is committed in web/dist.
+// Size budgets for the files in web/dist that each page loads before its first render.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { expect, test } from 'vitest'
 
 const dist = (path: string) => readFileSync(resolve(import.meta.dirname, '../dist', path))
 
-test('the loader has at most 3 KB', () => {
+test('the loader is at most 3 KB', () => {
   expect(dist('widget.js.gz').length).toBeLessThanOrEqual(3 * 1024)
 })
 
-test("the panel's first screen has at most 20 KB of scripts, with its words", () => {
+test("the panel's initial scripts and texts are at most 20 KB", () => {
   const [, script] = /src="\.\.\/(assets\/[^"]+\.js)"/.exec(dist('widget/index.html').toString()) ?? []
   const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).find(name => /^en-.*\.js\.gz$/.test(name))
   const sizes = [`${script}.gz`, `assets/${words}`].map(path => dist(path).length)
@@ -19,27 +19,28 @@ test("the panel's first screen has at most 20 KB of scripts, with its words", ()
 test.each([
   ['console', 'console|composer'],
   ['admin', 'console|composer|admin|admin-systems|admin-bots|import|shared'],
-])('the page %s loads at most 120 KB first, with its styles and words', (name, dictionaries) => {
+])('the %s page loads at most 120 KB first, with styles and texts', (name, dictionaries) => {
   const page = dist(`${name}/index.html`).toString()
-  const named = Array.from(page.matchAll(/"\.\.\/(assets\/[^"]+\.(?:js|css))"/g), match => match[1] ?? '')
+  const assets = Array.from(page.matchAll(/"\.\.\/(assets\/[^"]+\.(?:js|css))"/g), match => match[1] ?? '')
   const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).filter(file =>
     new RegExp(`^((${dictionaries})-)?(en|zh-CN)-.*\\.js$`).test(file),
   )
-  const sizes = [...named, ...words.map(name => `assets/${name}`)].map(path => {
-    const packed = `${path}.gz`
-    return dist(existsSync(resolve(import.meta.dirname, '../dist', packed)) ? packed : path).length
+  const sizes = [...assets, ...words.map(name => `assets/${name}`)].map(path => {
+    const gzipped = `${path}.gz`
+    return dist(existsSync(resolve(import.meta.dirname, '../dist', gzipped)) ? gzipped : path).length
   })
-  expect(named.length).toBeGreaterThanOrEqual(2)
+  expect(assets.length).toBeGreaterThanOrEqual(2)
   expect(sizes.reduce((sum, size) => sum + size)).toBeLessThanOrEqual(120 * 1024)
 })
 
-test('the page about the cluster loads at most 120 KB, and nothing later: its node may be gone', () => {
+// The page loads nothing later, because the node that served it may be gone by then.
+test('the cluster page is at most 120 KB with its styles and texts', () => {
   const page = dist('cluster/index.html').toString()
-  const named = Array.from(page.matchAll(/"\.\.\/(assets\/[^"]+\.(?:js|css))"/g), match => match[1] ?? '')
+  const assets = Array.from(page.matchAll(/"\.\.\/(assets\/[^"]+\.(?:js|css))"/g), match => match[1] ?? '')
   const words = readdirSync(resolve(import.meta.dirname, '../dist/assets')).filter(file =>
     /^(cluster-)?(en|zh-CN)-.*\.js\.gz$/.test(file),
   )
-  const sizes = [...named.map(path => `${path}.gz`), ...words.map(file => `assets/${file}`)]
-  expect(named.length).toBeGreaterThanOrEqual(2)
+  const sizes = [...assets.map(path => `${path}.gz`), ...words.map(file => `assets/${file}`)]
+  expect(assets.length).toBeGreaterThanOrEqual(2)
   expect(sizes.map(path => dist(path).length).reduce((sum, size) => sum + size)).toBeLessThanOrEqual(120 * 1024)
 })

@@ -1,5 +1,5 @@
-// Builds web/dist, which is committed: the pages, the loader, compressed forms, and the table from which the binary takes
-// them. The same sources and lockfile give the same bytes on every machine; `--check` says whether web/dist has them.
+// Builds the committed web/dist: the pages, the loader, their compressed variants, and the asset table that the binary
+// embeds. The output is reproducible from the sources and the lockfile. `--check` verifies that web/dist is up to date.
 import { createHash } from 'node:crypto'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -8,7 +8,7 @@ import { extname, join, resolve } from 'node:path'
 import { gzipSync } from 'fflate'
 import { build } from 'vite'
 
-// Node's own brotli and zlib differ from version to version. These two are in the lockfile.
+// The output of Node's own brotli and zlib varies by version, so use packages that the lockfile pins.
 const brotli = createRequire(import.meta.url)('brotli-wasm')
 
 const WEB = resolve(import.meta.dirname, '..')
@@ -27,7 +27,7 @@ const TYPES = {
   '.wasm': 'application/wasm',
 }
 const COMPRESSIBLE = new Set(['.html', '.js', '.css', '.json', '.svg', '.wasm'])
-/** Compressed forms that save less are not worth their place. */
+/** A compressed variant is kept only if it saves at least this fraction of the size. */
 const SAVED_SHARE_MIN = 0.1
 
 const filesIn = directory =>
@@ -36,35 +36,35 @@ const filesIn = directory =>
     .map(entry => join(entry.parentPath, entry.name).slice(directory.length + 1))
     .sort()
 
-/** Writes `file.br` and `file.gz` beside the file; says which are there. */
+/** Writes `file.br` and `file.gz` next to the file, and returns the extensions that were written. */
 function compress(outDir, file) {
   const bytes = readFileSync(join(outDir, file))
-  const forms = { br: brotli.compress(bytes, { quality: 11 }), gz: gzipSync(bytes, { level: 9, mtime: 0 }) }
-  return Object.entries(forms).flatMap(([extension, packed]) => {
-    if (packed.length > bytes.length * (1 - SAVED_SHARE_MIN)) return []
-    writeFileSync(join(outDir, `${file}.${extension}`), packed)
+  const variants = { br: brotli.compress(bytes, { quality: 11 }), gz: gzipSync(bytes, { level: 9, mtime: 0 }) }
+  return Object.entries(variants).flatMap(([extension, compressed]) => {
+    if (compressed.length > bytes.length * (1 - SAVED_SHARE_MIN)) return []
+    writeFileSync(join(outDir, `${file}.${extension}`), compressed)
     return [extension]
   })
 }
 
-/** One line of Rust for a file: see web/src/lib.rs. */
+/** Returns the file's row of the asset table, as Rust code. See web/src/lib.rs. */
 function row(outDir, file) {
   const extension = extname(file)
   const type = TYPES[extension]
-  if (!type) throw new Error(`${file}: say in scripts/build.mjs which type it has`)
-  const forms = COMPRESSIBLE.has(extension) ? compress(outDir, file) : []
-  const packed = form => (forms.includes(form) ? `Some(include_bytes!("${file}.${form}"))` : 'None')
+  if (!type) throw new Error(`${file}: add its extension to TYPES in scripts/build.mjs`)
+  const variants = COMPRESSIBLE.has(extension) ? compress(outDir, file) : []
+  const compressed = variant => (variants.includes(variant) ? `Some(include_bytes!("${file}.${variant}"))` : 'None')
   const hash = createHash('sha256')
     .update(readFileSync(join(outDir, file)))
     .digest('hex')
     .slice(0, 16)
-  return `    ("/${file}", "${type}", "\\"${hash}\\"", include_bytes!("${file}"), ${packed('br')}, ${packed('gz')}),\n`
+  return `    ("/${file}", "${type}", "\\"${hash}\\"", include_bytes!("${file}"), ${compressed('br')}, ${compressed('gz')}),\n`
 }
 
 async function buildInto(outDir) {
   const quiet = { logLevel: 'warn' }
   for (const page of PAGES) {
-    // One by one: a page loads no more than it needs, and in fewer pieces.
+    // Build each page separately, so that it loads only the code that it needs, in fewer chunks.
     const input = { [page.replace('/', '-')]: join(WEB, page, 'index.html') }
     await build({ ...quiet, configFile: join(WEB, 'vite.config.ts'), build: { outDir, rolldownOptions: { input } } })
   }
@@ -97,7 +97,7 @@ try {
   if (process.argv.includes('--check')) {
     const changed = differences(fresh, DIST)
     if (changed.length) {
-      console.error(`web/dist is not what the sources give; run \`make web\` and commit it:\n  ${changed.join('\n  ')}`)
+      console.error(`web/dist is out of date; run \`make web\` and commit it:\n  ${changed.join('\n  ')}`)
       process.exitCode = 1
     }
   } else {

@@ -1,7 +1,7 @@
 import { boot, everdesk, on } from '@everdesk/widget'
 import { useEffect, useState } from 'react'
 
-/** A button of your own in place of the bubble, with the number of unread messages. */
+/** A custom button that replaces the bubble and shows the number of unread messages. */
 export function HelpButton({ site }: { site: string }) {
   const [unread, setUnread] = useState(0)
 
