@@ -1,5 +1,6 @@
-//! The history of a run, as a file: requests of clients, answers, events, and faults of the cluster. `checkers` judges it.
-//! Invariant: lines are numbered in order of time, and every record that is written can be read back unchanged.
+//! The history of a run: client requests, responses, events and cluster faults, stored in a file. `checkers` verifies
+//! it.
+//! Invariant: lines are in chronological order, and every written record can be read back unchanged.
 
 pub mod read;
 mod record;

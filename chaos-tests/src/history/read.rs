@@ -1,5 +1,6 @@
-//! Reads the history of a run back from its file.
-//! Invariant: line `i` of the file is record `i`, from 1. No line is skipped, so line numbers in a verdict are those of the file.
+//! Reads the history of a run from its file.
+//! Invariant: line `i` of the file is record `i`, counted from 1. No line is skipped, so the line numbers in a verdict
+//! match the file.
 
 use std::fmt;
 use std::fs::File;
@@ -11,9 +12,9 @@ use crate::history::Record;
 /// Why a file could not be read.
 #[derive(Debug)]
 pub enum ReadError {
-    /// Make sure that the file is there and readable.
+    /// The file is missing or unreadable.
     File(io::Error),
-    /// Look at this line (from 1): the run did not write it, or another version of this crate did.
+    /// This line (counted from 1) is invalid. The run did not write it, or another version of this crate did.
     Line { number: usize, error: serde_json::Error },
 }
 
@@ -30,14 +31,14 @@ impl std::error::Error for ReadError {}
 
 /// Reads a whole file.
 /// # Errors
-/// It cannot be read, or a line is not a record.
+/// The file cannot be read, or a line is not a record.
 pub fn from_path(path: &Path) -> Result<Vec<Record>, ReadError> {
     from_lines(BufReader::new(File::open(path).map_err(ReadError::File)?))
 }
 
-/// Reads records from lines, one each.
+/// Reads one record per line.
 /// # Errors
-/// It cannot be read, or a line is not a record.
+/// The input cannot be read, or a line is not a record.
 pub fn from_lines(lines: impl BufRead) -> Result<Vec<Record>, ReadError> {
     let parse = |(line, number): (io::Result<String>, usize)| {
         let line = line.map_err(ReadError::File)?;
@@ -59,7 +60,7 @@ mod tests {
 
     #[test]
     fn a_blank_line_is_an_error_because_numbers_would_shift() {
-        let error = from_lines("\n".as_bytes()).expect_err("nothing was recorded there");
+        let error = from_lines("\n".as_bytes()).expect_err("a blank line is not a record");
         assert!(matches!(error, ReadError::Line { number: 1, .. }));
     }
 }

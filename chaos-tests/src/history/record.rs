@@ -1,4 +1,5 @@
-//! The records of `history.jsonl`, one per line. Invariant: unknown fields are refused, so that a checker never ignores something that it does not understand.
+//! The records of `history.jsonl`, one per line.
+//! Invariant: unknown fields are rejected, so that a checker never silently ignores data.
 
 use std::fmt;
 use std::sync::Arc;
@@ -45,16 +46,16 @@ macro_rules! name {
 number! {
     /// An operation of a client. The number is unique in the run.
     OpId,
-    /// A client program of a person. One person may have several.
+    /// A client instance. One person may have several.
     ClientId,
-    /// A connection of a client. Each client counts its own.
+    /// A client's connection. Each client numbers its own connections.
     Socket,
     NodeId,
     ShardId,
-    /// A term of leadership of a shard.
+    /// A leadership term of a shard.
     Epoch,
     FaultId,
-    /// The place of an event in its session, from 1.
+    /// The position of an event in its session, starting at 1.
     Seq,
     /// The log index up to which a replica has applied.
     Applied,
@@ -67,7 +68,7 @@ name! {
     DeviceId,
 }
 
-/// One line.
+/// One line of the history.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     /// Microseconds since the run began, on one monotonic clock.
@@ -90,12 +91,12 @@ pub enum Body {
     },
     Client {
         client: ClientId,
-        who: Who,
+        who: Actor,
     },
     Invoke {
         op: OpId,
         client: ClientId,
-        what: What,
+        what: Request,
     },
     Ok {
         op: OpId,
@@ -167,12 +168,12 @@ pub enum Body {
     Healed {
         fault: FaultId,
     },
-    /// A client noticed that a node violated the protocol: an event twice, a gap, or two seqs for one send.
+    /// A client detected a protocol violation by a node: a duplicate event, a gap, or two seqs for one send.
     Broken {
         client: ClientId,
         what: String,
     },
-    /// `since`: microseconds from the last heal until all shards served again.
+    /// All shards are serving again, `since` microseconds after the last fault was healed.
     Ready {
         since: u64,
     },
@@ -181,23 +182,23 @@ pub enum Body {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RunKind {
-    /// Real processes.
+    /// A run with real processes.
     Chaos,
-    /// One process with simulated time.
+    /// A run in one process with simulated time.
     Sim,
 }
 
 /// The person who uses a client.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Who {
+pub enum Actor {
     Visitor(SessionId),
     Agent(AgentId),
-    /// Moves conversations between agents from outside, and erases visitors.
+    /// An operator moves conversations between agents and erases visitors.
     Operator,
 }
 
-/// The author of something in a session.
+/// The author of an event.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "Arc<str>", into = "Arc<str>")]
 pub enum Party {
@@ -236,29 +237,29 @@ impl fmt::Display for Party {
     }
 }
 
-impl Who {
+impl Actor {
     /// The party of this client's messages. An operator writes as the system.
     pub fn party(&self) -> Party {
         match self {
-            Who::Visitor(_) => Party::Visitor,
-            Who::Agent(agent) => Party::Agent(agent.clone()),
-            Who::Operator => Party::System,
+            Actor::Visitor(_) => Party::Visitor,
+            Actor::Agent(agent) => Party::Agent(agent.clone()),
+            Actor::Operator => Party::System,
         }
     }
 }
 
-/// A request of a client.
+/// A client's request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum What {
-    /// The text is unique in the run, and stays the same when the send is repeated.
+pub enum Request {
+    /// The text is unique in the run, and stays the same when the send is retried.
     Send {
         session: SessionId,
         device: DeviceId,
         n: u64,
         text: Arc<str>,
     },
-    /// `seen` is the last event that the client had. A conversation that began after it must stay open.
+    /// `seen` is the last event that the client had received. A conversation that began after it must stay open.
     Close {
         session: SessionId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -278,24 +279,25 @@ pub enum What {
         session: SessionId,
         agent: AgentId,
     },
-    /// An act, which shares the device's count `n` with sends.
+    /// An act shares the device's counter `n` with sends.
     Act {
         session: SessionId,
         device: DeviceId,
         n: u64,
         act: Act,
     },
-    /// Erases everything that was said in the session, and all that is known of the visitor.
+    /// Erases the session's content and all data about its visitor.
     Erase {
         session: SessionId,
     },
 }
 
-/// An act beside writing. Texts are unique in the run. A party reacts to a message at most once, and takes it back at most once.
+/// An action other than sending a message. Texts are unique in the run.
+/// A party reacts to a message at most once, and recalls it at most once.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Act {
-    /// In later reads the text is empty if the message was taken back.
+    /// If the message is recalled, later reads return an empty text.
     Edit {
         of: Seq,
         text: Arc<str>,
@@ -317,27 +319,27 @@ pub enum Act {
 }
 
 impl Act {
-    /// Whether visitors only see that there is an event, and not what it contains.
+    /// Whether the content is hidden from visitors, who only see that an event exists.
     pub fn is_internal(&self) -> bool {
         matches!(self, Act::Note { .. } | Act::Label { .. })
     }
 }
 
-impl What {
+impl Request {
     pub fn session(&self) -> &SessionId {
         match self {
-            What::Send { session, .. }
-            | What::Close { session, .. }
-            | What::Cursor { session, .. }
-            | What::History { session, .. }
-            | What::Move { session, .. }
-            | What::Act { session, .. }
-            | What::Erase { session } => session,
+            Request::Send { session, .. }
+            | Request::Close { session, .. }
+            | Request::Cursor { session, .. }
+            | Request::History { session, .. }
+            | Request::Move { session, .. }
+            | Request::Act { session, .. }
+            | Request::Erase { session } => session,
         }
     }
 }
 
-/// The answer to an operation that was acknowledged. `close` and `move` have none.
+/// The result of an acknowledged operation. `close` and `move` have none.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
 pub enum Reply {
@@ -352,7 +354,7 @@ pub enum Reply {
 pub struct Event {
     pub session: SessionId,
     pub seq: Seq,
-    /// Milliseconds on the clock of the shard's leader.
+    /// The timestamp in milliseconds, from the clock of the shard's leader.
     pub ts: u64,
     pub kind: EventKind,
 }
@@ -370,7 +372,7 @@ pub enum EventKind {
     Closed {
         by: Party,
     },
-    /// The conversation waits for an agent again.
+    /// The conversation was returned to the queue.
     Queued {
         by: Party,
     },
@@ -381,7 +383,7 @@ pub enum EventKind {
     BotMessage {
         text: Arc<str>,
     },
-    /// Follows each answer and each handoff of a bot. Only agents see it.
+    /// This event follows each bot answer and each handoff. Only agents see it.
     BotRecord {
         question: Seq,
         step: Option<Step>,
@@ -394,7 +396,7 @@ pub enum EventKind {
     Erased {
         upto: Seq,
     },
-    /// Kinds of events that the people of a recorded run do not cause.
+    /// Any kind of event that the recorded workload does not cause.
     Other,
 }
 
@@ -443,28 +445,28 @@ mod tests {
     ];
 
     #[test]
-    fn every_kind_of_line_is_read_and_written_back_the_same() {
+    fn every_kind_of_record_round_trips() {
         for line in LINES {
             let record: Record = serde_json::from_str(line).unwrap_or_else(|error| panic!("{line}: {error}"));
-            assert_eq!(&serde_json::to_string(&record).expect("plain data"), line);
+            assert_eq!(&serde_json::to_string(&record).expect("a record is serializable"), line);
         }
     }
 
     #[test]
-    fn an_unknown_field_is_refused_wherever_it_stands() {
+    fn unknown_fields_are_rejected_at_every_level() {
         for line in LINES {
             let outer = line.replacen('{', r#"{"surprise":1,"#, 1);
             assert!(serde_json::from_str::<Record>(&outer).is_err(), "{outer}");
         }
         for inner in [r#""result":{"#, r#""event":{"#, r#""send":{"#, r#""message":{"#, r#""close":{"#, r#""edit":{"#] {
-            let line = LINES.iter().find(|line| line.contains(inner)).expect("there is one of each");
+            let line = LINES.iter().find(|line| line.contains(inner)).expect("LINES has an example of each");
             let line = line.replacen(inner, &format!(r#"{inner}"surprise":1,"#), 1);
             assert!(serde_json::from_str::<Record>(&line).is_err(), "{line}");
         }
     }
 
     #[test]
-    fn a_missing_field_is_refused() {
+    fn missing_fields_are_rejected() {
         assert!(serde_json::from_str::<Record>(r#"{"t":9,"k":"ready"}"#).is_err());
         assert!(serde_json::from_str::<Record>(r#"{"k":"ready","since":1}"#).is_err());
     }

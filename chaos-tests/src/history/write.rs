@@ -1,4 +1,5 @@
-//! Records a run while it happens, in memory and in a file. Invariant: lines are in the order in which they were recorded, and their times never decrease.
+//! Records a run in memory and in a file.
+//! Invariant: lines are in recording order, and their timestamps never decrease.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -7,33 +8,33 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 
-use crate::history::{Body, ClientId, OpId, Record, What};
+use crate::history::{Body, ClientId, OpId, Record, Request};
 
-/// Most lines of a run. A longer run cannot be judged in memory.
+/// The maximum number of lines in a run. A longer history cannot be checked in memory.
 pub const LINES_LEN_MAX: usize = 20_000_000;
 
-/// A handle to the record of a run.
+/// A shared handle for recording a run's history.
 #[derive(Clone)]
 pub struct Recorder {
     shared: Arc<Shared>,
 }
 
 struct Shared {
-    /// Microseconds since the run began.
+    /// Returns the microseconds since the run began.
     clock: Box<dyn Fn() -> u64 + Send + Sync>,
-    book: Mutex<Book>,
+    log: Mutex<Log>,
 }
 
-struct Book {
+struct Log {
     lines: Vec<Record>,
     file: Option<BufWriter<File>>,
-    /// The first write error. `flush` returns it, because clients that record cannot handle it.
-    broken: Option<io::Error>,
+    /// The first write error. `flush` returns it, because the clients that record cannot handle it.
+    write_error: Option<io::Error>,
     last_op: u64,
 }
 
 impl Recorder {
-    /// Writes to `path` as well as to memory. `clock` gives microseconds since the run began.
+    /// Creates a recorder that writes to `path` and to memory. `clock` returns the microseconds since the run began.
     /// # Errors
     /// The file cannot be created.
     pub fn create(path: &Path, clock: impl Fn() -> u64 + Send + Sync + 'static) -> io::Result<Recorder> {
@@ -45,36 +46,36 @@ impl Recorder {
     }
 
     fn new(file: Option<BufWriter<File>>, clock: impl Fn() -> u64 + Send + Sync + 'static) -> Recorder {
-        let book = Book { lines: Vec::new(), file, broken: None, last_op: 0 };
-        Recorder { shared: Arc::new(Shared { clock: Box::new(clock), book: Mutex::new(book) }) }
+        let log = Log { lines: Vec::new(), file, write_error: None, last_op: 0 };
+        Recorder { shared: Arc::new(Shared { clock: Box::new(clock), log: Mutex::new(log) }) }
     }
 
-    /// Records something that happens now.
+    /// Adds a record with the current time.
     pub fn record(&self, body: Body) {
-        let mut book = self.shared.book.lock();
+        let mut log = self.shared.log.lock();
         // The clock is read under the lock. Otherwise a line could be older than the one before it.
         let now = (self.shared.clock)();
-        book.push(now, body);
+        log.push(now, body);
     }
 
-    /// Records something that happened at `at_us`. A time before that of the last line is raised to it.
+    /// Adds a record with the time `at_us`, or with the time of the last line if that is later.
     pub fn record_at(&self, at_us: u64, body: Body) {
-        self.shared.book.lock().push(at_us, body);
+        self.shared.log.lock().push(at_us, body);
     }
 
     /// Records that an operation begins, and returns its number. Call this before the request is sent.
-    pub fn invoke(&self, client: ClientId, what: What) -> OpId {
-        let mut book = self.shared.book.lock();
-        book.last_op += 1;
-        let op = OpId(book.last_op);
+    pub fn invoke(&self, client: ClientId, what: Request) -> OpId {
+        let mut log = self.shared.log.lock();
+        log.last_op += 1;
+        let op = OpId(log.last_op);
         let now = (self.shared.clock)();
-        book.push(now, Body::Invoke { op, client, what });
+        log.push(now, Body::Invoke { op, client, what });
         op
     }
 
     /// The number of lines so far.
     pub fn len(&self) -> usize {
-        self.shared.book.lock().lines.len()
+        self.shared.log.lock().lines.len()
     }
 
     /// Whether nothing was recorded yet.
@@ -84,33 +85,33 @@ impl Recorder {
 
     /// All lines so far.
     pub fn lines(&self) -> Vec<Record> {
-        self.shared.book.lock().lines.clone()
+        self.shared.log.lock().lines.clone()
     }
 
     /// Writes all lines to the file.
     /// # Errors
-    /// Any line so far could not be written.
+    /// Any line so far failed to be written.
     pub fn flush(&self) -> io::Result<()> {
-        let mut book = self.shared.book.lock();
-        if let Some(broken) = book.broken.take() {
-            return Err(broken);
+        let mut log = self.shared.log.lock();
+        if let Some(write_error) = log.write_error.take() {
+            return Err(write_error);
         }
-        book.file.as_mut().map_or(Ok(()), BufWriter::flush)
+        log.file.as_mut().map_or(Ok(()), BufWriter::flush)
     }
 }
 
-impl Book {
+impl Log {
     fn push(&mut self, at_us: u64, body: Body) {
         let last = self.lines.last().map_or(0, |line| line.t);
         let record = Record { t: at_us.max(last), body };
         if self.lines.len() >= LINES_LEN_MAX {
-            self.broken.get_or_insert_with(|| io::Error::other("the run has too many lines"));
+            self.write_error.get_or_insert_with(|| io::Error::other("the run has too many lines"));
             return;
         }
         if let Some(file) = &mut self.file
             && let Err(error) = write_line(file, &record)
         {
-            self.broken.get_or_insert(error);
+            self.write_error.get_or_insert(error);
         }
         self.lines.push(record);
     }
@@ -129,12 +130,12 @@ mod tests {
     use crate::history::SessionId;
     use crate::history::read;
 
-    fn close() -> What {
-        What::Close { session: SessionId::from("s1"), seen: None }
+    fn close() -> Request {
+        Request::Close { session: SessionId::from("s1"), seen: None }
     }
 
     #[test]
-    fn lines_of_many_threads_have_rising_times_and_unique_ops_in_memory_and_in_the_file() {
+    fn concurrent_records_have_ordered_times_and_unique_ops() {
         let path = std::env::temp_dir().join(format!("history-{}.jsonl", std::process::id()));
         let ticks = AtomicU64::new(0);
         let recorder = Recorder::create(&path, move || ticks.fetch_add(1, Ordering::Relaxed)).unwrap();
@@ -164,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_that_lies_before_the_last_line_is_raised_to_it() {
+    fn an_earlier_time_is_clamped_to_the_last_line() {
         let recorder = Recorder::in_memory(|| 5);
         recorder.record_at(9, Body::Ready { since: 1 });
         recorder.record(Body::Ready { since: 2 });

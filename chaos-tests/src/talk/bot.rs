@@ -1,5 +1,5 @@
-//! The bot of the workload: its settings and entries, the visitors' questions, and the final read of its records.
-//! Invariant: a workload without a bot uses none of this, and draws no random numbers for it.
+//! The workload's bot: its settings and entries, the visitors' questions, and the final read of its records.
+//! Invariant: a workload without a bot uses none of this, and generates no random numbers for it.
 
 use std::time::Duration;
 
@@ -7,16 +7,16 @@ use anyhow::{Context, bail};
 use proto::ids::SessionId;
 use serde_json::{Value, json};
 
+use super::access::{Answer, ClusterAccess, node};
 use super::recording::name;
-use super::ways::{Answer, Ways, node};
-use super::{Dice, Room, read_session};
+use super::{Rng, SharedState, read_session};
 use crate::history::{Body, EventKind};
 
 pub const NAME: &str = "workload";
-/// The deadline of a question. It is the shortest that a bot can have.
+/// The deadline for answering a question. It is the minimum that a bot allows.
 pub const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
-/// The name, question and answer of each entry that only answers.
+/// The name, question and answer of each entry without an action.
 const PLAIN: [(&str, &str, &str); 3] = [
     ("tracking", "Where can I track my parcel?", "Open **Account > Orders**."),
     ("returns", "How do I return a pair of shoes?", "Send them back within 30 days."),
@@ -28,31 +28,37 @@ const RARE_ONCE_IN: u64 = 12;
 const READ_ATTEMPTS: usize = 20;
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
-/// The bot gets every new conversation, and closes none during a run, even if a clock jumps ahead.
+/// Returns the bot's settings. The bot gets every new conversation, and closes none during a run, even if a clock jumps
+/// ahead.
 pub fn settings() -> Value {
     json!({ "answer_s": ANSWER_WITHIN.as_secs(), "idle_s": 86_400, "cooldown_s": 0 })
 }
 
-/// The entries by name. The one that visitors rarely ask for has this action.
+/// Returns the entries by name. The rarely requested entry gets `action`.
 pub fn entries(action: &Value) -> Vec<(&'static str, Value)> {
     let plain = PLAIN.map(|(name, question, answer)| (name, json!({ "questions": [question], "answer": answer })));
     let rare = ("cards", json!({ "questions": [RARE], "answer": "Our team will do that.", "actions": [action] }));
     plain.into_iter().chain([rare]).collect()
 }
 
-/// A question that an entry answers.
-pub(super) fn known_question(dice: &mut Dice) -> &'static str {
-    if dice.once_in(RARE_ONCE_IN) { RARE } else { PLAIN[dice.below(PLAIN.len())].1 }
+/// Returns a question that matches an entry.
+pub(super) fn known_question(rng: &mut Rng) -> &'static str {
+    if rng.once_in(RARE_ONCE_IN) { RARE } else { PLAIN[rng.below(PLAIN.len())].1 }
 }
 
-/// Records the bot's records in a session, which only agents can read, and whether the bot still has the conversation.
-pub(super) async fn read_records<W: Ways>(room: &Room<W>, session: SessionId, token: String) -> anyhow::Result<()> {
-    let (_, address) = room.ways.nodes().into_iter().next().context("there is no node")?;
-    let mut records = read_session(|config| room.ways.connect(config), &address, session, token).await?;
+/// Adds a session's bot records, which only agents can read, to the history. It also records whether the bot still has
+/// the conversation.
+pub(super) async fn read_records<W: ClusterAccess>(
+    shared: &SharedState<W>,
+    session: SessionId,
+    token: String,
+) -> anyhow::Result<()> {
+    let (_, address) = shared.access.nodes().into_iter().next().context("there is no node")?;
+    let mut records = read_session(|config| shared.access.connect(config), &address, session, token).await?;
     records.retain(|event| matches!(event.kind, EventKind::BotRecord { .. }));
     for turn in 0..READ_ATTEMPTS {
-        if let Answer::Ok(is_with_bot) = room.ways.is_with_bot(node(&room.ways, turn), session).await {
-            room.book.record(Body::Bot { session: name(session), is_with_bot, records });
+        if let Answer::Ok(is_with_bot) = shared.access.is_with_bot(node(&shared.access, turn), session).await {
+            shared.recorder.record(Body::Bot { session: name(session), is_with_bot, records });
             return Ok(());
         }
         tokio::time::sleep(RETRY_AFTER).await;

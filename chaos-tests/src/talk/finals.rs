@@ -1,4 +1,5 @@
-//! Reads every session completely through every node, at the end of a run. Invariant: a node that does not answer is an error, not an empty history.
+//! Reads the complete history of every session through every node at the end of a run.
+//! Invariant: a node that does not respond causes an error, not an empty history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,28 +10,28 @@ use proto::client::{HistoryFrom, Party};
 use proto::ids::{SessionId, VisitorId};
 use tokio::sync::mpsc;
 
+use super::access::ClusterAccess;
 use super::recording::{event_of, name};
-use super::ways::Ways;
 use crate::history::{Body, Event, NodeId, Recorder};
 
 const PAGE: u64 = 200;
 /// Reading one session through one node must end within this time.
-const WITHIN: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Reads the sessions of these tokens through every node, and records them.
 /// # Errors
 /// A node does not answer in time.
-pub async fn read_finals<W: Ways>(
-    ways: &W,
-    book: &Recorder,
+pub async fn read_finals<W: ClusterAccess>(
+    access: &W,
+    recorder: &Recorder,
     tokens: BTreeMap<SessionId, String>,
 ) -> anyhow::Result<()> {
-    for (node, address) in ways.nodes() {
+    for (node, address) in access.nodes() {
         for (session, token) in &tokens {
-            let connect = |config| ways.connect(config);
+            let connect = |config| access.connect(config);
             let events = read_session(connect, &address, *session, token.clone()).await;
             let events = events.with_context(|| format!("{session} through node {node}"))?;
-            book.record(Body::Final { node: NodeId(node.0), session: name(*session), events });
+            recorder.record(Body::Final { node: NodeId(node.0), session: name(*session), events });
         }
     }
     Ok(())
@@ -45,7 +46,7 @@ pub async fn read_session(
     session: SessionId,
     token: String,
 ) -> anyhow::Result<Vec<Event>> {
-    // The node knows whose token it is. The client only needs a party to recognise its own messages.
+    // The node identifies the user by the token. The client only needs a party to recognize its own messages.
     let me = Party::Visitor(VisitorId(0));
     let resume = vec![ResumePoint { session, seq: 0, last_n: 0 }];
     let config = Config { resume, ..Config::new(vec![address.to_owned()], token, me) };
@@ -65,5 +66,5 @@ pub async fn read_session(
             }
         }
     };
-    tokio::time::timeout(WITHIN, reading).await.context("no answer")?
+    tokio::time::timeout(TIMEOUT, reading).await.context("timed out reading the session")?
 }

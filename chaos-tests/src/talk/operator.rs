@@ -1,4 +1,5 @@
-//! Acts as an operator: moves random conversations to other agents, makes agents take over from the bot, and sometimes erases a visitor.
+//! Simulates an operator that moves random conversations to other agents, makes agents take over from the bot, and
+//! occasionally erases a visitor.
 //! Invariant: each operation is recorded before its request is sent.
 
 use std::sync::Arc;
@@ -6,29 +7,31 @@ use std::sync::atomic::Ordering;
 
 use proto::ids::SessionId;
 
+use super::access::{Answer, ClusterAccess, node};
 use super::recording::name;
-use super::ways::{Answer, Ways, node};
-use super::{Dice, Room};
-use crate::history::{AgentId, Body, ClientId, OpId, What, Who};
+use super::{Rng, SharedState};
+use crate::history::{Actor, AgentId, Body, ClientId, OpId, Request};
 
-/// Actions of the operator per erasure, on average.
+/// The average number of operator actions per erasure.
 const ERASES_ONCE_IN: u64 = 24;
-/// At most one of this many sessions is erased, because few checks apply to erased ones.
+/// At most one in this many sessions is erased, because few checks apply to erased sessions.
 const SESSIONS_PER_ERASED: usize = 20;
-/// Actions of the operator per takeover, on average.
+/// The average number of operator actions per takeover.
 const TAKES_OVER_ONCE_IN: u64 = 3;
 
-/// Lets an agent take over the conversation in which the bot answered last. For the checks, this is a move.
-async fn take_over<W: Ways>(room: &Room<W>, client: ClientId, dice: &mut Dice) {
-    let login = room.logins.lock().get(dice.below(room.shape.agents)).cloned();
-    let session = room.answered_last.lock().take();
+/// Makes an agent take over the conversation in which the bot answered last. The checkers treat this as a move.
+async fn take_over<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, rng: &mut Rng) {
+    let login = shared.logins.lock().get(rng.below(shared.shape.agents)).cloned();
+    let session = shared.answered_last.lock().take();
     let (Some(session), Some(login)) = (session, login) else { return };
     let agent = AgentId::from(login.agent.to_string().as_str());
-    let op = room.book.invoke(client, What::Move { session: name(session), agent });
-    room.book.record(ended(op, room.ways.take_over(node(&room.ways, dice.below(64)), session, &login).await));
+    let op = shared.recorder.invoke(client, Request::Move { session: name(session), agent });
+    shared
+        .recorder
+        .record(result_record(op, shared.access.take_over(node(&shared.access, rng.below(64)), session, &login).await));
 }
 
-fn ended(op: OpId, answer: Answer<()>) -> Body {
+fn result_record(op: OpId, answer: Answer<()>) -> Body {
     match answer {
         Answer::Ok(()) => Body::Ok { op, result: None },
         Answer::Refused(code) => Body::Fail { op, code },
@@ -36,46 +39,51 @@ fn ended(op: OpId, answer: Answer<()>) -> Body {
     }
 }
 
-/// Erases a visitor, whose clients then leave.
-async fn erase<W: Ways>(room: &Room<W>, client: ClientId, session: SessionId, dice: &mut Dice) {
-    let visitor = room.visitors.lock().get(&session).copied();
-    let is_enough = room.erased.lock().len() >= room.shape.visitors.div_ceil(SESSIONS_PER_ERASED);
-    let Some(visitor) = visitor.filter(|_| !is_enough && !room.is_erased(session)) else { return };
-    room.erased.lock().insert(session);
-    let op = room.book.invoke(client, What::Erase { session: name(session) });
-    room.book.record(ended(op, room.ways.erase(node(&room.ways, dice.below(64)), session, visitor).await));
+/// Erases a visitor, whose clients then exit.
+async fn erase<W: ClusterAccess>(shared: &SharedState<W>, client: ClientId, session: SessionId, rng: &mut Rng) {
+    let visitor = shared.visitors.lock().get(&session).copied();
+    let is_enough = shared.erased.lock().len() >= shared.shape.visitors.div_ceil(SESSIONS_PER_ERASED);
+    let Some(visitor) = visitor.filter(|_| !is_enough && !shared.is_erased(session)) else { return };
+    shared.erased.lock().insert(session);
+    let op = shared.recorder.invoke(client, Request::Erase { session: name(session) });
+    shared
+        .recorder
+        .record(result_record(op, shared.access.erase(node(&shared.access, rng.below(64)), session, visitor).await));
 }
 
-pub(super) async fn run<W: Ways>(room: Arc<Room<W>>) -> anyhow::Result<()> {
-    let mut dice = Dice::new(room.shape.seed, 900_000);
-    let client = ClientId(room.clients.fetch_add(1, Ordering::Relaxed) + 1);
-    room.book.record(Body::Client { client, who: Who::Operator });
-    if let Some(accept_within) = room.shape.accept_within {
+pub(super) async fn run<W: ClusterAccess>(shared: Arc<SharedState<W>>) -> anyhow::Result<()> {
+    let mut rng = Rng::new(shared.shape.seed, 900_000);
+    let client = ClientId(shared.clients.fetch_add(1, Ordering::Relaxed) + 1);
+    shared.recorder.record(Body::Client { client, who: Actor::Operator });
+    if let Some(accept_within) = shared.shape.accept_within {
         for turn in 0.. {
-            if room.is_over()
-                || matches!(room.ways.set_team(node(&room.ways, turn), accept_within).await, Answer::Ok(()))
+            if shared.is_stopping()
+                || matches!(shared.access.set_team(node(&shared.access, turn), accept_within).await, Answer::Ok(()))
             {
                 break;
             }
-            tokio::time::sleep(dice.pause(room.shape.move_every)).await;
+            tokio::time::sleep(rng.pause(shared.shape.move_every)).await;
         }
     }
-    while !room.is_over() {
-        tokio::time::sleep(dice.pause(room.shape.move_every)).await;
-        if room.shape.has_bot && dice.once_in(TAKES_OVER_ONCE_IN) {
-            take_over(&room, client, &mut dice).await;
+    while !shared.is_stopping() {
+        tokio::time::sleep(rng.pause(shared.shape.move_every)).await;
+        if shared.shape.has_bot && rng.once_in(TAKES_OVER_ONCE_IN) {
+            take_over(&shared, client, &mut rng).await;
             continue;
         }
-        let session = { room.sessions.lock().get(dice.below(room.shape.visitors)).copied() };
-        let agent = { room.agents.lock().get(dice.below(room.shape.agents)).copied() };
+        let session = { shared.sessions.lock().get(rng.below(shared.shape.visitors)).copied() };
+        let agent = { shared.agents.lock().get(rng.below(shared.shape.agents)).copied() };
         let (Some(session), Some(agent)) = (session, agent) else { continue };
-        if dice.once_in(ERASES_ONCE_IN) {
-            erase(&room, client, session, &mut dice).await;
+        if rng.once_in(ERASES_ONCE_IN) {
+            erase(&shared, client, session, &mut rng).await;
             continue;
         }
         let to = AgentId::from(agent.to_string().as_str());
-        let op = room.book.invoke(client, What::Move { session: name(session), agent: to });
-        room.book.record(ended(op, room.ways.move_session(node(&room.ways, dice.below(64)), session, agent).await));
+        let op = shared.recorder.invoke(client, Request::Move { session: name(session), agent: to });
+        shared.recorder.record(result_record(
+            op,
+            shared.access.move_session(node(&shared.access, rng.below(64)), session, agent).await,
+        ));
     }
     Ok(())
 }

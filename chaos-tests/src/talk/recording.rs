@@ -1,4 +1,5 @@
-//! Turns what clients do and are told into records. Invariant: everything that a client is told is recorded in the order in which it came.
+//! Converts clients' results and received items into history records.
+//! Invariant: everything that a client receives is recorded in order of arrival.
 
 use everdesk_client::{ClientError, Item};
 use proto::client::{Act, Event, EventKind, HistoryPage, Party};
@@ -7,25 +8,25 @@ use proto::model::bot::BotRecord;
 
 use crate::history::{self, Body, ClientId, NodeId, OpId, Recorder, Reply, Seq, Socket};
 
-/// Records what one client is told.
-pub(crate) struct Told {
-    book: Recorder,
+/// Records everything that one client receives.
+pub(crate) struct ClientRecorder {
+    recorder: Recorder,
     client: ClientId,
     /// The last connection.
     last: (Socket, NodeId),
     is_connected: bool,
 }
 
-impl Told {
-    pub fn new(book: Recorder, client: ClientId) -> Told {
-        Told { book, client, last: (Socket(0), NodeId(0)), is_connected: false }
+impl ClientRecorder {
+    pub fn new(recorder: Recorder, client: ClientId) -> ClientRecorder {
+        ClientRecorder { recorder, client, last: (Socket(0), NodeId(0)), is_connected: false }
     }
 
-    /// `number_of` gives the number of the node with a name.
+    /// Records an item. `number_of` maps a node's name to its number.
     pub fn record(&mut self, item: &Item, number_of: impl FnOnce(&str) -> NodeId) {
         let client = self.client;
         let (socket, node) = self.last;
-        self.book.record(match item {
+        self.recorder.record(match item {
             Item::Event(event) => Body::Event { client, socket, event: event_of(event) },
             Item::Cursor(state) => Body::Cursor {
                 client,
@@ -51,15 +52,15 @@ impl Told {
         });
     }
 
-    /// The connection that is open.
+    /// Returns the open connection, if any.
     pub fn connection(&self) -> Option<(Socket, NodeId)> {
         self.is_connected.then_some(self.last)
     }
 }
 
 /// Records how an operation ended.
-pub(crate) fn ended(book: &Recorder, op: OpId, result: Result<Option<Reply>, ClientError>) {
-    book.record(match result {
+pub(crate) fn record_result(recorder: &Recorder, op: OpId, result: Result<Option<Reply>, ClientError>) {
+    recorder.record(match result {
         Ok(result) => Body::Ok { op, result },
         Err(ClientError::Refused(error)) => Body::Fail { op, code: error.code.as_str().to_owned() },
         Err(ClientError::Stopped) => Body::Unknown { op, why: "the client is gone".to_owned() },
@@ -101,7 +102,7 @@ pub(crate) fn event_of(event: &Event<'_>) -> history::Event {
     history::Event { session: name(event.session), seq: Seq(event.seq), ts: event.ts, kind }
 }
 
-/// `None` for acts that people in a recorded run do not carry out.
+/// Returns `None` for acts that the recorded workload never performs.
 pub(crate) fn act_of(act: &Act) -> Option<history::Act> {
     Some(match act {
         Act::Edit { seq, text } => history::Act::Edit { of: Seq(*seq), text: text.as_str().into() },

@@ -1,5 +1,6 @@
-//! The interface between the workload and a cluster. There are two implementations: real nodes over HTTP, and simulated ones.
-//! Invariant: a missing answer is `Unknown`, never a refusal.
+//! The interface between the workload and a cluster. It is implemented for real nodes over HTTP, and for simulated
+//! nodes.
+//! Invariant: a missing response is `Unknown`, never a refusal.
 
 use std::future::Future;
 use std::time::Duration;
@@ -16,15 +17,15 @@ use crate::history::NodeId;
 #[derive(Debug, Clone)]
 pub enum Answer<T> {
     Ok(T),
-    /// It was not carried out and never will be. Contains the error code.
+    /// The request was not executed and never will be. The value is the error code.
     Refused(String),
-    /// It may have been carried out.
+    /// The request may have been executed.
     Unknown(String),
 }
 
 /// Access to a cluster.
-pub trait Ways: Send + Sync + 'static {
-    /// The number of every present node, and its address for clients as `host:port`.
+pub trait ClusterAccess: Send + Sync + 'static {
+    /// Returns the number and client address (`host:port`) of every current node.
     fn nodes(&self) -> Vec<(NodeId, String)>;
     /// Creates a visitor through a node.
     fn create_visitor(&self, node: NodeId) -> impl Future<Output = Answer<VisitorCreated>> + Send;
@@ -41,15 +42,15 @@ pub trait Ways: Send + Sync + 'static {
     /// Whether a bot has the session's conversation.
     fn is_with_bot(&self, node: NodeId, session: SessionId) -> impl Future<Output = Answer<bool>> + Send;
 
-    /// Erases everything that was said in a session and is known of its visitor.
+    /// Erases a session's content and all data about its visitor.
     fn erase(&self, node: NodeId, session: SessionId, visitor: VisitorId) -> impl Future<Output = Answer<()>> + Send;
 
-    /// Creates a team for all agents, who are asked before they get a conversation and must answer within this time.
+    /// Creates a team whose agents get offers and must accept them within `accept_within`.
     fn set_team(&self, node: NodeId, accept_within: Duration) -> impl Future<Output = Answer<()>> + Send;
     /// Adds an agent to that team.
     fn set_seat(&self, node: NodeId, agent: AgentId, capacity: u32) -> impl Future<Output = Answer<()>> + Send;
 
-    /// The number of the node that told a client this name.
+    /// Returns the number of the node that reported this name to a client.
     fn number_of(&self, name: &str) -> NodeId {
         number_of(name)
     }
@@ -66,15 +67,15 @@ pub(crate) fn number_of(name: &str) -> NodeId {
 }
 
 /// The addresses of all nodes, rotated by `turn`.
-pub(crate) fn addresses(ways: &impl Ways, turn: usize) -> Vec<String> {
-    let mut nodes: Vec<String> = ways.nodes().into_iter().map(|(_, address)| address).collect();
+pub(crate) fn addresses(access: &impl ClusterAccess, turn: usize) -> Vec<String> {
+    let mut nodes: Vec<String> = access.nodes().into_iter().map(|(_, address)| address).collect();
     let count = nodes.len().max(1);
     nodes.rotate_left(turn % count);
     nodes
 }
 
-/// The node at index `turn`, counted round and round.
-pub(crate) fn node(ways: &impl Ways, turn: usize) -> NodeId {
-    let nodes = ways.nodes();
+/// Returns the node at index `turn`, wrapping around.
+pub(crate) fn node(access: &impl ClusterAccess, turn: usize) -> NodeId {
+    let nodes = access.nodes();
     nodes.get(turn % nodes.len().max(1)).map_or(NodeId(1), |(node, _)| *node)
 }
