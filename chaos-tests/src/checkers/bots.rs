@@ -1,16 +1,19 @@
-//! Checks bots. `bot-answers-once`: a question has at most one answer. `bot-stays-out`: a bot writes nothing after a handoff, a takeover or a close.
-//! `bot-loses-nothing`: at the end, no question waits for a bot.
+//! Checks the behavior of bots.
 //!
-//! An answer is for all of the visitor's messages up to the question that its record names.
+//! - `bot-answers-once`: a question has at most one answer.
+//! - `bot-stays-out`: a bot writes nothing after a handoff, a takeover or a close.
+//! - `bot-loses-nothing`: at the end, no question is waiting for a bot.
+//!
+//! An answer covers all of the visitor's messages up to the question that its record refers to.
 
 use std::collections::BTreeMap;
 
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{Index, Line, Session};
-use crate::checkers::talk::Holder;
+use crate::checkers::ownership::Holder;
 use crate::history::{Body, Event, EventKind, Party, Record, Seq};
 
-/// The final read of a bot's part in a session.
+/// The final read of the bot's records in a session.
 #[derive(Debug, Clone, Copy)]
 pub struct BotRead<'a> {
     pub line: Line,
@@ -32,13 +35,13 @@ impl Session<'_> {
     pub fn is_handoff(&self, at: usize) -> bool {
         let (event, records) = (&self.events[at], self.bot.map_or(&[] as &[Event], |bot| bot.records));
         let next = records.binary_search_by_key(&Seq(event.seq.0 + 1), |record| record.seq);
-        self.talk.before[at] == Holder::Waiting
+        self.ownership.before[at] == Holder::Waiting
             && event.kind == EventKind::Queued { by: Party::System }
             && next.is_ok_and(|next| matches!(records[next].kind, EventKind::BotRecord { handoff: Some(_), .. }))
     }
 }
 
-/// The results of the three properties, or none for a run without a bot.
+/// Returns the results of the three properties, or an empty list for a run without a bot.
 pub fn check(index: &Index<'_>) -> Vec<Findings> {
     let has_bot = |session: &Session<'_>| session.bot.is_some() || session.events.iter().any(is_answer);
     if !index.sessions.values().any(has_bot) {
@@ -65,7 +68,7 @@ fn lines(session: &Session<'_>, at: usize) -> [Line; 3] {
     [session.timeline.shown[at], session.final_line, session.bot.map_or(Line::NEVER, |bot| bot.line)]
 }
 
-fn check_answers(session: &Session<'_>, found: &mut Findings) {
+fn check_answers(session: &Session<'_>, findings: &mut Findings) {
     // A close also ends the questions before it.
     let (mut answered, mut last_record) = (Seq(0), Seq(0));
     for (at, event) in session.events.iter().enumerate() {
@@ -76,39 +79,46 @@ fn check_answers(session: &Session<'_>, found: &mut Findings) {
         if !is_answer(event) {
             continue;
         }
-        found.count();
+        findings.count();
         let Some((question, record)) = session.bot.and_then(|bot| bot.record_after(seq)) else {
-            found.breach(session, Some(seq), format!("the answer at {seq} has no record"), &lines(session, at));
+            findings.add_violation(
+                session,
+                Some(seq),
+                format!("the answer at {seq} has no record"),
+                &lines(session, at),
+            );
             continue;
         };
         let was_asked = question < seq && session.position(question).is_some_and(|at| is_question(&session.events[at]));
         let fault = match () {
             () if record == last_record => Some("shares its record with an earlier answer".to_owned()),
             () if !was_asked => Some(format!("is for {question}, which is not a question before it")),
-            () if question <= answered => Some(format!("is for {question}, but all up to {answered} was settled")),
+            () if question <= answered => {
+                Some(format!("is for {question}, but the questions up to {answered} were settled"))
+            }
             () => None,
         };
         if let Some(fault) = fault {
-            found.breach(session, Some(seq), format!("the answer at {seq} {fault}"), &lines(session, at));
+            findings.add_violation(session, Some(seq), format!("the answer at {seq} {fault}"), &lines(session, at));
         }
         (answered, last_record) = (answered.max(question), record);
     }
 }
 
-fn check_silence(session: &Session<'_>, found: &mut Findings) {
+fn check_silence(session: &Session<'_>, findings: &mut Findings) {
     // Whether the open conversation has never been queued or assigned.
     let mut may_answer = false;
     for (at, event) in session.events.iter().enumerate() {
         match event.kind {
-            EventKind::Message { from: Party::Visitor, .. } if session.talk.before[at] == Holder::Idle => {
+            EventKind::Message { from: Party::Visitor, .. } if session.ownership.before[at] == Holder::Idle => {
                 may_answer = true;
             }
             EventKind::Queued { .. } | EventKind::Assigned { .. } | EventKind::Closed { .. } => may_answer = false,
             EventKind::BotMessage { .. } => {
-                found.count();
+                findings.count();
                 if !may_answer {
                     let text = format!("a bot wrote seq {} after a handoff, an assignment or a close", event.seq);
-                    found.breach(session, Some(event.seq), text, &lines(session, at));
+                    findings.add_violation(session, Some(event.seq), text, &lines(session, at));
                 }
             }
             _ => {}
@@ -116,24 +126,27 @@ fn check_silence(session: &Session<'_>, found: &mut Findings) {
     }
 }
 
-/// Only a conversation that is still with its bot can have such a question. Every other one was handed off or closed.
-fn check_pending(index: &Index<'_>, session: &Session<'_>, found: &mut Findings) {
+/// Checks for unanswered questions. Only a conversation that is still with its bot can have one, because every other
+/// conversation was handed off or closed.
+fn check_pending(index: &Index<'_>, session: &Session<'_>, findings: &mut Findings) {
     let Some(bot) = session.bot else { return };
-    found.count();
-    let Some(conversation) = session.talk.conversations.last().filter(|_| bot.is_with_bot) else { return };
+    findings.count();
+    let Some(conversation) = session.ownership.conversations.last().filter(|_| bot.is_with_bot) else { return };
     let last_answer = session.events.iter().rfind(|event| is_answer(event));
     let answered = last_answer.and_then(|answer| bot.record_after(answer.seq)).map(|(question, _)| question);
     // A bot does not answer a recalled question.
-    let is_recalled = |seq| index.story.sessions.get(session.id).is_some_and(|story| story.may_be_recalled(seq));
+    let is_recalled =
+        |seq| index.activity.sessions.get(session.id).is_some_and(|activity| activity.may_be_recalled(seq));
     for (at, event) in session.events.iter().enumerate().skip(conversation.from) {
         if is_question(event) && Some(event.seq) > answered && !is_recalled(event.seq) {
             let text = format!("the question at {} was neither answered nor handed off", event.seq);
-            found.breach(session, Some(event.seq), text, &lines(session, at));
+            findings.add_violation(session, Some(event.seq), text, &lines(session, at));
         }
     }
 }
 
-/// Counts the answers of a run by step, as in `answer:knowledge`, and its handoffs by reason, as in `handoff:taken_over`.
+/// Counts the answers of a run by step, as in `answer:knowledge`, and its handoffs by reason, as in
+/// `handoff:taken_over`.
 pub fn count(lines: &[Record]) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for line in lines {
@@ -149,5 +162,5 @@ pub fn count(lines: &[Record]) -> BTreeMap<String, u64> {
     counts
 }
 
-/// What must have happened before a run proves anything about bots, as `count` names it.
+/// The outcomes that a run needs to prove anything about bots, with the names that `count` uses.
 pub const REQUIRED: [&str; 3] = ["answer:knowledge", "handoff:low_confidence", "handoff:taken_over"];

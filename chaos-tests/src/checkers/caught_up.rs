@@ -1,50 +1,58 @@
-//! `caught-up`: every client that is connected at the end has been told everything. `stream` checks the order.
+//! `caught-up`: every client that is connected at the end has received all its events. `stream` checks their order.
 
 use std::collections::BTreeMap;
 
 use crate::checkers::findings::Findings;
-use crate::checkers::index::{Client, Index, Line, Session, Told};
+use crate::checkers::index::{Client, Delivered, Index, Line, Session};
+use crate::checkers::ownership::Holder;
 use crate::checkers::stream::{by_client, ends_part};
-use crate::checkers::talk::Holder;
-use crate::history::{AgentId, ClientId, Seq, Socket, Who};
+use crate::history::{Actor, AgentId, ClientId, Seq, Socket};
 
 pub const NAME: &str = "caught-up";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
-    let mut connected = BTreeMap::<&Who, Vec<(ClientId, Socket)>>::new();
+    let mut findings = Findings::of(NAME);
+    let mut connected = BTreeMap::<&Actor, Vec<(ClientId, Socket)>>::new();
     for (id, client) in &index.clients {
         if let Some(socket) = client.connected {
             connected.entry(client.who).or_default().push((*id, socket));
         }
     }
     for session in index.sessions.values().filter(|session| session.has_final()) {
-        let told = by_client(session);
-        let mut due: Vec<(ClientId, usize)> = Vec::new();
-        let holder = if let Holder::Held(agent) = session.talk.last { Some(Who::Agent(agent.clone())) } else { None };
-        for who in [Some(Who::Visitor(session.id.clone())), holder].iter().flatten() {
-            due.extend(connected.get(who).into_iter().flatten().map(|(id, _)| (*id, session.events.len())));
+        let delivered = by_client(session);
+        let mut expected: Vec<(ClientId, usize)> = Vec::new();
+        let holder =
+            if let Holder::Held(agent) = session.ownership.last { Some(Actor::Agent(agent.clone())) } else { None };
+        for who in [Some(Actor::Visitor(session.id.clone())), holder].iter().flatten() {
+            expected.extend(connected.get(who).into_iter().flatten().map(|(id, _)| (*id, session.events.len())));
         }
-        for (id, told) in &told {
-            let Some(Client { who: Who::Agent(agent), connected: Some(socket) }) = index.clients.get(id) else {
+        for (id, delivered) in &delivered {
+            let Some(Client { who: Actor::Agent(agent), connected: Some(socket) }) = index.clients.get(id) else {
                 continue;
             };
-            if session.talk.last != Holder::Held(agent) {
-                due.extend(end_of_part(session, agent, *socket, told).map(|end| (*id, end)));
+            if session.ownership.last != Holder::Held(agent) {
+                expected.extend(end_of_part(session, agent, *socket, delivered).map(|end| (*id, end)));
             }
         }
-        for (client, due) in due {
-            found.count();
-            check_reached(session, client, told.get(&client).and_then(|told| told.last()), due, &mut found);
+        for (client, expected) in expected {
+            findings.count();
+            check_reached(
+                session,
+                client,
+                delivered.get(&client).and_then(|delivered| delivered.last()),
+                expected,
+                &mut findings,
+            );
         }
     }
-    found
+    findings
 }
 
-/// Counts the events that an agent must have been told who no longer holds the session.
-/// This applies only if the agent was told a part of them on the socket that is still open. After a reconnect, an agent is not told what it may no longer read.
-fn end_of_part(session: &Session<'_>, agent: &AgentId, socket: Socket, told: &[&Told<'_>]) -> Option<usize> {
-    let last = told.last().filter(|last| last.socket == socket)?;
+/// Returns the position up to which an agent that no longer holds the session must have received events.
+/// This applies only if the agent received some of them on the socket that is still open. After a reconnect, an agent
+/// does not receive events that it may no longer read.
+fn end_of_part(session: &Session<'_>, agent: &AgentId, socket: Socket, delivered: &[&Delivered<'_>]) -> Option<usize> {
+    let last = delivered.last().filter(|last| last.socket == socket)?;
     let at = session.position(last.event.seq)?;
     if ends_part(session, agent, at) {
         return None;
@@ -52,14 +60,20 @@ fn end_of_part(session: &Session<'_>, agent: &AgentId, socket: Socket, told: &[&
     (at + 1..session.events.len()).find(|at| ends_part(session, agent, *at)).map(|end| end + 1)
 }
 
-/// Checks that a client was told the event before position `due`.
-fn check_reached(session: &Session<'_>, client: ClientId, last: Option<&&Told<'_>>, due: usize, found: &mut Findings) {
-    let Some(event) = due.checked_sub(1).map(|at| &session.events[at]) else { return };
-    let reached = last.map_or(Seq(0), |told| told.event.seq);
+/// Checks that a client received the event before position `expected`.
+fn check_reached(
+    session: &Session<'_>,
+    client: ClientId,
+    last: Option<&&Delivered<'_>>,
+    expected: usize,
+    findings: &mut Findings,
+) {
+    let Some(event) = expected.checked_sub(1).map(|at| &session.events[at]) else { return };
+    let reached = last.map_or(Seq(0), |delivered| delivered.event.seq);
     if reached < event.seq {
-        let text = format!("client {client} is connected and was told {reached} of {}", event.seq);
-        let shown = session.timeline.shown[due - 1];
-        let lines = [last.map_or(Line::NEVER, |told| told.line), shown, session.final_line];
-        found.breach(session, Some(event.seq), text, &lines);
+        let text = format!("client {client} is connected, but only received up to seq {reached} of {}", event.seq);
+        let shown = session.timeline.shown[expected - 1];
+        let lines = [last.map_or(Line::NEVER, |delivered| delivered.line), shown, session.final_line];
+        findings.add_violation(session, Some(event.seq), text, &lines);
     }
 }

@@ -1,14 +1,14 @@
-//! Formats lines of a history for a person who looks for the cause of a violation.
-//! Invariant: only lines of the session are added as context, and never more than `LINES_MAX`.
+//! Formats the history lines around a violation, for debugging.
+//! Invariant: the context has only lines of the same session, and at most `LINES_MAX` of them.
 
 use std::fmt;
 
 use crate::checkers::findings::Violation;
 use crate::checkers::index::{Index, Line, Session};
 use crate::checkers::payload::describe;
-use crate::history::{Body, ClientId, Event, OpId, Party, Record, Reply, Seq, What};
+use crate::history::{Body, ClientId, Event, OpId, Party, Record, Reply, Request, Seq};
 
-/// Most lines of context.
+/// The maximum number of context lines.
 const LINES_MAX: usize = 20;
 /// How many events of a long list are shown on each side of the one in question.
 const AROUND: u64 = 2;
@@ -28,7 +28,7 @@ impl fmt::Display for Shown {
     }
 }
 
-/// The lines of a violation and those near them, in the order of the file.
+/// Returns the lines of a violation and their context, in file order.
 pub fn excerpt(index: &Index<'_>, violation: &Violation) -> Vec<Shown> {
     let session = violation.session.as_ref().and_then(|id| index.sessions.get(id));
     let mut lines: Vec<(Line, bool)> = violation.excerpt.iter().map(|line| (*line, true)).collect();
@@ -38,14 +38,14 @@ pub fn excerpt(index: &Index<'_>, violation: &Violation) -> Vec<Shown> {
     lines.sort_unstable();
     let show = |(line, is_involved): (Line, bool)| {
         let record = index.records.get(line.0.checked_sub(1)?)?;
-        Some(Shown { line, is_involved, text: tell(index, record, violation.seq) })
+        Some(Shown { line, is_involved, text: format_record(index, record, violation.seq) })
     };
     lines.into_iter().filter_map(show).collect()
 }
 
-/// The session's lines nearest to `involved`, which must be ascending.
+/// Returns the session's lines that are nearest to `involved`, which must be sorted.
 fn context(index: &Index<'_>, session: &Session<'_>, involved: &[Line]) -> Vec<Line> {
-    // Final histories are long, and come after everything that matters.
+    // Final histories are skipped, because they are long and come after the relevant lines.
     let is_context = |line: &Line| {
         !matches!(index.records[line.0 - 1].body, Body::Final { .. } | Body::Bot { .. })
             && involved.binary_search(line).is_err()
@@ -68,19 +68,23 @@ fn context(index: &Index<'_>, session: &Session<'_>, involved: &[Line]) -> Vec<L
     chosen
 }
 
-fn tell(index: &Index<'_>, record: &Record, around: Option<Seq>) -> String {
+fn format_record(index: &Index<'_>, record: &Record, around: Option<Seq>) -> String {
     let time = format!("{}.{:06} s", record.t / 1_000_000, record.t % 1_000_000);
     let text = match &record.body {
-        Body::Invoke { op, client, what } => format!("op {op}: {} asks: {}", name(index, *client), ask(what)),
-        Body::Ok { op, result } => format!("op {op}: ok{}{}", answer(result.as_ref(), around), of(index, *op)),
-        Body::Fail { op, code } => format!("op {op}: refused, {code}{}", of(index, *op)),
-        Body::Unknown { op, why } => format!("op {op}: outcome unknown, {why}{}", of(index, *op)),
+        Body::Invoke { op, client, what } => {
+            format!("op {op}: {} asks: {}", name(index, *client), format_request(what))
+        }
+        Body::Ok { op, result } => {
+            format!("op {op}: ok{}{}", format_reply(result.as_ref(), around), start_line(index, *op))
+        }
+        Body::Fail { op, code } => format!("op {op}: refused, {code}{}", start_line(index, *op)),
+        Body::Unknown { op, why } => format!("op {op}: outcome unknown, {why}{}", start_line(index, *op)),
         Body::Event { client, socket, event } => {
             let name = name(index, *client);
-            format!("{name} is told on socket {socket}: seq {} {}", event.seq, describe(event))
+            format!("{name} receives on socket {socket}: seq {} {}", event.seq, describe(event))
         }
         Body::Cursor { client, by, received, read, .. } => {
-            format!("{} is told: {by} has received {received}, read {read}", name(index, *client))
+            format!("{} receives a cursor: {by} has received {received}, read {read}", name(index, *client))
         }
         Body::Connected { client, socket, node } => {
             format!("{} connects to node {node}, socket {socket}", name(index, *client))
@@ -105,28 +109,28 @@ fn name(index: &Index<'_>, client: ClientId) -> String {
     }
 }
 
-/// The line in which an operation began, for the text of the line in which it ended.
-fn of(index: &Index<'_>, op: OpId) -> String {
+/// Formats a reference to the line on which an operation began.
+fn start_line(index: &Index<'_>, op: OpId) -> String {
     index.op(op).map_or(String::new(), |op| format!(" (line {})", op.invoked))
 }
 
-fn ask(what: &What) -> String {
+fn format_request(what: &Request) -> String {
     match what {
-        What::Send { device, n, text, .. } => format!("send {n} of device {device}: `{text:.40}`"),
-        What::Act { device, n, act, .. } => format!("act {n} of device {device}: {act:?}"),
-        What::Erase { .. } => "erase".to_owned(),
-        What::Close { .. } => "close".to_owned(),
-        What::Cursor { received, read, .. } => format!("cursor: received {received:?}, read {read:?}"),
-        What::History { after, limit, .. } => format!("history after {after}, at most {limit}"),
-        What::Move { agent, .. } => format!("move to agent {agent}"),
+        Request::Send { device, n, text, .. } => format!("send {n} of device {device}: `{text:.40}`"),
+        Request::Act { device, n, act, .. } => format!("act {n} of device {device}: {act:?}"),
+        Request::Erase { .. } => "erase".to_owned(),
+        Request::Close { .. } => "close".to_owned(),
+        Request::Cursor { received, read, .. } => format!("cursor: received {received:?}, read {read:?}"),
+        Request::History { after, limit, .. } => format!("history after {after}, at most {limit}"),
+        Request::Move { agent, .. } => format!("move to agent {agent}"),
     }
 }
 
-fn answer(reply: Option<&Reply>, around: Option<Seq>) -> String {
+fn format_reply(reply: Option<&Reply>, around: Option<Seq>) -> String {
     match reply {
         None => String::new(),
         Some(Reply::Sent { seq, ts, dup }) => {
-            format!(", seq {seq} (ts {ts}){}", if *dup { ", as answered before" } else { "" })
+            format!(", seq {seq} (ts {ts}){}", if *dup { ", duplicate" } else { "" })
         }
         Some(Reply::Cursor { received, read }) => format!(", received {received}, read {read}"),
         Some(Reply::History { events, head }) => format!(", head {head}, {}", list(events, around)),

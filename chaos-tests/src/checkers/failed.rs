@@ -1,4 +1,4 @@
-//! `failed-never`: what was refused never happened. `refusals` checks whether it was refused rightly.
+//! `failed-never`: a refused send never takes effect. `refusals` checks whether the refusal was justified.
 
 use std::collections::HashSet;
 
@@ -9,32 +9,32 @@ use crate::history::EventKind;
 pub const NAME: &str = "failed-never";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     for session in index.sessions.values() {
-        check_session(session, &mut found);
+        check_session(session, &mut findings);
     }
-    found
+    findings
 }
 
-fn check_session(session: &Session<'_>, found: &mut Findings) {
+fn check_session(session: &Session<'_>, findings: &mut Findings) {
     let mut refused = HashSet::new();
     for message in session.messages.iter().filter(|message| message.is_failed(session)) {
-        found.count();
+        findings.count();
         refused.insert(message.text);
     }
     if refused.is_empty() {
         return;
     }
-    let finals = session.finals.iter().flat_map(|one| one.events.iter().map(move |event| (event, one.line)));
-    let told = session.told.iter().map(|told| (told.event, told.line));
-    for (event, line) in finals.chain(told) {
+    let finals = session.finals.iter().flat_map(|read| read.events.iter().map(move |event| (event, read.line)));
+    let delivered = session.delivered.iter().map(|delivered| (delivered.event, delivered.line));
+    for (event, line) in finals.chain(delivered) {
         let EventKind::Message { text, .. } = &event.kind else { continue };
-        // Removed, so that each violation is reported once.
+        // The text is removed from the set, so that each violation is reported once.
         if refused.remove(&**text) {
             let mut lines = session.message(text).map(|message| message.lines(session)).unwrap_or_default();
             lines.push(line);
-            let text = format!("`{text}` was refused and stands at {}", event.seq);
-            found.breach(session, Some(event.seq), text, &lines);
+            let text = format!("`{text}` was refused but appears at {}", event.seq);
+            findings.add_violation(session, Some(event.seq), text, &lines);
         }
     }
 }

@@ -1,11 +1,12 @@
-//! Checks that the required faults happened. Invariant: a run without them is invalid, which is neither passed nor failed.
+//! Checks that the required faults happened.
+//! Invariant: a run without them is invalid, which is neither passed nor failed.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::history::{Body, FaultId, Record};
 
-/// The faults that are missing in the run.
+/// The required faults that a run lacks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TooFewFaults {
     /// For each kind: its name, how many faults there were, and how many were required.
@@ -14,15 +15,18 @@ pub struct TooFewFaults {
 
 impl fmt::Display for TooFewFaults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lacking: Vec<String> =
-            self.lacking.iter().map(|(kind, had, due)| format!("{had} of at least {due} `{kind}`")).collect();
+        let lacking: Vec<String> = self
+            .lacking
+            .iter()
+            .map(|(kind, actual, minimum)| format!("{actual} of at least {minimum} `{kind}`"))
+            .collect();
         write!(f, "too few faults: {}", lacking.join(", "))
     }
 }
 
 impl std::error::Error for TooFewFaults {}
 
-/// Counts the faults of each kind. `required` gives the least number of faults for some kinds.
+/// Counts the faults of each kind. `required` lists the minimum counts for some kinds.
 /// # Errors
 /// There were too few faults, so the run proves nothing. Make it longer, or find out why the faults did not happen.
 pub fn check_faults(records: &[Record], required: &[(&str, usize)]) -> Result<BTreeMap<String, usize>, TooFewFaults> {
@@ -31,12 +35,12 @@ pub fn check_faults(records: &[Record], required: &[(&str, usize)]) -> Result<BT
     Ok(counts)
 }
 
-/// Counts the faults of each kind for which `counts_in` is true.
-pub fn count_faults(records: &[Record], counts_in: impl Fn(FaultId) -> bool) -> BTreeMap<String, usize> {
+/// Counts the faults of each kind for which `include` is true.
+pub fn count_faults(records: &[Record], include: impl Fn(FaultId) -> bool) -> BTreeMap<String, usize> {
     let mut counts = BTreeMap::new();
     for record in records {
         if let Body::Fault { fault, kind, .. } = &record.body
-            && counts_in(*fault)
+            && include(*fault)
         {
             *counts.entry(kind.clone()).or_default() += 1;
         }
@@ -44,14 +48,14 @@ pub fn count_faults(records: &[Record], counts_in: impl Fn(FaultId) -> bool) -> 
     counts
 }
 
-/// Checks the required numbers of faults against those that `had` returns.
+/// Checks the required fault counts against those that `actual` returns.
 /// # Errors
-/// As [`check_faults`].
+/// Same as [`check_faults`].
 pub fn require<'a>(
     required: impl Iterator<Item = (&'a str, usize)>,
-    had: impl Fn(&str) -> usize,
+    actual: impl Fn(&str) -> usize,
 ) -> Result<(), TooFewFaults> {
-    let found = required.map(|(kind, due)| (kind.to_owned(), had(kind), due));
-    let lacking: Vec<_> = found.filter(|(_, had, due)| had < due).collect();
+    let found = required.map(|(kind, minimum)| (kind.to_owned(), actual(kind), minimum));
+    let lacking: Vec<_> = found.filter(|(_, actual, minimum)| actual < minimum).collect();
     if lacking.is_empty() { Ok(()) } else { Err(TooFewFaults { lacking }) }
 }

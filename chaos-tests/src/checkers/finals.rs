@@ -7,41 +7,42 @@ use crate::checkers::payload::describe;
 pub const NAME: &str = "finals-agree";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
-    let Some(run) = index.run else { return found };
+    let mut findings = Findings::of(NAME);
+    let Some(run) = index.run else { return findings };
     let mut count = 0;
-    for session in index.sessions.values().filter(|session| is_due(session)) {
+    for session in index.sessions.values().filter(|session| needs_final(session)) {
         count += 1;
         for node in run.nodes {
-            if !session.finals.iter().any(|one| one.node == *node) {
-                found.breach(session, None, format!("there is no final history of node {node}"), &[]);
+            if !session.finals.iter().any(|read| read.node == *node) {
+                findings.add_violation(session, None, format!("there is no final history of node {node}"), &[]);
             }
         }
-        check_agree(session, &mut found);
+        check_agree(session, &mut findings);
     }
     count += index.erased.len() as u64;
     if count != run.sessions {
-        found.breach_of_run(format!("the run has {} sessions, the file {count}", run.sessions), &[Line(1)]);
+        findings
+            .add_run_violation(format!("the run has {} sessions, but the file has {count}", run.sessions), &[Line(1)]);
     }
-    found
+    findings
 }
 
 /// Whether there must be a final history. A session whose operations all failed may never have existed.
-fn is_due(session: &Session<'_>) -> bool {
+fn needs_final(session: &Session<'_>) -> bool {
     session.has_final() || session.ops.is_empty() || session.ops.iter().any(|op| !op.is_failed())
 }
 
-fn check_agree(session: &Session<'_>, found: &mut Findings) {
-    for one in &session.finals {
-        found.count();
-        if one.events == session.events {
+fn check_agree(session: &Session<'_>, findings: &mut Findings) {
+    for read in &session.finals {
+        findings.count();
+        if read.events == session.events {
             continue;
         }
-        let same = one.events.iter().zip(session.events).take_while(|(a, b)| a == b).count();
-        let here = one.events.get(same).map_or_else(|| "ends".to_owned(), describe);
+        let same = read.events.iter().zip(session.events).take_while(|(a, b)| a == b).count();
+        let here = read.events.get(same).map_or_else(|| "ends".to_owned(), describe);
         let there = session.events.get(same).map_or_else(|| "ends".to_owned(), describe);
-        let text = format!("event {} differs: {here} on node {}, {there} on another", same + 1, one.node);
+        let text = format!("event {} differs: {here} on node {}, {there} on another", same + 1, read.node);
         let seq = session.events.get(same).map(|event| event.seq);
-        found.breach(session, seq, text, &[one.line, session.final_line]);
+        findings.add_violation(session, seq, text, &[read.line, session.final_line]);
     }
 }

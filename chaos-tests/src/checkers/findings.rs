@@ -1,12 +1,12 @@
-//! The result of checking one property: how much was checked, and the violations.
-//! Invariant: a property that had nothing to check has `checked` 0, and one that gave up never counts as passed.
+//! The result of checking one property: how many items were checked, and the violations.
+//! Invariant: `checked` is 0 if there was nothing to check, and a check that gave up never counts as passed.
 
 use crate::checkers::index::{Line, Session};
 use crate::history::{Seq, SessionId};
 
-/// Most violations of one property that are kept. The rest is only counted.
+/// The maximum number of violations that are kept per property. The rest are only counted.
 pub const VIOLATIONS_KEPT_MAX: usize = 50;
-/// Most lines of one violation that are kept.
+/// The maximum number of lines that are kept per violation.
 pub const INVOLVED_MAX: usize = 16;
 
 /// A violation of a property.
@@ -14,10 +14,10 @@ pub const INVOLVED_MAX: usize = 16;
 pub struct Violation {
     pub property: &'static str,
     pub session: Option<SessionId>,
-    /// When long lists of events are shown, they are cut to those around this seq.
+    /// Long event lists in the excerpt are trimmed to the events around this seq.
     pub seq: Option<Seq>,
     pub text: String,
-    /// The lines that contradict each other, ascending.
+    /// The lines that contradict each other, in ascending order.
     pub excerpt: Vec<Line>,
 }
 
@@ -25,11 +25,11 @@ pub struct Violation {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Findings {
     pub property: &'static str,
-    /// How many things were checked.
+    /// The number of items that were checked.
     pub checked: u64,
-    /// How many could not be decided within the limits.
+    /// The number of items that could not be decided within the limits.
     pub gave_up: u64,
-    /// How many violations there were, kept or not.
+    /// The total number of violations, including those that were not kept.
     pub broken: u64,
     pub violations: Vec<Violation>,
 }
@@ -39,18 +39,18 @@ impl Findings {
         Findings { property, checked: 0, gave_up: 0, broken: 0, violations: Vec::new() }
     }
 
-    /// Counts one thing that was checked.
+    /// Counts one checked item.
     pub fn count(&mut self) {
         self.checked += 1;
     }
 
     /// Adds a violation in a session, around one event.
-    pub fn breach(&mut self, session: &Session<'_>, seq: Option<Seq>, text: String, lines: &[Line]) {
+    pub fn add_violation(&mut self, session: &Session<'_>, seq: Option<Seq>, text: String, lines: &[Line]) {
         self.keep(Some(session.id.clone()), seq, text, lines);
     }
 
-    /// Adds a violation of the whole cluster or of the file.
-    pub fn breach_of_run(&mut self, text: String, lines: &[Line]) {
+    /// Adds a violation that concerns the whole cluster or the file.
+    pub fn add_run_violation(&mut self, text: String, lines: &[Line]) {
         self.keep(None, None, text, lines);
     }
 

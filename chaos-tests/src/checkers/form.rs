@@ -1,103 +1,107 @@
-//! `well-formed`: the file is a valid history. A violation is a bug of the program that wrote the file, not of the cluster.
+//! `well-formed`: the file is a valid history. A violation is a bug in the recorder, not in the cluster.
 //! Invariant: all other checks can rely on a file that passes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{Index, Line};
-use crate::history::{Body, ClientId, NodeId, OpId, Record, Reply, What, Who};
+use crate::history::{Actor, Body, ClientId, NodeId, OpId, Record, Reply, Request};
 
 pub const NAME: &str = "well-formed";
 
-/// Returns what was found while the index was built.
+/// Returns the findings from building the index.
 pub fn check(index: &Index<'_>) -> Findings {
     index.form.clone()
 }
 
 /// The state of an operation.
-enum Stage<'a> {
-    Begun(&'a What, Line),
+enum OpState<'a> {
+    Begun(&'a Request, Line),
     Ended(Line),
 }
 
 /// Checks each line against those before it.
-pub(super) fn check_file(records: &[Record], found: &mut Findings) {
-    let mut clients = BTreeMap::<ClientId, &Who>::new();
-    let mut ops = BTreeMap::<OpId, Stage<'_>>::new();
+pub(super) fn check_file(records: &[Record], findings: &mut Findings) {
+    let mut clients = BTreeMap::<ClientId, &Actor>::new();
+    let mut ops = BTreeMap::<OpId, OpState<'_>>::new();
     let mut nodes = BTreeSet::<NodeId>::new();
     let mut last = 0;
     for (record, line) in records.iter().zip(1..).map(|(record, number)| (record, Line(number))) {
-        found.count();
+        findings.count();
         if record.t < last {
-            found.breach_of_run("time goes back".to_owned(), &[line]);
+            findings.add_run_violation("the timestamp decreases".to_owned(), &[line]);
         }
         last = record.t;
         if matches!(record.body, Body::Run { .. }) != (line == Line(1)) {
-            found.breach_of_run("`run` is the first line and no other".to_owned(), &[line]);
+            findings.add_run_violation("`run` must be the first line and occur only once".to_owned(), &[line]);
         }
         match &record.body {
             Body::Run { nodes: all, .. } => nodes.extend(all),
             Body::Client { client, who } => {
                 let is_new = clients.insert(*client, who).is_none();
                 if !is_new {
-                    found.breach_of_run(format!("client {client} begins twice"), &[line]);
+                    findings.add_run_violation(format!("client {client} begins twice"), &[line]);
                 }
             }
             Body::Invoke { op, client, what } => {
-                check_right(clients.get(client).copied(), what, line, found);
-                if ops.insert(*op, Stage::Begun(what, line)).is_some() {
-                    found.breach_of_run(format!("op {op} begins twice"), &[line]);
+                check_permission(clients.get(client).copied(), what, line, findings);
+                if ops.insert(*op, OpState::Begun(what, line)).is_some() {
+                    findings.add_run_violation(format!("op {op} begins twice"), &[line]);
                 }
             }
             Body::Ok { op, .. } | Body::Fail { op, .. } | Body::Unknown { op, .. } => {
-                check_end(ops.insert(*op, Stage::Ended(line)), *op, &record.body, line, found);
+                check_end(ops.insert(*op, OpState::Ended(line)), *op, &record.body, line, findings);
             }
             Body::Event { client, .. } | Body::Cursor { client, .. } | Body::Connected { client, .. }
                 if !clients.contains_key(client) =>
             {
-                found.breach_of_run(format!("nobody is client {client}"), &[line]);
+                findings.add_run_violation(format!("unknown client {client}"), &[line]);
             }
             Body::Final { node, .. } if !nodes.contains(node) => {
-                found.breach_of_run(format!("the run has no node {node}"), &[line]);
+                findings.add_run_violation(format!("the run has no node {node}"), &[line]);
             }
             _ => {}
         }
     }
     if records.is_empty() {
-        found.breach_of_run("the file is empty".to_owned(), &[]);
+        findings.add_run_violation("the file is empty".to_owned(), &[]);
     }
 }
 
-fn check_right(who: Option<&Who>, what: &What, line: Line, found: &mut Findings) {
+fn check_permission(who: Option<&Actor>, what: &Request, line: Line, findings: &mut Findings) {
     match who {
-        None => found.breach_of_run("nobody is this client".to_owned(), &[line]),
-        Some(Who::Visitor(own)) if own != what.session() => {
-            found.breach_of_run(format!("the visitor of {own} asks for {}", what.session()), &[line]);
+        None => findings.add_run_violation("unknown client".to_owned(), &[line]),
+        Some(Actor::Visitor(own)) if own != what.session() => {
+            findings.add_run_violation(format!("the visitor of {own} sends a request for {}", what.session()), &[line]);
         }
-        Some(Who::Operator) if !matches!(what, What::Move { .. } | What::History { .. } | What::Erase { .. }) => {
-            found.breach_of_run("an operator only moves, reads and erases".to_owned(), &[line]);
+        Some(Actor::Operator)
+            if !matches!(what, Request::Move { .. } | Request::History { .. } | Request::Erase { .. }) =>
+        {
+            findings.add_run_violation("an operator may only move, read and erase".to_owned(), &[line]);
         }
-        Some(Who::Visitor(_) | Who::Agent(_)) if matches!(what, What::Erase { .. }) => {
-            found.breach_of_run("only an operator erases".to_owned(), &[line]);
+        Some(Actor::Visitor(_) | Actor::Agent(_)) if matches!(what, Request::Erase { .. }) => {
+            findings.add_run_violation("only an operator may erase".to_owned(), &[line]);
         }
         Some(_) => {}
     }
 }
 
-fn check_end(before: Option<Stage<'_>>, op: OpId, end: &Body, line: Line, found: &mut Findings) {
+fn check_end(before: Option<OpState<'_>>, op: OpId, end: &Body, line: Line, findings: &mut Findings) {
     let (what, begun) = match before {
-        None => return found.breach_of_run(format!("op {op} ends and never began"), &[line]),
-        Some(Stage::Ended(first)) => return found.breach_of_run(format!("op {op} ends twice"), &[first, line]),
-        Some(Stage::Begun(what, begun)) => (what, begun),
+        None => return findings.add_run_violation(format!("op {op} ends but never began"), &[line]),
+        Some(OpState::Ended(first)) => {
+            return findings.add_run_violation(format!("op {op} ends twice"), &[first, line]);
+        }
+        Some(OpState::Begun(what, begun)) => (what, begun),
     };
     let Body::Ok { result, .. } = end else { return };
     let fits = match what {
-        What::Send { .. } | What::Act { .. } => matches!(result, Some(Reply::Sent { .. })),
-        What::Cursor { .. } => matches!(result, Some(Reply::Cursor { .. })),
-        What::History { .. } => matches!(result, Some(Reply::History { .. })),
-        What::Close { .. } | What::Move { .. } | What::Erase { .. } => result.is_none(),
+        Request::Send { .. } | Request::Act { .. } => matches!(result, Some(Reply::Sent { .. })),
+        Request::Cursor { .. } => matches!(result, Some(Reply::Cursor { .. })),
+        Request::History { .. } => matches!(result, Some(Reply::History { .. })),
+        Request::Close { .. } | Request::Move { .. } | Request::Erase { .. } => result.is_none(),
     };
     if !fits {
-        found.breach_of_run(format!("op {op} has the answer of something else"), &[begun, line]);
+        findings.add_run_violation(format!("op {op} has the wrong type of result"), &[begun, line]);
     }
 }

@@ -1,28 +1,29 @@
-//! `fresh-reads`: a history read returns every event in its range that any client knew of when the read began. `payload` compares the contents.
+//! `fresh-reads`: a history read returns every event in its range that any client knew about when the read began.
+//! `payload` compares the contents.
 
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{Index, Line, Op, Session};
-use crate::history::{Event, EventKind, Seq, What};
+use crate::history::{Event, EventKind, Request, Seq};
 
 pub const NAME: &str = "fresh-reads";
 
-/// Most events of a page, whatever limit was requested.
+/// The maximum number of events in a page, regardless of the requested limit.
 const PAGE_LEN_MAX: u64 = 200;
 /// A page with this much text may end early, because a node ends a page at 256 KiB of frames.
 const PAGE_BYTES_EARLY: usize = 128 * 1024;
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     for session in index.sessions.values() {
         for op in &session.ops {
-            if let (What::History { after, limit, .. }, Some((events, head, line))) = (op.what, op.page()) {
-                found.count();
+            if let (Request::History { after, limit, .. }, Some((events, head, line))) = (op.what, op.page()) {
+                findings.count();
                 let page = Page { session, op, after: *after, limit: *limit, events, head, line };
-                page.check(&mut found);
+                page.check(&mut findings);
             }
         }
     }
-    found
+    findings
 }
 
 struct Page<'s, 'a> {
@@ -36,24 +37,28 @@ struct Page<'s, 'a> {
 }
 
 impl Page<'_, '_> {
-    fn check(&self, found: &mut Findings) {
-        let mut breach = |seq: u64, text: String, other: Line| {
+    fn check(&self, findings: &mut Findings) {
+        let mut report = |seq: u64, text: String, other: Line| {
             let lines = [self.op.invoked, self.line, other];
-            found.breach(self.session, Some(Seq(seq)), text, &lines);
+            findings.add_violation(self.session, Some(Seq(seq)), text, &lines);
         };
-        let due = self.after.saturating_add(1)..;
-        if let Some((due, event)) = due.zip(self.events).find(|(due, event)| event.seq.0 != *due) {
-            breach(due, format!("a read has seq {} where {due} was due", event.seq), Line::NEVER);
+        let expected = self.after.saturating_add(1)..;
+        if let Some((expected, event)) = expected.zip(self.events).find(|(expected, event)| event.seq.0 != *expected) {
+            report(expected, format!("a read has seq {} instead of {expected}", event.seq), Line::NEVER);
         }
         let len = self.events.len() as u64;
         if len > self.limit {
-            breach(self.after, format!("a read of at most {} events has {len}", self.limit), Line::NEVER);
+            report(self.after, format!("a read of at most {} events returned {len}", self.limit), Line::NEVER);
         }
         if self.after.saturating_add(len) > self.head && len > 0 {
-            breach(self.head, format!("a read has more than its head {}", self.head), Line::NEVER);
+            report(self.head, format!("a read has events beyond its head {}", self.head), Line::NEVER);
         }
         if self.session.has_final() && self.session.position(Seq(self.head)).is_none() && self.head > 0 {
-            breach(self.head, format!("a read told head {}, which is not stored", self.head), self.session.final_line);
+            report(
+                self.head,
+                format!("a read returned head {}, which is not stored", self.head),
+                self.session.final_line,
+            );
         }
         let timeline = &self.session.timeline;
         let known = timeline.known_before(self.op.invoked);
@@ -61,13 +66,13 @@ impl Page<'_, '_> {
             && self.session.events[last].seq.0 > self.head
         {
             let seq = self.session.events[last].seq.0;
-            let text = format!("a read told head {} after somebody knew of seq {seq}", self.head);
-            breach(seq, text, timeline.latest[last]);
+            let text = format!("a read returned head {} after a client had seen seq {seq}", self.head);
+            report(seq, text, timeline.latest[last]);
         }
         let asked = self.limit.min(PAGE_LEN_MAX).min(self.head.saturating_sub(self.after));
         if len < asked && (len == 0 || self.bytes() < PAGE_BYTES_EARLY) {
             let text = format!("a read after {} has {len} of {asked} events up to its head", self.after);
-            breach(self.after.saturating_add(len + 1), text, Line::NEVER);
+            report(self.after.saturating_add(len + 1), text, Line::NEVER);
         }
     }
 

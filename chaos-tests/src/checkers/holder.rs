@@ -1,20 +1,21 @@
-//! `linearizable-holder`: searches for an order of all operations on a session in which every answer is right, with a model of who holds the session.
-//! It does not use the order of the seqs, as `assignment` does, but only when each event can have happened.
-//! Invariant: sessions whose search was given up are counted separately.
+//! `linearizable-holder`: searches for an order of a session's operations that explains every result, using a model of
+//! who holds the session.
+//! Unlike `assignment`, it ignores the seq order and uses only the time window of each event.
+//! Invariant: sessions for which the search gave up are counted separately.
 
 use std::collections::HashMap;
 use std::rc::Rc;
 
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{End, Index, Line, Message, Op, Session};
+use crate::checkers::ownership::Holder;
 use crate::checkers::refusals::CODES;
-use crate::checkers::talk::Holder;
 use crate::checkers::wgl::{Answer, Effect, Model, Timed, search};
-use crate::history::{AgentId, EventKind, Party, What};
+use crate::history::{AgentId, EventKind, Party, Request};
 
 pub const NAME: &str = "linearizable-holder";
 
-/// An agent, numbered in the order in which agents occur in a session.
+/// An agent, numbered by first appearance in the session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Seat(pub usize);
 
@@ -60,7 +61,8 @@ pub enum Outcome {
 }
 
 impl State {
-    /// The state after the act, or `None` when the act is refused. A close without an open conversation may be acknowledged or refused.
+    /// Returns the state after the act, or `None` if the act is refused.
+    /// A close without an open conversation may be acknowledged or refused.
     pub fn after(self, act: Act) -> Option<State> {
         match (act, self) {
             (Act::Open, State::Idle) => Some(State::Waiting),
@@ -101,8 +103,8 @@ impl Model for HolderModel {
     }
 }
 
-/// A call of the history with the lines that show it.
-struct Told {
+/// A call from the history, with the lines that record it.
+struct RecordedCall {
     call: Call,
     invoked: Line,
     returned: Line,
@@ -110,50 +112,50 @@ struct Told {
 }
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     for session in index.sessions.values().filter(|session| session.has_final()) {
-        check_session(session, index.limits.search_steps_max, &mut found);
+        check_session(session, index.limits.search_steps_max, &mut findings);
     }
-    found
+    findings
 }
 
-fn check_session(session: &Session<'_>, steps_max: u64, found: &mut Findings) {
-    let mut gather = CallCollector { session, seats: Vec::new(), calls: Vec::new() };
-    session.ops.iter().for_each(|op| gather.add_op(op));
-    session.messages.iter().for_each(|message| gather.add_message(message));
-    if gather.calls.is_empty() {
+fn check_session(session: &Session<'_>, steps_max: u64, findings: &mut Findings) {
+    let mut collector = CallCollector { session, seats: Vec::new(), calls: Vec::new() };
+    session.ops.iter().for_each(|op| collector.add_op(op));
+    session.messages.iter().for_each(|message| collector.add_message(message));
+    if collector.calls.is_empty() {
         return;
     }
-    gather.add_events();
-    let CallCollector { mut calls, seats, .. } = gather;
-    calls.sort_by_key(|one| (one.invoked, one.returned));
+    collector.add_events();
+    let CallCollector { mut calls, seats, .. } = collector;
+    calls.sort_by_key(|item| (item.invoked, item.returned));
     let changes = Changes::of(session, &seats);
     let timed: Vec<_> = calls
         .iter()
-        .map(|one| Timed {
-            call: one.call,
-            invoked: one.invoked.0,
-            returned: (one.returned != Line::NEVER).then_some(one.returned.0),
-            effect: changes.of_act(one.call.act),
+        .map(|item| Timed {
+            call: item.call,
+            invoked: item.invoked.0,
+            returned: (item.returned != Line::NEVER).then_some(item.returned.0),
+            effect: changes.of_act(item.call.act),
         })
         .collect();
     match search(&HolderModel, &timed, steps_max) {
-        Answer::Linearizable => found.count(),
-        Answer::GaveUp => found.gave_up += 1,
-        Answer::Not { stuck } => {
-            found.count();
+        Answer::Linearizable => findings.count(),
+        Answer::GaveUp => findings.gave_up += 1,
+        Answer::NotLinearizable { stuck } => {
+            findings.count();
             let culprit = &calls[stuck];
             let mut lines = culprit.lines.to_vec();
-            // The calls that began last before this one ended. One of them is the other half of the contradiction.
-            let nearby = calls.iter().rev().filter(|one| one.invoked <= culprit.returned);
-            lines.extend(nearby.flat_map(|one| one.lines).filter(|line| line.is_real()).take(8));
-            let text = format!("no order of what was done explains {}", describe(&culprit.call, &seats));
-            found.breach(session, None, text, &lines);
+            // Add the last calls that began before this one ended. One of them is the other half of the contradiction.
+            let nearby = calls.iter().rev().filter(|item| item.invoked <= culprit.returned);
+            lines.extend(nearby.flat_map(|item| item.lines).filter(|line| line.is_real()).take(8));
+            let text = format!("no order of the operations explains {}", describe(&culprit.call, &seats));
+            findings.add_violation(session, None, text, &lines);
         }
     }
 }
 
-/// When each act can have changed the holder. Each change is an event of the final history.
+/// The windows in which each act can have changed the holder. Each change is an event in the final history.
 struct Changes(HashMap<Act, Rc<[(usize, usize)]>>);
 
 impl Changes {
@@ -194,10 +196,10 @@ fn describe(call: &Call, seats: &[&AgentId]) -> String {
         Act::Open => format!("a new conversation, {outcome}"),
         Act::Assign(seat) => format!("an assignment to agent {}, {outcome}", seats[seat.0]),
         Act::Move(seat) => format!("a move to agent {}, {outcome}", seats[seat.0]),
-        Act::AgentSend(seat) => format!("a send of agent {}, {outcome}", seats[seat.0]),
-        Act::AgentClose(seat) => format!("a close of agent {}, {outcome}", seats[seat.0]),
+        Act::AgentSend(seat) => format!("a send by agent {}, {outcome}", seats[seat.0]),
+        Act::AgentClose(seat) => format!("a close by agent {}, {outcome}", seats[seat.0]),
         Act::Close => format!("a close, {outcome}"),
-        Act::Release => format!("that it waits again, {outcome}"),
+        Act::Release => format!("a return to the queue, {outcome}"),
     }
 }
 
@@ -205,7 +207,7 @@ fn describe(call: &Call, seats: &[&AgentId]) -> String {
 struct CallCollector<'s, 'a> {
     session: &'s Session<'a>,
     seats: Vec<&'s AgentId>,
-    calls: Vec<Told>,
+    calls: Vec<RecordedCall>,
 }
 
 impl<'s> CallCollector<'s, '_> {
@@ -219,57 +221,60 @@ impl<'s> CallCollector<'s, '_> {
 
     /// Adds closes, moves and refused sends.
     fn add_op(&mut self, op: &'s Op<'_>) {
-        if self.session.saw_none_open(op) {
+        if self.session.close_is_noop(op) {
             return;
         }
         // An acknowledged close may have had no effect, because its conversation may have ended before.
-        let is_open = self.session.may_be_over(op);
+        let is_open = self.session.close_may_be_noop(op);
         let outcome = match op.end {
             End::Ok { .. } if is_open => Outcome::Unknown,
             End::Ok { .. } => Outcome::Ok,
-            End::Failed { .. } if self.session.may_be_unseen(op) => return,
+            End::Failed { .. } if self.session.close_may_be_stale(op) => return,
             End::Failed { code, .. } if CODES.contains(&code) => Outcome::Refused,
             End::Failed { .. } => return,
             End::Unknown { .. } => Outcome::Unknown,
         };
         let act = match (op.what, &op.by) {
-            (What::Move { agent, .. }, _) => Act::Move(self.seat(agent)),
-            (What::Close { .. }, Party::Agent(agent)) => Act::AgentClose(self.seat(agent)),
-            (What::Close { .. }, _) => Act::Close,
-            (What::Send { .. }, Party::Agent(agent)) if outcome == Outcome::Refused => Act::AgentSend(self.seat(agent)),
+            (Request::Move { agent, .. }, _) => Act::Move(self.seat(agent)),
+            (Request::Close { .. }, Party::Agent(agent)) => Act::AgentClose(self.seat(agent)),
+            (Request::Close { .. }, _) => Act::Close,
+            (Request::Send { .. }, Party::Agent(agent)) if outcome == Outcome::Refused => {
+                Act::AgentSend(self.seat(agent))
+            }
             _ => return,
         };
         let call = Call { act, outcome };
         let returned = if is_open { Line::NEVER } else { op.ended() };
-        self.calls.push(Told { call, invoked: op.invoked, returned, lines: op.lines() });
+        self.calls.push(RecordedCall { call, invoked: op.invoked, returned, lines: op.lines() });
     }
 
-    /// Adds an agent's message that took effect. It counts once, whichever attempt succeeded, and ends when somebody first learnt of it.
+    /// Adds an agent's message that took effect. It counts once, whichever attempt succeeded, and ends when a client
+    /// first observed it.
     fn add_message(&mut self, message: &'s Message<'_>) {
         let Party::Agent(agent) = &message.by else { return };
         let attempts = message.attempts.iter().map(|at| &self.session.ops[*at]);
         let acked = attempts.clone().find_map(Op::acked).map_or(Line::NEVER, |(.., line)| line);
-        let place = self.session.places(message.text).first().and_then(|seq| self.session.position(*seq));
+        let place = self.session.seqs_of(message.text).first().and_then(|seq| self.session.position(*seq));
         let returned = place.map_or(Line::NEVER, |at| self.session.timeline.latest[at]).min(acked);
         let Some(first) = attempts.into_iter().find(|op| !op.is_failed()) else { return };
         if returned == Line::NEVER || returned < first.invoked {
             return;
         }
         let call = Call { act: Act::AgentSend(self.seat(agent)), outcome: Outcome::Ok };
-        self.calls.push(Told { call, invoked: first.invoked, returned, lines: [first.invoked, returned] });
+        self.calls.push(RecordedCall { call, invoked: first.invoked, returned, lines: [first.invoked, returned] });
     }
 
-    /// Adds what the system does by itself, and the visitor's messages that open a conversation.
+    /// Adds the system's own actions, and the visitor's messages that open a conversation.
     fn add_events(&mut self) {
         let session = self.session;
-        for one in &session.talk.conversations {
-            if matches!(session.events[one.from].kind, EventKind::Message { from: Party::Visitor, .. }) {
-                self.add_event(Act::Open, one.from);
+        for item in &session.ownership.conversations {
+            if matches!(session.events[item.from].kind, EventKind::Message { from: Party::Visitor, .. }) {
+                self.add_event(Act::Open, item.from);
             }
         }
-        for span in &session.talk.spans {
+        for span in &session.ownership.spans {
             // If another agent had the session before, an operator's move caused the assignment.
-            if !matches!(session.talk.before[span.from], Holder::Held(_)) {
+            if !matches!(session.ownership.before[span.from], Holder::Held(_)) {
                 let seat = self.seat(span.agent);
                 self.add_event(Act::Assign(seat), span.from);
             }
@@ -289,6 +294,6 @@ impl<'s> CallCollector<'s, '_> {
         // An impossible window is a violation of `real-time-order`. It must not count as another one here.
         let invoked = if earliest < returned { earliest } else { Line::BEFORE_ALL };
         let call = Call { act, outcome: Outcome::Ok };
-        self.calls.push(Told { call, invoked, returned, lines: [earliest, returned] });
+        self.calls.push(RecordedCall { call, invoked, returned, lines: [earliest, returned] });
     }
 }

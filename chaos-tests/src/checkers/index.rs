@@ -1,23 +1,25 @@
-//! Sorts the lines of a run by session, so that each check reads only what it needs. It also reports lines that contradict each other.
-//! Invariant: within a session everything is in the order of the file.
+//! Groups the lines of a run by session, so that each check reads only what it needs. It also reports lines that
+//! contradict each other.
+//! Invariant: within a session, everything is in file order.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt;
 
-use crate::checkers::acts::Story;
+use crate::checkers::acts::Activity;
 use crate::checkers::bots::BotRead;
 use crate::checkers::findings::Findings;
-use crate::checkers::talk::Talk;
+use crate::checkers::ownership::Ownership;
 use crate::checkers::timeline::Timeline;
 use crate::checkers::{Limits, form};
 use crate::history::{
-    Body, ClientId, DeviceId, Event, EventKind, NodeId, OpId, Party, Record, Reply, Seq, SessionId, Socket, What, Who,
+    Actor, Body, ClientId, DeviceId, Event, EventKind, NodeId, OpId, Party, Record, Reply, Request, Seq, SessionId,
+    Socket,
 };
 
 /// A close's `seen` only counts while it is at most this many events behind the head (docs/PROTOCOL.md, `close`).
-const SEEN_LOOK_MAX: u64 = 1000;
+const SEEN_LAG_MAX: u64 = 1000;
 
-/// The number of a line, from 1. It orders what happened more finely than the clock does.
+/// A line number, starting at 1. It orders records more precisely than the clock does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Line(pub usize);
 
@@ -46,7 +48,7 @@ pub struct Run<'a> {
     pub sessions: u64,
 }
 
-/// A whole run, sorted by session.
+/// A whole run, grouped by session.
 pub struct Index<'a> {
     pub records: &'a [Record],
     pub limits: Limits,
@@ -55,8 +57,8 @@ pub struct Index<'a> {
     pub sessions: BTreeMap<&'a SessionId, Session<'a>>,
     /// Sessions that were erased, or may have been. Only `taken-back` checks them.
     pub erased: BTreeSet<&'a SessionId>,
-    /// Acts and erasures, as they were requested and shown.
-    pub(super) story: Story<'a>,
+    /// The acts and erasures, as they were requested and observed.
+    pub(super) activity: Activity<'a>,
     /// Lines that contradict each other.
     pub form: Findings,
     /// For each operation, its session and its index there.
@@ -64,7 +66,7 @@ pub struct Index<'a> {
 }
 
 pub struct Client<'a> {
-    pub who: &'a Who,
+    pub who: &'a Actor,
     /// The socket that is open at the end of the history.
     pub connected: Option<Socket>,
 }
@@ -72,22 +74,22 @@ pub struct Client<'a> {
 /// Everything about one session.
 pub struct Session<'a> {
     pub id: &'a SessionId,
-    /// Ascending.
+    /// The session's lines, in ascending order.
     pub lines: Vec<Line>,
     pub ops: Vec<Op<'a>>,
-    pub told: Vec<Told<'a>>,
-    pub cursors: Vec<ToldCursor<'a>>,
+    pub delivered: Vec<Delivered<'a>>,
+    pub cursors: Vec<DeliveredCursor<'a>>,
     pub finals: Vec<Final<'a>>,
     pub bot: Option<BotRead<'a>>,
-    /// Sends. All attempts at one message are together.
+    /// The sent messages. All attempts to send a message are grouped together.
     pub messages: Vec<Message<'a>>,
     by_text: HashMap<&'a str, usize>,
     /// The longest final history, with which everything else is compared. `finals` checks whether the others agree.
     pub events: &'a [Event],
     pub final_line: Line,
     /// The seqs in `events` at which each text occurs.
-    places: HashMap<&'a str, Vec<Seq>>,
-    pub talk: Talk<'a>,
+    seqs_of: HashMap<&'a str, Vec<Seq>>,
+    pub ownership: Ownership<'a>,
     pub timeline: Timeline,
 }
 
@@ -96,7 +98,7 @@ pub struct Op<'a> {
     pub id: OpId,
     pub client: ClientId,
     pub by: Party,
-    pub what: &'a What,
+    pub what: &'a Request,
     pub invoked: Line,
     pub end: End<'a>,
 }
@@ -108,9 +110,9 @@ pub enum End<'a> {
     Unknown { line: Line },
 }
 
-/// An event that a client was told.
+/// An event that was delivered to a client.
 #[derive(Debug, Clone, Copy)]
-pub struct Told<'a> {
+pub struct Delivered<'a> {
     pub line: Line,
     pub client: ClientId,
     pub socket: Socket,
@@ -118,7 +120,7 @@ pub struct Told<'a> {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub struct ToldCursor<'a> {
+pub struct DeliveredCursor<'a> {
     pub line: Line,
     pub client: ClientId,
     pub by: &'a Party,
@@ -133,7 +135,7 @@ pub struct Final<'a> {
     pub events: &'a [Event],
 }
 
-/// A message that somebody tried to send once or several times.
+/// A message with one or more send attempts.
 pub struct Message<'a> {
     pub by: Party,
     pub device: &'a DeviceId,
@@ -144,7 +146,7 @@ pub struct Message<'a> {
 }
 
 impl<'a> Op<'a> {
-    /// The line in which the outcome was known, or `NEVER`.
+    /// Returns the line on which the outcome became known, or `NEVER`.
     pub fn ended(&self) -> Line {
         match self.end {
             End::Ok { line, .. } | End::Failed { line, .. } => line,
@@ -196,26 +198,27 @@ impl Message<'_> {
 }
 
 impl Session<'_> {
-    /// Whether an acknowledged close may have had no effect, because the conversation that its client saw may have been closed before.
-    pub fn may_be_over(&self, op: &Op<'_>) -> bool {
+    /// Whether an acknowledged close may have had no effect, because the conversation that its client saw may already
+    /// have been closed.
+    pub fn close_may_be_noop(&self, op: &Op<'_>) -> bool {
         let End::Ok { line, .. } = op.end else { return false };
-        // If the client saw no open conversation, the close had no effect before its answer.
-        // Only a late copy could have one, when it comes more than `SEEN_LOOK_MAX` events later.
-        self.came_unseen(op, line, |kind| matches!(kind, EventKind::Closed { .. })) || self.saw_none(op)
+        // If the client saw no open conversation, the close had no effect before its response.
+        // Only a delayed duplicate could have one, if it arrives more than `SEEN_LAG_MAX` events later.
+        self.has_unseen_event(op, line, |kind| matches!(kind, EventKind::Closed { .. })) || self.saw_no_conversation(op)
     }
 
-    /// Whether a close had no effect whenever it arrived, because its client saw no open conversation.
-    /// This never holds for agents, whose close is refused then.
-    pub fn saw_none_open(&self, op: &Op<'_>) -> bool {
-        let What::Close { seen: Some(seen), .. } = op.what else { return false };
-        self.saw_none(op) && self.head().saturating_sub(*seen) <= SEEN_LOOK_MAX
+    /// Whether a close had no effect regardless of when it arrived, because its client saw no open conversation.
+    /// This never holds for agents, whose close is refused in that case.
+    pub fn close_is_noop(&self, op: &Op<'_>) -> bool {
+        let Request::Close { seen: Some(seen), .. } = op.what else { return false };
+        self.saw_no_conversation(op) && self.head().saturating_sub(*seen) <= SEEN_LAG_MAX
     }
 
-    fn saw_none(&self, op: &Op<'_>) -> bool {
-        let What::Close { seen: Some(seen), .. } = op.what else { return false };
+    fn saw_no_conversation(&self, op: &Op<'_>) -> bool {
+        let Request::Close { seen: Some(seen), .. } = op.what else { return false };
         let is_agent = matches!(op.by, Party::Agent(_));
         let Some(at) = self.position(Seq(*seen)) else { return !is_agent && *seen == 0 };
-        // Acts do not tell whether a conversation is open.
+        // Acts do not show whether a conversation is open.
         let mut kinds = self.events[..=at].iter().rev().map(|event| &event.kind);
         let last = kinds.find(|kind| !matches!(kind, EventKind::Other));
         !is_agent && last.is_none_or(|kind| matches!(kind, EventKind::Closed { .. }))
@@ -226,18 +229,18 @@ impl Session<'_> {
         self.events.last().map_or(0, |event| event.seq.0)
     }
 
-    /// Whether a close may be refused although its agent holds the session.
-    /// This happens when the agent got the session after the last event that the agent had seen.
-    pub fn may_be_unseen(&self, op: &Op<'_>) -> bool {
+    /// Whether a close may be refused even though its agent holds the session.
+    /// This happens if the agent was assigned the session after the last event that it had seen.
+    pub fn close_may_be_stale(&self, op: &Op<'_>) -> bool {
         let (End::Failed { line, .. }, Party::Agent(by)) = (op.end, &op.by) else { return false };
-        self.came_unseen(op, line, |kind| matches!(kind, EventKind::Assigned { agent } if agent == by))
+        self.has_unseen_event(op, line, |kind| matches!(kind, EventKind::Assigned { agent } if agent == by))
     }
 
-    /// Whether such an event may have happened after the last event that the close's client had seen, and before the answer.
-    fn came_unseen(&self, op: &Op<'_>, answer: Line, is_such: impl Fn(&EventKind) -> bool) -> bool {
-        let What::Close { seen: Some(seen), .. } = op.what else { return false };
+    /// Whether a matching event may have happened between the last event that the closing client saw and the response.
+    fn has_unseen_event(&self, op: &Op<'_>, answer: Line, is_match: impl Fn(&EventKind) -> bool) -> bool {
+        let Request::Close { seen: Some(seen), .. } = op.what else { return false };
         let mut events = self.events.iter().zip(&self.timeline.earliest);
-        events.any(|(event, earliest)| event.seq.0 > *seen && is_such(&event.kind) && *earliest < answer)
+        events.any(|(event, earliest)| event.seq.0 > *seen && is_match(&event.kind) && *earliest < answer)
     }
 }
 
@@ -247,7 +250,7 @@ impl<'a> Session<'a> {
             id,
             lines: Vec::new(),
             ops: Vec::new(),
-            told: Vec::new(),
+            delivered: Vec::new(),
             cursors: Vec::new(),
             finals: Vec::new(),
             bot: None,
@@ -255,8 +258,8 @@ impl<'a> Session<'a> {
             by_text: HashMap::new(),
             events: &[],
             final_line: Line::NEVER,
-            places: HashMap::new(),
-            talk: Talk::default(),
+            seqs_of: HashMap::new(),
+            ownership: Ownership::default(),
             timeline: Timeline::default(),
         }
     }
@@ -270,8 +273,8 @@ impl<'a> Session<'a> {
     }
 
     /// The seqs at which a text occurs in the final history.
-    pub fn places(&self, text: &str) -> &[Seq] {
-        self.places.get(text).map_or(&[], Vec::as_slice)
+    pub fn seqs_of(&self, text: &str) -> &[Seq] {
+        self.seqs_of.get(text).map_or(&[], Vec::as_slice)
     }
 
     /// The index of an event in `events`.
@@ -281,22 +284,22 @@ impl<'a> Session<'a> {
 
     fn derive(&mut self, form: &mut Findings) {
         self.gather_messages(form);
-        if let Some(longest) = self.finals.iter().max_by_key(|one| (one.events.len(), std::cmp::Reverse(one.line))) {
+        if let Some(longest) = self.finals.iter().max_by_key(|read| (read.events.len(), std::cmp::Reverse(read.line))) {
             (self.events, self.final_line) = (longest.events, longest.line);
         }
         for event in self.events {
             if let EventKind::Message { text, .. } = &event.kind {
-                self.places.entry(text).or_default().push(event.seq);
+                self.seqs_of.entry(text).or_default().push(event.seq);
             }
         }
-        self.talk = Talk::of(self.events);
+        self.ownership = Ownership::of(self.events);
         self.timeline = Timeline::of(self);
     }
 
     fn gather_messages(&mut self, form: &mut Findings) {
         let mut clashes = Vec::new();
         for (at, op) in self.ops.iter().enumerate() {
-            let What::Send { device, n, text, .. } = op.what else { continue };
+            let Request::Send { device, n, text, .. } = op.what else { continue };
             let number = *self.by_text.entry(text).or_insert_with(|| {
                 self.messages.push(Message { by: op.by.clone(), device, n: *n, text, attempts: Vec::new() });
                 self.messages.len() - 1
@@ -308,7 +311,7 @@ impl<'a> Session<'a> {
             message.attempts.push(at);
         }
         for (text, first, second) in clashes {
-            form.breach(self, None, format!("two different sends have the text `{text}`"), &[first, second]);
+            form.add_violation(self, None, format!("two different sends have the text `{text}`"), &[first, second]);
         }
     }
 }
@@ -322,7 +325,7 @@ impl<'a> Index<'a> {
             clients: BTreeMap::new(),
             sessions: BTreeMap::new(),
             erased: BTreeSet::new(),
-            story: Story::default(),
+            activity: Activity::default(),
             form: Findings::of(form::NAME),
             begun: HashMap::new(),
         };
@@ -341,8 +344,8 @@ impl<'a> Index<'a> {
     pub(super) fn of_run(records: &'a [Record], plain: &'a [Record], limits: Limits) -> Index<'a> {
         let mut index = Index::of(plain, limits);
         index.records = records;
-        index.story = Story::of(records);
-        index.erased = index.story.erased().collect();
+        index.activity = Activity::of(records);
+        index.erased = index.activity.erased().collect();
         let erased = &index.erased;
         index.sessions.retain(|id, _| !erased.contains(id));
         index
@@ -354,7 +357,7 @@ impl<'a> Index<'a> {
                 self.run = Some(Run { seed: *seed, nodes, shards: *shards, sessions: *sessions });
             }
             Body::Client { client, who } => {
-                if let Who::Visitor(session) = who {
+                if let Actor::Visitor(session) = who {
                     self.session(session, line);
                 }
                 self.clients.insert(*client, Client { who, connected: None });
@@ -371,12 +374,12 @@ impl<'a> Index<'a> {
             Body::Fail { op, code } => self.end(*op, line, End::Failed { line, code }),
             Body::Unknown { op, .. } => self.end(*op, line, End::Unknown { line }),
             Body::Event { client, socket, event } => {
-                let told = Told { line, client: *client, socket: *socket, event };
-                self.session(&event.session, line).told.push(told);
+                let delivered = Delivered { line, client: *client, socket: *socket, event };
+                self.session(&event.session, line).delivered.push(delivered);
             }
             Body::Cursor { client, session, by, received, read } => {
-                let told = ToldCursor { line, client: *client, by, received: *received, read: *read };
-                self.session(session, line).cursors.push(told);
+                let delivered = DeliveredCursor { line, client: *client, by, received: *received, read: *read };
+                self.session(session, line).cursors.push(delivered);
             }
             Body::Connected { client, socket, .. } => self.connection(*client, Some(*socket), line),
             Body::Disconnected { client, .. } => self.connection(*client, None, line),
@@ -386,7 +389,7 @@ impl<'a> Index<'a> {
             Body::Bot { session, is_with_bot, records } => {
                 self.session(session, line).bot = Some(BotRead { line, is_with_bot: *is_with_bot, records });
             }
-            // These lines are about the cluster. There are few, and the checks that need them find them themselves.
+            // These few lines are about the cluster. The checks that need them scan the records themselves.
             Body::Hash { .. }
             | Body::Leader { .. }
             | Body::Serving { .. }
@@ -416,7 +419,7 @@ impl<'a> Index<'a> {
     fn connection(&mut self, client: ClientId, socket: Option<Socket>, line: Line) {
         let Some(known) = self.clients.get_mut(&client) else { return };
         known.connected = socket;
-        if let Who::Visitor(session) = known.who {
+        if let Actor::Visitor(session) = known.who {
             self.session(session, line);
         }
     }

@@ -1,11 +1,11 @@
-//! Checks what must hold of a run's history, one property per file.
+//! Checks the properties of a run's history, with one file per property.
 //! Invariant: each check is a pure function, takes O(n log n) time for n lines, and counts what it checked.
 
 pub mod index;
 
 mod plain;
 
-mod talk;
+mod ownership;
 
 mod timeline;
 
@@ -75,12 +75,12 @@ use crate::checkers::index::Index;
 use crate::checkers::verdict::Verdict;
 use crate::history::Record;
 
-/// Limits of the checks.
+/// The limits that the checks apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// The cluster must serve again this many microseconds after the last heal.
+    /// The cluster must serve again within this many microseconds after the last fault is healed.
     pub ready_within_us: u64,
-    /// How many calls the search for an order tries per session before it gives up.
+    /// How many steps the linearizability search takes per session before it gives up.
     pub search_steps_max: u64,
 }
 

@@ -1,12 +1,12 @@
-//! Simplifies a history, so that the other checks can read messages as they were sent.
-//! Each act becomes an event without further meaning, and a recalled message gets its text back.
-//! Invariant: a missing text is restored only if somebody asked to take the message back.
+//! Simplifies a history, so that the other checks see messages as they were sent.
+//! Each act becomes an opaque event, and the text of a recalled message is restored.
+//! Invariant: a missing text is restored only if a recall of the message was requested.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use crate::history::{Act, Body, Event, EventKind, OpId, Record, Reply, Seq, SessionId, What};
+use crate::history::{Act, Body, Event, EventKind, OpId, Record, Reply, Request, Seq, SessionId};
 
 /// Returns the same lines in the same order, without acts.
 pub fn of(records: &[Record]) -> Cow<'_, [Record]> {
@@ -23,7 +23,7 @@ pub fn of(records: &[Record]) -> Cow<'_, [Record]> {
 }
 
 fn has_acts(record: &Record) -> bool {
-    matches!(&record.body, Body::Invoke { what: What::Act { .. }, .. })
+    matches!(&record.body, Body::Invoke { what: Request::Act { .. }, .. })
         || events(&record.body).iter().any(|event| is_act(&event.kind))
 }
 
@@ -31,7 +31,7 @@ fn is_act(kind: &EventKind) -> bool {
     matches!(kind, EventKind::Act { .. } | EventKind::BotRecord { .. } | EventKind::Hidden)
 }
 
-/// The events that a line shows.
+/// Returns the events that a record contains.
 pub(super) fn events(body: &Body) -> &[Event] {
     match body {
         Body::Event { event, .. } => std::slice::from_ref(event),
@@ -48,12 +48,12 @@ pub fn events_of(body: &mut Body) -> &mut [Event] {
     }
 }
 
-/// The texts of messages that somebody asked to take back.
+/// The original texts of messages for which a recall was requested.
 struct Texts<'a>(HashMap<(&'a SessionId, Seq), &'a Arc<str>>);
 
 impl<'a> Texts<'a> {
     fn of(records: &'a [Record]) -> Texts<'a> {
-        let mut asked = HashMap::<OpId, &What>::new();
+        let mut asked = HashMap::<OpId, &Request>::new();
         let mut refused = HashSet::<OpId>::new();
         for record in records {
             match &record.body {
@@ -66,20 +66,20 @@ impl<'a> Texts<'a> {
             .iter()
             .filter(|(op, _)| !refused.contains(op))
             .filter_map(|(_, what)| match what {
-                What::Act { session, act: Act::Recall { of }, .. } => Some((session, *of)),
+                Request::Act { session, act: Act::Recall { of }, .. } => Some((session, *of)),
                 _ => None,
             })
             .collect();
         let mut texts = HashMap::new();
         for record in records {
             if let Body::Ok { op, result: Some(Reply::Sent { seq, .. }) } = &record.body
-                && let Some(What::Send { session, text, .. }) = asked.get(op)
+                && let Some(Request::Send { session, text, .. }) = asked.get(op)
                 && recalled.contains(&(session, *seq))
             {
                 texts.insert((session, *seq), text);
             }
         }
-        // The texts of messages without an ack are taken from the events that somebody was told.
+        // For messages without an ack, take the text from the observed events.
         for event in records.iter().flat_map(|record| events(&record.body)) {
             if let EventKind::Message { text, .. } = &event.kind
                 && !text.is_empty()

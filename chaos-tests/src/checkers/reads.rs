@@ -1,5 +1,6 @@
-//! `monotonic-reads`: a client never loses sight of what it has seen.
-//! The head of a read is not below that of any earlier read, any acked send of the client, or any event told to it before. `fresh` compares clients.
+//! `monotonic-reads`: a client's reads never go back in time.
+//! The head of a read is at least the client's highest seq from earlier reads, acks and received events. `fresh`
+//! compares different clients.
 
 use std::collections::BTreeMap;
 
@@ -10,14 +11,14 @@ use crate::history::{ClientId, Seq};
 pub const NAME: &str = "monotonic-reads";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     for session in index.sessions.values() {
-        check_session(session, &mut found);
+        check_session(session, &mut findings);
     }
-    found
+    findings
 }
 
-fn check_session(session: &Session<'_>, found: &mut Findings) {
+fn check_session(session: &Session<'_>, findings: &mut Findings) {
     let mut seen = BTreeMap::<ClientId, Vec<(Line, u64, &str)>>::new();
     for op in &session.ops {
         if let Some((seq, _, line)) = op.acked() {
@@ -27,12 +28,12 @@ fn check_session(session: &Session<'_>, found: &mut Findings) {
             seen.entry(op.client).or_default().push((line, head, "it had read head"));
         }
     }
-    for told in &session.told {
-        seen.entry(told.client).or_default().push((told.line, told.event.seq.0, "it was told seq"));
+    for delivered in &session.delivered {
+        seen.entry(delivered.client).or_default().push((delivered.line, delivered.event.seq.0, "it received seq"));
     }
     for seen in seen.values_mut() {
         seen.sort_unstable();
-        // Replaces each value by the highest so far, so that one search finds the minimum for a read.
+        // Replace each value with the running maximum, so that one binary search finds a read's lower bound.
         for at in 1..seen.len() {
             if seen[at].1 < seen[at - 1].1 {
                 seen[at].1 = seen[at - 1].1;
@@ -42,7 +43,7 @@ fn check_session(session: &Session<'_>, found: &mut Findings) {
     }
     for op in &session.ops {
         let Some((_, head, line)) = op.page() else { continue };
-        found.count();
+        findings.count();
         let Some(seen) = seen.get(&op.client) else { continue };
         let before = seen.partition_point(|(line, ..)| *line < op.invoked);
         let Some((_, floor, how)) = before.checked_sub(1).map(|at| seen[at]) else { continue };
@@ -50,7 +51,7 @@ fn check_session(session: &Session<'_>, found: &mut Findings) {
             let source = seen.partition_point(|(_, seq, _)| *seq < floor);
             let text = format!("client {} read head {head} after {how} {floor}", op.client);
             let lines = [seen[source].0, op.invoked, line];
-            found.breach(session, Some(Seq(floor)), text, &lines);
+            findings.add_violation(session, Some(Seq(floor)), text, &lines);
         }
     }
 }

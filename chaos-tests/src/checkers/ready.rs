@@ -7,26 +7,27 @@ use crate::history::Body;
 pub const NAME: &str = "ready-in-time";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     // The last line about a fault that no `ready` line has followed yet.
     let mut waiting = None;
     for (record, line) in index.records.iter().zip(1..).map(|(record, number)| (record, Line(number))) {
         match record.body {
             Body::Fault { .. } | Body::Healed { .. } => waiting = Some(line),
             Body::Ready { since } => {
-                found.count();
+                findings.count();
                 waiting = None;
                 let limit = index.limits.ready_within_us;
                 if since > limit {
-                    found.breach_of_run(format!("served again after {since} µs; the limit is {limit} µs"), &[line]);
+                    findings
+                        .add_run_violation(format!("served again after {since} µs; the limit is {limit} µs"), &[line]);
                 }
             }
             _ => {}
         }
     }
     if let Some(line) = waiting {
-        found.count();
-        found.breach_of_run("nothing says that the shards served again after the last fault".to_owned(), &[line]);
+        findings.count();
+        findings.add_run_violation("no `ready` record follows the last fault".to_owned(), &[line]);
     }
-    found
+    findings
 }

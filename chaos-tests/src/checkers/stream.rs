@@ -1,41 +1,49 @@
-//! `stream`: a subscriber is told every event once, in order, and nothing else. `caught_up` checks whether it was told the last ones.
+//! `stream`: a subscriber receives every event exactly once, in order, and nothing else. `caught_up` checks that it
+//! received the last ones.
 //!
-//! A visitor follows its session from seq 1 for ever. An agent follows a part of it.
-//! The part begins at the first event of the conversation, at the one after it was last queued, or at the `assigned` that names the agent.
-//! It ends with `closed`, `queued`, or an `assigned` to somebody else. A part may only lack its end if it ended while no socket was open.
+//! A visitor follows its session from seq 1 onward. An agent follows only a part of it.
+//! The part begins at the conversation's first event, at the event after it was last queued, or at the agent's
+//! `assigned`.
+//! It ends with `closed`, `queued`, or an `assigned` to another agent. The end of a part may be missing only if it
+//! happened while no socket was open.
 
 use std::collections::BTreeMap;
 
 use crate::checkers::findings::Findings;
-use crate::checkers::index::{Client, Index, Line, Session, Told};
-use crate::history::{AgentId, ClientId, EventKind, Seq, Socket, Who};
+use crate::checkers::index::{Client, Delivered, Index, Line, Session};
+use crate::history::{Actor, AgentId, ClientId, EventKind, Seq, Socket};
 
 pub const NAME: &str = "stream";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     for session in index.sessions.values().filter(|session| session.has_final()) {
-        for (client, told) in by_client(session) {
+        for (client, delivered) in by_client(session) {
             let Some(client) = index.clients.get(&client) else { continue };
             let mut stream = Stream { session, client, before: None };
-            for one in told {
-                found.count();
-                if let Err(text) = stream.tell(one) {
+            for next in delivered {
+                findings.count();
+                if let Err(text) = stream.check_next(next) {
                     let before = stream.before.map_or(Line::NEVER, |(_, line, _)| line);
-                    found.breach(session, Some(one.event.seq), text, &[before, one.line, session.final_line]);
+                    findings.add_violation(
+                        session,
+                        Some(next.event.seq),
+                        text,
+                        &[before, next.line, session.final_line],
+                    );
                 }
-                stream.before = Some((one.event.seq, one.line, one.socket));
+                stream.before = Some((next.event.seq, next.line, next.socket));
             }
         }
     }
-    found
+    findings
 }
 
-/// What each client was told of a session, in order.
-pub(super) fn by_client<'s, 'a>(session: &'s Session<'a>) -> BTreeMap<ClientId, Vec<&'s Told<'a>>> {
+/// Returns the session's events that each client received, in order.
+pub(super) fn by_client<'s, 'a>(session: &'s Session<'a>) -> BTreeMap<ClientId, Vec<&'s Delivered<'a>>> {
     let mut clients = BTreeMap::<ClientId, Vec<_>>::new();
-    for told in &session.told {
-        clients.entry(told.client).or_default().push(told);
+    for delivered in &session.delivered {
+        clients.entry(delivered.client).or_default().push(delivered);
     }
     clients
 }
@@ -47,45 +55,48 @@ struct Stream<'s, 'a> {
 }
 
 impl Stream<'_, '_> {
-    fn tell(&self, told: &Told<'_>) -> Result<(), String> {
-        let event = told.event;
+    fn check_next(&self, delivered: &Delivered<'_>) -> Result<(), String> {
+        let event = delivered.event;
         let seq = event.seq;
         let Some(at) = self.session.position(seq) else {
-            return Err(format!("client {} was told seq {seq}, which is not stored", told.client));
+            return Err(format!("client {} received seq {seq}, which is not stored", delivered.client));
         };
         if self.session.events[at] != *event {
-            return Err(format!("client {} was told another seq {seq} than is stored", told.client));
+            return Err(format!(
+                "client {} received seq {seq} with different content than is stored",
+                delivered.client
+            ));
         }
         let Some((before, _, socket)) = self.before else {
             return match self.client.who {
-                Who::Visitor(_) if seq == Seq(1) => Ok(()),
-                Who::Agent(agent) if begins_part(self.session, agent, at) => Ok(()),
-                _ => Err(format!("client {} begins at seq {seq}", told.client)),
+                Actor::Visitor(_) if seq == Seq(1) => Ok(()),
+                Actor::Agent(agent) if begins_part(self.session, agent, at) => Ok(()),
+                _ => Err(format!("client {} begins at seq {seq}", delivered.client)),
             };
         };
-        if told.socket < socket {
-            return Err(format!("client {} was told seq {seq} on a socket that it had left", told.client));
+        if delivered.socket < socket {
+            return Err(format!("client {} received seq {seq} on an old socket", delivered.client));
         }
         if seq <= before {
-            return Err(format!("client {} was told seq {seq} after {before}", told.client));
+            return Err(format!("client {} received seq {seq} after {before}", delivered.client));
         }
         match self.client.who {
-            Who::Agent(agent) => self.tell_agent(agent, told, at, before, socket),
+            Actor::Agent(agent) => self.check_next_for_agent(agent, delivered, at, before, socket),
             _ if seq.0 == before.0 + 1 => Ok(()),
-            _ => Err(format!("client {} was told seq {seq} after {before}", told.client)),
+            _ => Err(format!("client {} received seq {seq} after {before}", delivered.client)),
         }
     }
 
-    fn tell_agent(
+    fn check_next_for_agent(
         &self,
         agent: &AgentId,
-        told: &Told<'_>,
+        delivered: &Delivered<'_>,
         at: usize,
         before: Seq,
         socket: Socket,
     ) -> Result<(), String> {
-        let (seq, client) = (told.event.seq, told.client);
-        // An event that was told but is not stored is a violation of another property.
+        let (seq, client) = (delivered.event.seq, delivered.client);
+        // A delivered event that is not stored violates another property.
         let Some(last) = self.session.position(before) else { return Ok(()) };
         let has_ended = ends_part(self.session, agent, last);
         if !has_ended && at == last + 1 {
@@ -93,22 +104,22 @@ impl Stream<'_, '_> {
         }
         if !begins_part(self.session, agent, at) {
             return Err(match has_ended {
-                true => format!("agent {agent}'s client {client} was told seq {seq}; its part had ended with {before}"),
-                false => format!("agent {agent}'s client {client} was told seq {seq} after {before}"),
+                true => format!("agent {agent}'s client {client} received seq {seq}; its part had ended with {before}"),
+                false => format!("agent {agent}'s client {client} received seq {seq} after {before}"),
             });
         }
-        let may_skip_end = told.socket != socket && (last + 1..at).any(|at| ends_part(self.session, agent, at));
+        let may_skip_end = delivered.socket != socket && (last + 1..at).any(|at| ends_part(self.session, agent, at));
         if has_ended || may_skip_end {
             return Ok(());
         }
-        Err(format!("agent {agent}'s client {client} was told seq {seq} after {before}, and not how that part ended"))
+        Err(format!("agent {agent}'s client {client} received seq {seq} after {before}, missing the end of its part"))
     }
 }
 
 /// Whether an agent's part may begin with the event at this position.
 pub(super) fn begins_part(session: &Session<'_>, agent: &AgentId, at: usize) -> bool {
-    let spans = &session.talk.spans;
-    // Ascending, and different for each part.
+    let spans = &session.ownership.spans;
+    // These positions are strictly ascending.
     let near = spans.partition_point(|span| span.follows_from < at);
     let first = spans.get(near).is_some_and(|span| span.follows_from == at && span.agent == agent);
     let near = spans.partition_point(|span| span.from < at);

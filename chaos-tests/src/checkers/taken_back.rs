@@ -1,4 +1,4 @@
-//! `taken-back`: what was taken back or erased is not shown again, neither in histories that are read later nor on sockets that are opened later.
+//! `taken-back`: recalled or erased content never appears in later history reads or on sockets that are opened later.
 //! `acts` checks the recalls themselves.
 
 use std::collections::HashMap;
@@ -6,25 +6,25 @@ use std::collections::HashMap;
 use crate::checkers::acts::{SessionHistory, ShownEvent};
 use crate::checkers::findings::Findings;
 use crate::checkers::index::{Index, Line};
-use crate::history::{Act, EventKind, Seq, SessionId, What};
+use crate::history::{Act, EventKind, Request, Seq, SessionId};
 
 pub const NAME: &str = "taken-back";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
-    for (session, tale) in &index.story.sessions {
-        check_recalls(session, tale, &mut found);
-        check_erasures(session, tale, &mut found);
+    let mut findings = Findings::of(NAME);
+    for (session, history) in &index.activity.sessions {
+        check_recalls(session, history, &mut findings);
+        check_erasures(session, history, &mut findings);
     }
-    found
+    findings
 }
 
-fn check_recalls(session: &SessionId, tale: &SessionHistory<'_>, found: &mut Findings) {
-    // The first ack of each: from then on there is no text.
+fn check_recalls(session: &SessionId, history: &SessionHistory<'_>, findings: &mut Findings) {
+    // The first ack of each message's recall. From that line on, the text must be gone.
     let mut recalled = HashMap::<Seq, Line>::new();
-    for deed in &tale.deeds {
-        if let (Some(Act::Recall { of }), Some((line, _))) = (deed.act(), deed.acked) {
-            found.count();
+    for call in &history.calls {
+        if let (Some(Act::Recall { of }), Some((line, _))) = (call.act(), call.acked) {
+            findings.count();
             let first = recalled.entry(*of).or_insert(line);
             *first = line.min(*first);
         }
@@ -32,37 +32,38 @@ fn check_recalls(session: &SessionId, tale: &SessionHistory<'_>, found: &mut Fin
     if recalled.is_empty() {
         return;
     }
-    for sight in &tale.sights {
-        let (from, of, text) = match &sight.event.kind {
-            EventKind::Message { from, text } => (from, sight.event.seq, text),
+    for observed in &history.observations {
+        let (from, of, text) = match &observed.event.kind {
+            EventKind::Message { from, text } => (from, observed.event.seq, text),
             EventKind::Act { from, act: Act::Edit { of, text } } => (from, *of, text),
             _ => continue,
         };
         // A client builds the events of its own sends from the ack and its own copy of the text.
-        if sight.is_told && sight.by.is_some_and(|who| who.party() == *from) {
+        if observed.is_pushed && observed.by.is_some_and(|who| who.party() == *from) {
             continue;
         }
-        let Some(gone) = recalled.get(&of).filter(|gone| **gone < sight.since && !text.is_empty()) else { continue };
-        let text = format!("{session}: `{text:.40}` at {} was shown after {of} was taken back", sight.event.seq);
-        found.breach_of_run(text, &[*gone, sight.since, sight.line]);
+        let Some(gone) = recalled.get(&of).filter(|gone| **gone < observed.since && !text.is_empty()) else { continue };
+        let text = format!("{session}: `{text:.40}` at {} was returned after {of} was recalled", observed.event.seq);
+        findings.add_run_violation(text, &[*gone, observed.since, observed.line]);
     }
 }
 
 /// Checks that everything that was acked before an erasure began is gone once the erasure is acknowledged.
-fn check_erasures(session: &SessionId, tale: &SessionHistory<'_>, found: &mut Findings) {
-    for deed in &tale.deeds {
-        let (What::Erase { .. }, Some((done, _))) = (deed.what, deed.acked) else { continue };
-        found.count();
-        let acked = tale.deeds.iter().filter_map(|other| {
+fn check_erasures(session: &SessionId, history: &SessionHistory<'_>, findings: &mut Findings) {
+    for call in &history.calls {
+        let (Request::Erase { .. }, Some((done, _))) = (call.what, call.acked) else { continue };
+        findings.count();
+        let acked = history.calls.iter().filter_map(|other| {
             let (line, place) = other.acked?;
-            (line < deed.invoked).then_some(place?.0)
+            (line < call.invoked).then_some(place?.0)
         });
         let Some(upto) = acked.max() else { continue };
-        let is_shown =
-            |sight: &&ShownEvent<'_>| sight.event.seq <= upto && done < sight.since && has_text(&sight.event.kind);
-        for sight in tale.sights.iter().filter(is_shown) {
-            let text = format!("{session}: seq {} was shown after all up to {upto} was erased", sight.event.seq);
-            found.breach_of_run(text, &[deed.invoked, done, sight.line]);
+        let is_shown = |observed: &&ShownEvent<'_>| {
+            observed.event.seq <= upto && done < observed.since && has_text(&observed.event.kind)
+        };
+        for observed in history.observations.iter().filter(is_shown) {
+            let text = format!("{session}: seq {} was returned after the erasure up to {upto}", observed.event.seq);
+            findings.add_run_violation(text, &[call.invoked, done, observed.line]);
         }
     }
 }

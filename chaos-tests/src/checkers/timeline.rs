@@ -1,18 +1,18 @@
-//! Works out when each event of a session can have been committed.
-//! Invariant: an event was committed after its earliest possible cause began, and those of all events below it.
-//! It was committed before anybody learnt of it or of an event above it.
+//! Computes the window in which each event of a session can have been committed.
+//! Invariant: an event was committed after the earliest possible causes of it and of all preceding events began, and
+//! before any client observed it or a later event.
 
 use std::collections::HashMap;
 
 use crate::checkers::index::{Line, Op, Session};
-use crate::history::{EventKind, Party, Seq, What};
+use crate::history::{EventKind, Party, Request, Seq};
 
 /// For each position of the final history, the lines between which the event was committed.
 #[derive(Default)]
 pub struct Timeline {
-    /// Never decreases from one event to the next.
+    /// The lower bounds, which never decrease from one event to the next.
     pub earliest: Vec<Line>,
-    /// Never decreases from one event to the next.
+    /// The upper bounds, which never decrease from one event to the next.
     pub latest: Vec<Line>,
     /// The first line that shows the event itself, or `NEVER` if only the final history does.
     pub shown: Vec<Line>,
@@ -32,18 +32,18 @@ impl Timeline {
         Timeline { earliest, latest, shown }
     }
 
-    /// How many events somebody knew of before this line.
+    /// Returns the number of events that were known to some client before this line.
     pub fn known_before(&self, line: Line) -> usize {
         self.latest.partition_point(|latest| *latest < line)
     }
 }
 
-/// For each event, the begin of the earliest operation that can have caused it.
+/// Returns for each event the start of the earliest operation that can have caused it.
 fn causes(session: &Session<'_>) -> Vec<Line> {
-    let may_close = |op: &Op<'_>| matches!(op.what, What::Close { .. }) && !session.saw_none_open(op);
-    let mut closes = Begins::of(session, |op| may_close(op).then_some(op.by.clone()));
-    let mut moves = Begins::of(session, |op| match op.what {
-        What::Move { agent, .. } => Some(agent.clone()),
+    let may_close = |op: &Op<'_>| matches!(op.what, Request::Close { .. }) && !session.close_is_noop(op);
+    let mut closes = Starts::of(session, |op| may_close(op).then_some(op.by.clone()));
+    let mut moves = Starts::of(session, |op| match op.what {
+        Request::Move { agent, .. } => Some(agent.clone()),
         _ => None,
     });
     let mut earliest = vec![Line::BEFORE_ALL; session.events.len()];
@@ -58,24 +58,25 @@ fn causes(session: &Session<'_>) -> Vec<Line> {
             _ => {}
         }
     }
-    for span in session.talk.moves() {
+    for span in session.ownership.moves() {
         earliest[span.from] = moves.next(span.agent);
     }
     earliest
 }
 
-/// The begins of operations that may have had an effect, by their target. The k-th effect on a target cannot be earlier than the k-th begin.
-struct Begins<K>(HashMap<K, std::vec::IntoIter<Line>>);
+/// The starts of operations that may have had an effect, grouped by target.
+/// The k-th effect on a target cannot precede the k-th start.
+struct Starts<K>(HashMap<K, std::vec::IntoIter<Line>>);
 
-impl<K: std::hash::Hash + Eq> Begins<K> {
-    fn of(session: &Session<'_>, key: impl Fn(&Op<'_>) -> Option<K>) -> Begins<K> {
-        let mut begins = HashMap::<K, Vec<Line>>::new();
+impl<K: std::hash::Hash + Eq> Starts<K> {
+    fn of(session: &Session<'_>, key: impl Fn(&Op<'_>) -> Option<K>) -> Starts<K> {
+        let mut starts = HashMap::<K, Vec<Line>>::new();
         for op in session.ops.iter().filter(|op| !op.is_failed()) {
             if let Some(key) = key(op) {
-                begins.entry(key).or_default().push(op.invoked);
+                starts.entry(key).or_default().push(op.invoked);
             }
         }
-        Begins(begins.into_iter().map(|(key, lines)| (key, lines.into_iter())).collect())
+        Starts(starts.into_iter().map(|(key, lines)| (key, lines.into_iter())).collect())
     }
 
     fn next(&mut self, key: &K) -> Line {
@@ -83,7 +84,7 @@ impl<K: std::hash::Hash + Eq> Begins<K> {
     }
 }
 
-/// For each event, the first line that shows it: an ack, an event told, a page of history or its head.
+/// Returns for each event the first line that shows it: an ack, a delivery, a history page or its head.
 fn shown(session: &Session<'_>) -> Vec<Line> {
     let mut shown = vec![Line::NEVER; session.events.len()];
     let mut show = |seq, line: Line| {
@@ -91,8 +92,8 @@ fn shown(session: &Session<'_>) -> Vec<Line> {
             shown[at] = shown[at].min(line);
         }
     };
-    for told in &session.told {
-        show(told.event.seq, told.line);
+    for delivered in &session.delivered {
+        show(delivered.event.seq, delivered.line);
     }
     for op in &session.ops {
         if let Some((seq, _, line)) = op.acked() {

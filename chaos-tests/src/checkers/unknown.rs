@@ -1,4 +1,5 @@
-//! `unknown-at-most-once`: a send with an unknown outcome took effect once or not at all, and one number of a device is one message.
+//! `unknown-at-most-once`: a send with an unknown outcome took effect at most once, and each send number of a device
+//! identifies one message.
 //! `acked` checks the seqs of acknowledged sends.
 
 use std::collections::HashMap;
@@ -9,27 +10,27 @@ use crate::checkers::index::{Index, Session};
 pub const NAME: &str = "unknown-at-most-once";
 
 pub fn check(index: &Index<'_>) -> Findings {
-    let mut found = Findings::of(NAME);
+    let mut findings = Findings::of(NAME);
     for session in index.sessions.values() {
-        check_session(session, &mut found);
+        check_session(session, &mut findings);
     }
-    found
+    findings
 }
 
-fn check_session(session: &Session<'_>, found: &mut Findings) {
+fn check_session(session: &Session<'_>, findings: &mut Findings) {
     let mut numbers = HashMap::new();
     for message in &session.messages {
-        let places = session.places(message.text);
+        let seqs = session.seqs_of(message.text);
         if !message.is_acked(session) && !message.is_failed(session) {
-            found.count();
-            if let [first, second, ..] = places {
-                let text = format!("`{}`, of unknown outcome, stands at {first} and at {second}", message.text);
+            findings.count();
+            if let [first, second, ..] = seqs {
+                let text = format!("`{}` (outcome unknown) is stored at both {first} and {second}", message.text);
                 let mut lines = message.lines(session);
                 lines.push(session.final_line);
-                found.breach(session, Some(*first), text, &lines);
+                findings.add_violation(session, Some(*first), text, &lines);
             }
         }
-        let Some(seq) = places.first() else { continue };
+        let Some(seq) = seqs.first() else { continue };
         // The number of a refused send may be used again, so only stored messages are compared.
         if let Some((text, other)) = numbers.insert((&message.by, message.device, message.n), (message.text, *seq)) {
             let text = format!(
@@ -38,7 +39,7 @@ fn check_session(session: &Session<'_>, found: &mut Findings) {
             );
             let mut lines = message.lines(session);
             lines.push(session.final_line);
-            found.breach(session, Some(*seq), text, &lines);
+            findings.add_violation(session, Some(*seq), text, &lines);
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The result of all checks of a run. Invariant: a run passes only if every property passed, none gave up, and the file is a valid history.
+//! The result of all checks of a run.
+//! Invariant: a run passes only if every property holds, no check gave up, and the file is a valid history.
 
 use std::fmt;
 
@@ -7,14 +8,14 @@ use crate::checkers::faults::TooFewFaults;
 use crate::checkers::findings::{Findings, Violation};
 use crate::checkers::index::Index;
 
-/// Most violations of one property that are printed.
+/// The maximum number of violations that are printed per property.
 const SHOWN_MAX: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Outcome {
     Passed,
     Failed,
-    /// No violation was found, but a search was given up.
+    /// No violation was found, but a search gave up.
     Undecided,
     /// The required faults did not happen, so the run proves nothing.
     Invalid,
@@ -32,7 +33,7 @@ pub struct Verdict {
 
 impl Verdict {
     pub(super) fn of(index: &Index<'_>, properties: Vec<Findings>) -> Verdict {
-        let first = properties.iter().flat_map(|one| one.violations.iter().take(SHOWN_MAX));
+        let first = properties.iter().flat_map(|result| result.violations.iter().take(SHOWN_MAX));
         let shown = first.map(|violation| (violation.clone(), excerpt(index, violation))).collect();
         Verdict { seed: index.run.map(|run| run.seed), properties, invalid: None, shown }
     }
@@ -45,11 +46,11 @@ impl Verdict {
 
     /// A violation makes the run fail even if there were too few faults.
     pub fn outcome(&self) -> Outcome {
-        if self.properties.iter().any(|one| one.broken > 0) {
+        if self.properties.iter().any(|result| result.broken > 0) {
             Outcome::Failed
         } else if self.invalid.is_some() {
             Outcome::Invalid
-        } else if self.properties.iter().any(|one| one.gave_up > 0) {
+        } else if self.properties.iter().any(|result| result.gave_up > 0) {
             Outcome::Undecided
         } else {
             Outcome::Passed
@@ -57,7 +58,7 @@ impl Verdict {
     }
 
     pub fn violations(&self) -> impl Iterator<Item = &Violation> {
-        self.properties.iter().flat_map(|one| &one.violations)
+        self.properties.iter().flat_map(|result| &result.violations)
     }
 
     /// The first violations of each property, with the lines that show them.
@@ -67,12 +68,12 @@ impl Verdict {
 
     /// The properties that had nothing to check.
     pub fn idle(&self) -> impl Iterator<Item = &'static str> {
-        self.properties.iter().filter(|one| one.checked == 0).map(|one| one.property)
+        self.properties.iter().filter(|result| result.checked == 0).map(|result| result.property)
     }
 
     /// The names of the properties that are broken.
     pub fn broken(&self) -> Vec<&'static str> {
-        self.properties.iter().filter(|one| one.broken > 0).map(|one| one.property).collect()
+        self.properties.iter().filter(|result| result.broken > 0).map(|result| result.property).collect()
     }
 }
 
@@ -83,13 +84,13 @@ impl fmt::Display for Verdict {
         if let Some(invalid) = &self.invalid {
             writeln!(f, "{invalid}")?;
         }
-        for one in &self.properties {
-            let note = match (one.checked, one.gave_up) {
-                (0, 0) => ", nothing to look at".to_owned(),
+        for result in &self.properties {
+            let note = match (result.checked, result.gave_up) {
+                (0, 0) => ", nothing to check".to_owned(),
                 (_, 0) => String::new(),
                 (_, gave_up) => format!(", gave up {gave_up}"),
             };
-            writeln!(f, "  {:<22} checked {:>8}, broken {}{note}", one.property, one.checked, one.broken)?;
+            writeln!(f, "  {:<22} checked {:>8}, broken {}{note}", result.property, result.checked, result.broken)?;
         }
         for (violation, lines) in &self.shown {
             let session = violation.session.as_ref().map_or(String::new(), |id| format!(", session {id}"));

@@ -1,33 +1,35 @@
-//! Searches for an order of calls in which a sequential object could have given the answers that were seen.
-//! Invariant: `Linearizable` and `Not` are exact. A search that would take too long returns `GaveUp`.
+//! Searches for an order of calls in which a sequential object could have returned the observed results.
+//! Invariant: `Linearizable` and `NotLinearizable` are exact. A search that would take too long returns `GaveUp`.
 //!
-//! Source: Wing and Gong, "Testing and verifying concurrent objects" (1993), with Lowe's memory of seen states, "Testing for linearizability" (2016).
+//! Source: Wing and Gong, "Testing and verifying concurrent objects" (1993), with the memoization from Lowe, "Testing
+//! for linearizability" (2016).
 
 use std::collections::HashSet;
 use std::hash::Hash;
 use std::rc::Rc;
 
-/// An object that carries out one call after the other.
+/// An object that executes calls sequentially.
 pub trait Model {
     type State: Clone + Eq + Hash;
-    /// An operation with its answer, or with the information that the answer is unknown.
+    /// An operation with its result, which may be unknown.
     type Call: Eq;
 
     fn start(&self) -> Self::State;
 
-    /// The state after the call, or `None` when the object would not have given this answer.
+    /// Returns the state after the call, or `None` if the object would not have returned this result.
     fn step(&self, state: &Self::State, call: &Self::Call) -> Option<Self::State>;
 
-    /// Whether the call never changes the state. Such a call is put in order as soon as it fits, and no other place is tried for it.
+    /// Whether the call never changes the state. Such a call is linearized as soon as it fits, and no other position is
+    /// tried for it.
     fn is_read(&self, call: &Self::Call) -> bool;
 }
 
-/// A call with its begin and its return. Calls whose times touch count as overlapping.
+/// A call with its start and return times. Calls whose times touch count as overlapping.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Timed<C> {
     pub call: C,
     pub invoked: usize,
-    /// `None`: it never returned. It may take effect at any time after its begin, or never.
+    /// `None` if the call never returned. It may then take effect at any time after its start, or never.
     pub returned: Option<usize>,
     pub effect: Effect,
 }
@@ -36,7 +38,7 @@ pub struct Timed<C> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
     Anytime,
-    /// Other evidence shows that the change can only lie within one of these periods. Their begins and ends never decrease.
+    /// Other evidence limits the change to one of these periods. Their starts and ends never decrease.
     Within(Rc<[(usize, usize)]>),
 }
 
@@ -53,48 +55,48 @@ impl<C> Timed<C> {
 pub enum Answer {
     Linearizable,
     /// `stuck` is the index of the call whose return the longest order found could not get past.
-    Not {
+    NotLinearizable {
         stuck: usize,
     },
     /// The limit was reached before the end of the search.
     GaveUp,
 }
 
-/// Searches for an order. `steps_max` limits the calls that are tried, and with them time and memory.
+/// Searches for a linearization. `steps_max` limits the number of calls tried, and so bounds time and memory.
 pub fn search<M: Model>(model: &M, calls: &[Timed<M::Call>], steps_max: u64) -> Answer {
     let mut search = Search::new(model, calls);
-    let mut at = Place::Listed(search.list.first());
+    let mut at = Position::Listed(search.list.first());
     let mut best = (0, 0);
     for _ in 0..steps_max {
         // Only calls that never returned are left.
-        if search.due == 0 {
+        if search.remaining == 0 {
             return Answer::Linearizable;
         }
         let next = match at {
-            Place::Listed(entry) => match search.list.entries[entry].what {
+            Position::Listed(entry) => match search.list.entries[entry].kind {
                 Entry::Begin(call) => match search.try_call(call) {
-                    true => Some(Place::Listed(search.list.first())),
-                    false => Some(Place::Listed(search.list.entries[entry].next)),
+                    true => Some(Position::Listed(search.list.first())),
+                    false => Some(Position::Listed(search.list.entries[entry].next)),
                 },
                 Entry::Return(call) => {
                     if search.taken.len() >= best.0 {
                         best = (search.taken.len(), call);
                     }
-                    Some(Place::Open(0, calls[call].returned.unwrap_or(usize::MAX)))
+                    Some(Position::Open(0, calls[call].returned.unwrap_or(usize::MAX)))
                 }
-                Entry::Edge => search.take_back(),
+                Entry::Sentinel => search.backtrack(),
             },
-            Place::Open(number, until) => match search.open.get(number).map(|open| open.call) {
+            Position::Open(number, until) => match search.open.get(number).map(|open| open.call) {
                 Some(call) if calls[call].invoked <= until => match search.try_open(number, until) {
-                    true => Some(Place::Listed(search.list.first())),
-                    false => Some(Place::Open(number + 1, until)),
+                    true => Some(Position::Listed(search.list.first())),
+                    false => Some(Position::Open(number + 1, until)),
                 },
-                _ => search.take_back(),
+                _ => search.backtrack(),
             },
         };
         match next {
             Some(next) => at = next,
-            None => return Answer::Not { stuck: best.1 },
+            None => return Answer::NotLinearizable { stuck: best.1 },
         }
     }
     Answer::GaveUp
@@ -103,7 +105,7 @@ pub fn search<M: Model>(model: &M, calls: &[Timed<M::Call>], steps_max: u64) -> 
 /// Where the search continues. It first tries calls that returned.
 /// When these do not fit, it tries calls that never returned and had begun before the given time.
 #[derive(Clone, Copy)]
-enum Place {
+enum Position {
     Listed(usize),
     Open(usize, usize),
 }
@@ -111,11 +113,11 @@ enum Place {
 struct Search<'m, M: Model> {
     model: &'m M,
     calls: &'m [Timed<M::Call>],
-    /// Begins and returns of the calls that returned and have no place in the order yet.
+    /// The starts and returns of the completed calls that are not linearized yet.
     list: List,
-    /// For each call, its begin and return in the list, or its index in `open`.
-    places: Vec<(usize, usize)>,
-    /// The calls that never returned, in the order of their begins.
+    /// For each call, the positions of its start and return in the list, or its index in `open`.
+    positions: Vec<(usize, usize)>,
+    /// The calls that never returned, ordered by start.
     open: Vec<Open>,
     state: M::State,
     /// The next call in the order takes effect at this time or later.
@@ -123,8 +125,8 @@ struct Search<'m, M: Model> {
     done: Bits,
     taken: Vec<Taken<M::State>>,
     seen: HashSet<(Bits, M::State)>,
-    /// The number of calls that returned and have no place in the order yet.
-    due: usize,
+    /// The number of completed calls that are not linearized yet.
+    remaining: usize,
 }
 
 struct Open {
@@ -134,15 +136,15 @@ struct Open {
     twin: Option<usize>,
 }
 
-/// A call that has its place in the order.
+/// A call that has been linearized.
 struct Taken<S> {
     call: usize,
     before: S,
     /// The floor before the call.
     floor: usize,
-    /// True for a read. Another place for it cannot help.
+    /// True for a read, because trying another position for it cannot help.
     is_forced: bool,
-    resume: Place,
+    resume: Position,
 }
 
 impl<'m, M: Model> Search<'m, M> {
@@ -155,36 +157,36 @@ impl<'m, M: Model> Search<'m, M> {
                 None => open.push(Open { call: number, is_taken: false, twin: None }),
             }
         }
-        // At equal times begins come before returns.
+        // At equal times, starts sort before returns.
         order.sort_unstable();
         open.sort_by_key(|open| calls[open.call].invoked);
-        let mut places = vec![(0, 0); calls.len()];
-        // Entry 0 is the edge of the ring.
+        let mut positions = vec![(0, 0); calls.len()];
+        // Entry 0 is the sentinel of the circular list.
         for (at, (_, is_return, number)) in (1..).zip(&order) {
             match is_return {
-                false => places[*number].0 = at,
-                true => places[*number].1 = at,
+                false => positions[*number].0 = at,
+                true => positions[*number].1 = at,
             }
         }
         for number in 0..open.len() {
             let call = open[number].call;
-            places[call].0 = number;
+            positions[call].0 = number;
             open[number].twin = (0..number).rev().find(|twin| calls[open[*twin].call].call == calls[call].call);
         }
-        let whats = order.iter().map(|(_, is_return, number)| match is_return {
+        let kinds = order.iter().map(|(_, is_return, number)| match is_return {
             false => Entry::Begin(*number),
             true => Entry::Return(*number),
         });
-        let list = List::of(whats);
-        let due = order.len() / 2;
+        let list = List::of(kinds);
+        let remaining = order.len() / 2;
         let (done, taken, seen) = (Bits::default(), Vec::new(), HashSet::new());
-        Search { model, calls, list, places, open, state: model.start(), floor: 0, done, taken, seen, due }
+        Search { model, calls, list, positions, open, state: model.start(), floor: 0, done, taken, seen, remaining }
     }
 
-    /// Puts a call that returned next in the order. Returns false when it does not fit, or was tried from this state before.
+    /// Linearizes a completed call next. Returns false if it does not fit, or was already tried from this state.
     fn try_call(&mut self, call: usize) -> bool {
-        let (begin, end) = self.places[call];
-        let resume = Place::Listed(self.list.entries[begin].next);
+        let (begin, end) = self.positions[call];
+        let resume = Position::Listed(self.list.entries[begin].next);
         let Some(after) = self.model.step(&self.state, &self.calls[call].call) else { return false };
         let is_taken = match self.model.is_read(&self.calls[call].call) {
             true => self.take_read(call, resume),
@@ -193,7 +195,7 @@ impl<'m, M: Model> Search<'m, M> {
         if is_taken {
             self.list.unlink(begin);
             self.list.unlink(end);
-            self.due -= 1;
+            self.remaining -= 1;
         }
         is_taken
     }
@@ -206,16 +208,16 @@ impl<'m, M: Model> Search<'m, M> {
         }
         let Some(after) = self.model.step(&self.state, &self.calls[call].call) else { return false };
         // Such a call may never have taken effect, so it is useless where it changes nothing.
-        if after == self.state || !self.take(call, after, until, Place::Open(number + 1, until)) {
+        if after == self.state || !self.take(call, after, until, Position::Open(number + 1, until)) {
             return false;
         }
         self.open[number].is_taken = true;
         true
     }
 
-    fn take(&mut self, call: usize, after: M::State, until: usize, resume: Place) -> bool {
+    fn take(&mut self, call: usize, after: M::State, until: usize, resume: Position) -> bool {
         let timed = &self.calls[call];
-        // The floor depends only on the begins, so it is the same in whichever order the calls were taken. `seen` relies on that.
+        // The floor depends only on the start times, not on the order of the linearized calls. `seen` relies on that.
         let floor = self.floor.max(timed.invoked);
         if floor > until || (after != self.state && !timed.can_change(floor, until)) {
             return false;
@@ -231,28 +233,28 @@ impl<'m, M: Model> Search<'m, M> {
         true
     }
 
-    /// Puts a read next in the order. A read may be placed before its begin, so it does not raise the floor.
+    /// Linearizes a read next. A read may be placed before its start, so it does not raise the floor.
     /// States that are reached by reads alone need no entry in `seen`.
-    fn take_read(&mut self, call: usize, resume: Place) -> bool {
+    fn take_read(&mut self, call: usize, resume: Position) -> bool {
         self.done.set(call);
         self.taken.push(Taken { call, before: self.state.clone(), floor: self.floor, is_forced: true, resume });
         true
     }
 
-    /// Undoes the last choice. Returns the place after it, where the search continues.
-    fn take_back(&mut self) -> Option<Place> {
+    /// Undoes the last choice. Returns the position at which the search continues.
+    fn backtrack(&mut self) -> Option<Position> {
         loop {
             let Taken { call, before, floor, is_forced, resume } = self.taken.pop()?;
             (self.state, self.floor) = (before, floor);
             self.done.clear(call);
-            let (begin, end) = self.places[call];
+            let (begin, end) = self.positions[call];
             match resume {
-                Place::Listed(_) => {
+                Position::Listed(_) => {
                     self.list.relink(end);
                     self.list.relink(begin);
-                    self.due += 1;
+                    self.remaining += 1;
                 }
-                Place::Open(..) => self.open[begin].is_taken = false,
+                Position::Open(..) => self.open[begin].is_taken = false,
             }
             if !is_forced {
                 return Some(resume);
@@ -260,14 +262,15 @@ impl<'m, M: Model> Search<'m, M> {
         }
     }
 
-    /// The first return in the list. Calls that begin after it cannot be next in the order. `None` when an equal call could also be next and returns sooner.
-    /// The two are interchangeable, so only the other one is tried.
+    /// Returns the time of the first return in the list. Calls that start after it cannot be linearized next.
+    /// Returns `None` if an equal call could also be next and returns sooner. The two are interchangeable, so only that
+    /// one is tried.
     fn first_return_for(&self, call: usize) -> Option<usize> {
         let timed = &self.calls[call];
         let by = self.floor.max(timed.invoked);
         let mut at = self.list.first();
         loop {
-            match self.list.entries[at].what {
+            match self.list.entries[at].kind {
                 Entry::Begin(other) => {
                     let twin = &self.calls[other];
                     if twin.returned < timed.returned && twin.invoked <= by && twin.call == timed.call {
@@ -276,7 +279,7 @@ impl<'m, M: Model> Search<'m, M> {
                     at = self.list.entries[at].next;
                 }
                 Entry::Return(first) => return self.calls[first].returned,
-                Entry::Edge => return Some(usize::MAX),
+                Entry::Sentinel => return Some(usize::MAX),
             }
         }
     }
@@ -286,26 +289,26 @@ impl<'m, M: Model> Search<'m, M> {
 enum Entry {
     Begin(usize),
     Return(usize),
-    Edge,
+    Sentinel,
 }
 
 struct Node {
-    what: Entry,
+    kind: Entry,
     next: usize,
     previous: usize,
 }
 
-/// A ring of entries, with the edge as entry 0. Entries must be put back in the reverse order of their removal.
+/// A circular list with the sentinel as entry 0. Entries must be relinked in the reverse order of their removal.
 struct List {
     entries: Vec<Node>,
 }
 
 impl List {
-    fn of(whats: impl Iterator<Item = Entry>) -> List {
-        let mut entries: Vec<Node> = std::iter::once(Entry::Edge)
-            .chain(whats)
+    fn of(kinds: impl Iterator<Item = Entry>) -> List {
+        let mut entries: Vec<Node> = std::iter::once(Entry::Sentinel)
+            .chain(kinds)
             .enumerate()
-            .map(|(at, what)| Node { what, next: at + 1, previous: at.saturating_sub(1) })
+            .map(|(at, kind)| Node { kind, next: at + 1, previous: at.saturating_sub(1) })
             .collect();
         let last = entries.len() - 1;
         entries[last].next = 0;
@@ -330,7 +333,7 @@ impl List {
     }
 }
 
-/// A set of calls. They are put in order nearly by their begins, so full words at the start are only counted.
+/// A set of calls. Calls are linearized roughly in start order, so the leading full words are only counted.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 struct Bits {
     full: usize,

@@ -1,8 +1,8 @@
-//! Tests the checks of bots on short histories.
+//! Tests the bot checkers on short histories.
 
 use proto::model::bot::{HandoffReason, Step};
 
-use super::book::*;
+use super::builder::*;
 use crate::checkers::bots::count;
 use crate::history::*;
 
@@ -26,15 +26,15 @@ fn handoff(seq: u64, question: u64, reason: HandoffReason) -> Event {
     event(seq, EventKind::BotRecord { question: Seq(question), step: None, handoff: Some(reason) })
 }
 
-/// A run that ends with these events, as agents see them.
-fn run(events: &[Event], is_with_bot: bool) -> Book {
-    let mut book = Book::new();
+/// Builds a run that ends with these events, as agents see them.
+fn run(events: &[Event], is_with_bot: bool) -> HistoryBuilder {
+    let mut builder = HistoryBuilder::new();
     let (mut seen, mut records, mut n) = (events.to_vec(), Vec::new(), 0);
     for event in &mut seen {
         match &event.kind {
             EventKind::Message { text, .. } => {
                 n += 1;
-                book.sent(VISITOR, n, text, event.seq.0);
+                builder.sent(VISITOR, n, text, event.seq.0);
             }
             EventKind::BotRecord { .. } => {
                 records.push(event.clone());
@@ -43,25 +43,25 @@ fn run(events: &[Event], is_with_bot: bool) -> Book {
             _ => {}
         }
     }
-    book.finals(&seen).note(Body::Bot { session: session(), is_with_bot, records });
-    book
+    builder.finals(&seen).record(Body::Bot { session: session(), is_with_bot, records });
+    builder
 }
 
-/// Events 1 to 4: an answered question, and another one.
-fn after_second_question(more: &[Event], is_with_bot: bool) -> Book {
+/// Builds a run in which `more` follows an answered question and a second question (events 1 to 4).
+fn after_second_question(more: &[Event], is_with_bot: bool) -> HistoryBuilder {
     run(&[&[visitor(1, "one"), answer(2), record(3, 1), visitor(4, "two")][..], more].concat(), is_with_bot)
 }
 
 #[test]
 fn answers_and_a_takeover_pass_and_are_counted() {
     after_second_question(&[visitor(5, "three"), answer(6), record(7, 5)], true).passes();
-    let book = after_second_question(&[queued(5), handoff(6, 4, HandoffReason::TakenOver), assigned(7, "a")], false);
-    book.passes();
-    assert_eq!(count(&book.lines), [("answer:knowledge".into(), 1), ("handoff:taken_over".into(), 1)].into());
+    let builder = after_second_question(&[queued(5), handoff(6, 4, HandoffReason::TakenOver), assigned(7, "a")], false);
+    builder.passes();
+    assert_eq!(count(&builder.lines), [("answer:knowledge".into(), 1), ("handoff:taken_over".into(), 1)].into());
 }
 
 #[test]
-fn second_answer_to_a_question_is_found() {
+fn second_answer_to_a_question_is_detected() {
     for wrong in [
         &[answer(5), record(6, 1)] as &[Event],
         &[answer(5), record(6, 4), answer(7), record(8, 4)],
@@ -74,13 +74,13 @@ fn second_answer_to_a_question_is_found() {
 }
 
 #[test]
-fn answer_to_an_earlier_conversation_is_found() {
+fn answer_to_an_earlier_conversation_is_detected() {
     let late = [closed(5, "system"), visitor(6, "three"), answer(7), record(8, 4)];
     after_second_question(&late, false).breaks("bot-answers-once");
 }
 
 #[test]
-fn answer_after_a_handoff_takeover_or_close_is_found() {
+fn answer_after_a_handoff_takeover_or_close_is_detected() {
     for wrong in [
         &[queued(5), handoff(6, 4, HandoffReason::Timeout), answer(7), record(8, 4)] as &[Event],
         &[queued(5), handoff(6, 4, HandoffReason::TakenOver), assigned(7, "a"), answer(8), record(9, 4)],
@@ -98,7 +98,7 @@ fn bot_may_answer_in_the_next_conversation() {
 }
 
 #[test]
-fn question_that_still_waits_for_the_bot_is_found() {
+fn question_left_waiting_for_the_bot_is_detected() {
     assert_eq!(after_second_question(&[], true).verdict().broken(), ["bot-loses-nothing"]);
     after_second_question(&[visitor(5, "three"), answer(6), record(7, 4)], true).breaks("bot-loses-nothing");
     run(&[visitor(1, "one")], true).breaks("bot-loses-nothing");
@@ -111,7 +111,7 @@ fn queued_without_an_agent_needs_a_handoff_record() {
 }
 
 #[test]
-fn record_that_reaches_a_visitor_is_found() {
+fn bot_record_delivered_to_a_visitor_is_detected() {
     let events = [visitor(1, "one"), answer(2), record(3, 1)];
-    run(&events, true).told(VISITOR, 1, &events).breaks("between-agents");
+    run(&events, true).delivered(VISITOR, 1, &events).breaks("between-agents");
 }

@@ -1,26 +1,26 @@
 //! The rules of the reference system: the state of a session, and how each request changes it.
-//! Invariant: the rules are as simple as FORMAT.md, so that they can be trusted.
+//! Invariant: the rules stay simple enough to be trusted without tests of their own.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::deeds::seen_by;
-use crate::history::{AgentId, DeviceId, Event, EventKind, Party, Reply, Seq, SessionId, What};
+use super::acts::seen_by;
+use crate::history::{AgentId, DeviceId, Event, EventKind, Party, Reply, Request, Seq, SessionId};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Has {
-    Nobody,
+pub enum Holder {
+    Idle,
     Waiting,
     Agent(usize),
 }
 
 /// One session of the reference system.
-pub struct Talk {
+pub struct Chat {
     pub id: SessionId,
     pub log: Vec<Event>,
-    pub has: Has,
+    pub holder: Holder,
     pub last_agent: Option<usize>,
-    /// The first seq that the present holder may follow.
+    /// The first seq that the current holder may follow.
     pub part_from: u64,
     opened_at: u64,
     pub(super) sent: BTreeMap<(Party, DeviceId), Vec<(u64, u64)>>,
@@ -32,15 +32,15 @@ pub fn agent_id(agent: usize) -> AgentId {
 }
 
 pub fn agent_number(agent: &AgentId) -> usize {
-    agent.0[1..].parse().expect("ids are made here")
+    agent.0[1..].parse().expect("agent_id generates the ID")
 }
 
-impl Talk {
-    pub fn new(number: usize) -> Talk {
-        Talk {
+impl Chat {
+    pub fn new(number: usize) -> Chat {
+        Chat {
             id: SessionId::from(format!("s{number}").as_str()),
             log: Vec::new(),
-            has: Has::Nobody,
+            holder: Holder::Idle,
             last_agent: None,
             part_from: 0,
             opened_at: 0,
@@ -60,55 +60,56 @@ impl Talk {
     }
 
     pub fn assign(&mut self, agent: usize) {
-        let is_moved = matches!(self.has, Has::Agent(_));
+        let is_moved = matches!(self.holder, Holder::Agent(_));
         let seq = self.append(EventKind::Assigned { agent: agent_id(agent) });
         self.part_from = if is_moved { seq } else { self.opened_at };
-        (self.has, self.last_agent) = (Has::Agent(agent), Some(agent));
+        (self.holder, self.last_agent) = (Holder::Agent(agent), Some(agent));
     }
 
     /// Puts the conversation back into the queue. The next agent follows it from the event after this one.
-    pub fn give_back(&mut self, by: Party) {
+    pub fn requeue(&mut self, by: Party) {
         self.opened_at = self.append(EventKind::Queued { by }) + 1;
-        self.has = Has::Waiting;
+        self.holder = Holder::Waiting;
     }
 
     pub fn close(&mut self, by: Party) {
         self.append(EventKind::Closed { by });
-        self.has = Has::Nobody;
+        self.holder = Holder::Idle;
     }
 
     /// Whether an agent may still read the session.
     pub fn may_read(&self, agent: usize) -> bool {
-        self.has == Has::Agent(agent) || (self.has == Has::Nobody && self.last_agent == Some(agent))
+        self.holder == Holder::Agent(agent) || (self.holder == Holder::Idle && self.last_agent == Some(agent))
     }
 
-    pub fn apply(&mut self, by: &Party, what: &What) -> Result<Option<Reply>, &'static str> {
-        let holds = matches!((by, self.has), (Party::Agent(me), Has::Agent(has)) if agent_number(me) == has);
+    pub fn apply(&mut self, by: &Party, what: &Request) -> Result<Option<Reply>, &'static str> {
+        let holds =
+            matches!((by, self.holder), (Party::Agent(me), Holder::Agent(holder)) if agent_number(me) == holder);
         match what {
-            What::Send { device, n, text, .. } => self.send(by, holds, device, *n, text),
-            What::Close { .. } if self.has == Has::Nobody => Err("closed"),
-            What::Close { .. } if holds || *by == Party::Visitor => {
+            Request::Send { device, n, text, .. } => self.send(by, holds, device, *n, text),
+            Request::Close { .. } if self.holder == Holder::Idle => Err("closed"),
+            Request::Close { .. } if holds || *by == Party::Visitor => {
                 self.close(by.clone());
                 Ok(None)
             }
-            What::Close { .. } => Err("forbidden"),
-            What::Move { .. } if self.has == Has::Nobody => Err("closed"),
-            What::Move { agent, .. } => {
-                if self.has != Has::Agent(agent_number(agent)) {
+            Request::Close { .. } => Err("forbidden"),
+            Request::Move { .. } if self.holder == Holder::Idle => Err("closed"),
+            Request::Move { agent, .. } => {
+                if self.holder != Holder::Agent(agent_number(agent)) {
                     self.assign(agent_number(agent));
                 }
                 Ok(None)
             }
-            What::Act { device, n, act, .. } => self.act(by, holds, device, *n, act),
-            What::Erase { .. } => Err("forbidden"),
-            What::Cursor { received, read, .. } => {
+            Request::Act { device, n, act, .. } => self.act(by, holds, device, *n, act),
+            Request::Erase { .. } => Err("forbidden"),
+            Request::Cursor { received, read, .. } => {
                 let head = self.head();
                 let cursor = self.cursors.entry(by.clone()).or_default();
                 cursor.0 = cursor.0.max(received.unwrap_or(0).min(head));
                 cursor.1 = cursor.1.max(read.unwrap_or(0).min(head));
                 Ok(Some(Reply::Cursor { received: cursor.0, read: cursor.1 }))
             }
-            What::History { after, limit, .. } => {
+            Request::History { after, limit, .. } => {
                 let from = (*after).min(self.head()) as usize;
                 let to = (from + *limit as usize).min(self.log.len());
                 let events = self.log[from..to].iter().map(|event| seen_by(by, event)).collect();
@@ -117,7 +118,7 @@ impl Talk {
         }
     }
 
-    /// The answer to the device's `n`th send, if it was sent before.
+    /// Returns the original result of the device's `n`th send, if this is a retry.
     pub fn answered(&mut self, by: &Party, device: &DeviceId, n: u64) -> Result<Option<Reply>, &'static str> {
         let sent = self.sent.entry((by.clone(), device.clone())).or_default();
         match sent.get(n as usize - 1) {
@@ -139,12 +140,12 @@ impl Talk {
             return Ok(Some(known));
         }
         if *by != Party::Visitor && !holds {
-            return Err(if self.has == Has::Nobody { "closed" } else { "forbidden" });
+            return Err(if self.holder == Holder::Idle { "closed" } else { "forbidden" });
         }
         let seq = self.append(EventKind::Message { from: by.clone(), text: text.clone() });
         let ts = self.log[seq as usize - 1].ts;
-        if self.has == Has::Nobody {
-            (self.has, self.opened_at) = (Has::Waiting, seq);
+        if self.holder == Holder::Idle {
+            (self.holder, self.opened_at) = (Holder::Waiting, seq);
         }
         self.sent.entry((by.clone(), device.clone())).or_default().push((seq, ts));
         Ok(Some(Reply::Sent { seq: Seq(seq), ts, dup: false }))

@@ -1,19 +1,20 @@
-//! Tests that the checks find violations, and nothing else.
-//! They use short histories written by hand, runs of a reference system that must pass, and mutations of these runs that must fail.
+//! Tests that the checkers find violations and report no false positives.
+//! The inputs are short explicit histories, runs of a reference system that must pass, and mutations of those runs that
+//! must fail.
 
-mod book;
+mod builder;
 
 mod stored;
 
-mod seen;
+mod visibility;
 
-mod held;
+mod ownership;
 
-mod second_opinion;
+mod cross_check;
 
 mod desk;
 
-mod deeds;
+mod acts;
 
 mod world;
 
@@ -21,7 +22,7 @@ mod valid;
 
 mod mutants;
 
-mod mutants_of_deeds;
+mod act_mutants;
 
 mod erased;
 

@@ -1,65 +1,65 @@
-//! Changes one thing in valid histories and tests that the checks notice it. Each mutation is meant to change the meaning of the history.
-//! Where this cannot be known beforehand, a small share may go unnoticed.
+//! Applies one mutation to a valid history and tests that the checkers detect it. Each mutation should change the
+//! meaning of the history. Where that is not guaranteed, a small share may go undetected.
 
 use std::collections::BTreeMap;
 
-use super::mutants_of_deeds::KINDS_OF_DEEDS;
-use super::world::{Dice, Shape, history};
+use super::act_mutants::ACT_KINDS;
+use super::world::{Rng, Shape, history};
 use crate::checkers::index::{Index, Line, Op, Session};
 use crate::checkers::{Limits, check_all_within, refusals};
 use crate::history::*;
 
-/// Runs of the reference system. Each is mutated once in every way.
+/// The number of reference runs. Every mutation is applied once to each run.
 const RUNS: u64 = 60;
 
 pub type Lines = Vec<Record>;
-/// Returns false when the history has nothing that could be changed in this way.
-pub type Mutation = fn(&mut Lines, &mut Dice) -> bool;
+/// Returns false if the mutation does not apply to the history.
+pub type Mutation = fn(&mut Lines, &mut Rng) -> bool;
 
-/// Name, mutation, properties of which at least one must be broken, and the percentage of mutations that must be noticed.
+/// The name, the mutation, the properties of which one must be violated, and the required detection rate in percent.
 pub type Kind = (&'static str, Mutation, &'static [&'static str], usize);
 const KINDS: &[Kind] = &[
-    ("a told event is dropped", drop_told, &["stream", "caught-up"], 100),
-    ("a told event is doubled", double_told, &["stream"], 100),
-    ("two told events are swapped", swap_told, &["stream"], 100),
-    ("the text of a told event is changed", change_told, &["one-payload"], 100),
+    ("a delivered event is dropped", drop_delivered, &["stream", "caught-up"], 100),
+    ("a delivered event is duplicated", double_delivered, &["stream"], 100),
+    ("two delivered events are swapped", swap_delivered, &["stream"], 100),
+    ("the text of a delivered event is changed", change_delivered, &["one-payload"], 100),
     ("the text of a message is changed in all finals", change_text, &["acked-once", "authors"], 100),
     ("the agent of an assignment is changed in all finals", change_agent, &["one-payload", "assignment"], 100),
     ("the author of a message is changed in all finals", change_author, &["acked-once", "authors"], 100),
     ("an acked message is dropped from all finals", drop_acked, &["acked-once"], 100),
-    ("and the rest is renumbered", drop_acked_and_renumber, &["acked-once"], 100),
-    ("an acked message is doubled in all finals", double_acked, &["acked-once"], 100),
+    ("an acked message is dropped and renumbered", drop_acked_and_renumber, &["acked-once"], 100),
+    ("an acked message is duplicated in all finals", double_acked, &["acked-once"], 100),
     ("one node's final lacks an event", drop_on_one_node, &["finals-agree"], 100),
     ("one node's final is missing", drop_final, &["finals-agree"], 100),
-    ("a refused message stands in all finals", add_refused, &["failed-never"], 100),
-    ("an acked send is told to have been refused", refuse_acked, &["failed-never"], 100),
+    ("a refused message appears in all finals", add_refused, &["failed-never"], 100),
+    ("an acked send is recorded as refused", refuse_acked, &["failed-never"], 100),
     ("an ack has another seq", change_ack, &["acked-once"], 100),
-    ("two sends in sequence change places everywhere", swap_everywhere, &["real-time-order"], 100),
+    ("two sends in sequence are swapped everywhere", swap_everywhere, &["real-time-order"], 100),
     ("a read is stale", make_stale, &["fresh-reads"], 100),
     ("a page lacks an event", drop_from_page, &["fresh-reads"], 100),
-    ("a told cursor goes back", turn_cursor_back, &["cursors"], 100),
+    ("a delivered cursor moves backward", rewind_cursor, &["cursors"], 100),
     ("a hash differs", change_hash, &["hashes-agree"], 100),
     ("another node serves in the same epoch", serve_twice, &["epochs"], 100),
     ("readiness is late or missing", delay_ready, &["ready-in-time"], 100),
     ("the holder is refused", refuse_holder, &["refusals", "linearizable-holder"], 100),
     ("moves have no operations", drop_moves, &["assignment"], 100),
     ("closes have no operations", drop_closes, &["assignment"], 100),
-    ("another agent gave back what one had, in all finals", change_giver, &["assignment"], 100),
-    ("an agent's send is told to be another agent's", change_sender, &["authors", "acked-once"], 100),
+    ("a non-holder requeues in all finals", change_requeuer, &["assignment"], 100),
+    ("an agent's send is attributed to another agent", change_sender, &["authors", "acked-once"], 100),
 ];
 
 #[test]
-fn mutants_of_right_histories_are_caught() {
+fn mutations_of_valid_histories_are_detected() {
     let mut caught = BTreeMap::<&str, (usize, usize)>::new();
     // A small limit, because this test does not need the searches to finish.
     let limits = Limits { search_steps_max: 100_000, ..Limits::default() };
     for seed in 0..RUNS {
-        let dice = &mut Dice::new(seed);
-        let (sessions, agents) = (1 + dice.roll(3), 2 + dice.roll(2));
-        let right = history(Shape { seed, sessions, agents, ops: 400 });
-        for (name, mutate, properties, _) in KINDS.iter().chain(KINDS_OF_DEEDS) {
-            let mut lines = right.clone();
-            if !mutate(&mut lines, dice) {
+        let rng = &mut Rng::new(seed);
+        let (sessions, agents) = (1 + rng.roll(3), 2 + rng.roll(2));
+        let valid = history(Shape { seed, sessions, agents, ops: 400 });
+        for (name, mutate, properties, _) in KINDS.iter().chain(ACT_KINDS) {
+            let mut lines = valid.clone();
+            if !mutate(&mut lines, rng) {
                 continue;
             }
             let verdict = check_all_within(&lines, limits);
@@ -70,7 +70,7 @@ fn mutants_of_right_histories_are_caught() {
             count.1 += usize::from(properties.iter().any(|property| broken.contains(property)));
         }
     }
-    for (name, _, _, share) in KINDS.iter().chain(KINDS_OF_DEEDS) {
+    for (name, _, _, share) in KINDS.iter().chain(ACT_KINDS) {
         let (mutants, caught) = caught.get(name).copied().unwrap_or_default();
         println!("{name}: {caught} of {mutants}");
         assert!(mutants >= RUNS as usize / 4, "{name}: only {mutants} mutants");
@@ -78,42 +78,42 @@ fn mutants_of_right_histories_are_caught() {
     }
 }
 
-/// The number of a line for which `is_so` holds.
-fn find(lines: &Lines, dice: &mut Dice, is_so: impl Fn(&Body) -> bool) -> Option<usize> {
-    let from = dice.roll(lines.len());
-    (from..lines.len()).chain(0..from).find(|at| is_so(&lines[*at].body))
+/// Returns the index of a random line that matches.
+fn find(lines: &Lines, rng: &mut Rng, accepts: impl Fn(&Body) -> bool) -> Option<usize> {
+    let from = rng.roll(lines.len());
+    (from..lines.len()).chain(0..from).find(|at| accepts(&lines[*at].body))
 }
 
-/// An operation for which `is_so` holds, as the numbers of its lines.
+/// Returns the line indexes of a random operation that matches.
 pub fn find_op(
     lines: &Lines,
-    dice: &mut Dice,
-    is_so: impl Fn(&Session<'_>, &Op<'_>) -> bool,
+    rng: &mut Rng,
+    accepts: impl Fn(&Session<'_>, &Op<'_>) -> bool,
 ) -> Option<(usize, Option<usize>)> {
     let index = Index::of(lines, Limits::default());
-    let fitting: Vec<_> = index
+    let matching: Vec<_> = index
         .sessions
         .values()
         .flat_map(|session| session.ops.iter().map(move |op| (session, op)))
-        .filter(|(session, op)| is_so(session, op))
+        .filter(|(session, op)| accepts(session, op))
         .map(|(_, op)| op.lines())
         .collect();
-    let [begin, end] = *fitting.get(dice.roll(fitting.len()))?;
+    let [begin, end] = *matching.get(rng.roll(matching.len()))?;
     Some((begin.0 - 1, (end != Line::NEVER).then(|| end.0 - 1)))
 }
 
-/// Changes all final histories of one session, that of a message for which `is_so` holds.
+/// Picks a matching event and applies `change` to all final histories of its session.
 pub fn change_finals(
     lines: &mut Lines,
-    dice: &mut Dice,
-    is_so: impl Fn(&Event) -> bool,
+    rng: &mut Rng,
+    accepts: impl Fn(&Event) -> bool,
     change: impl Fn(&mut Vec<Event>, usize),
 ) -> bool {
-    let has = |body: &Body| matches!(body, Body::Final { events, .. } if events.iter().any(&is_so));
-    let Some(at) = find(lines, dice, has) else { return false };
+    let has = |body: &Body| matches!(body, Body::Final { events, .. } if events.iter().any(&accepts));
+    let Some(at) = find(lines, rng, has) else { return false };
     let Body::Final { session, events, .. } = &lines[at].body else { return false };
-    let fitting: Vec<usize> = (0..events.len()).filter(|at| is_so(&events[*at])).collect();
-    let (session, place) = (session.clone(), fitting[dice.roll(fitting.len())]);
+    let matching: Vec<usize> = (0..events.len()).filter(|at| accepts(&events[*at])).collect();
+    let (session, place) = (session.clone(), matching[rng.roll(matching.len())]);
     for line in lines {
         if let Body::Final { session: other, events, .. } = &mut line.body
             && *other == session
@@ -137,40 +137,40 @@ fn acked_texts(lines: &Lines) -> Vec<String> {
         .collect()
 }
 
-fn change_finals_of_acked(lines: &mut Lines, dice: &mut Dice, change: impl Fn(&mut Vec<Event>, usize)) -> bool {
+fn change_finals_of_acked(lines: &mut Lines, rng: &mut Rng, change: impl Fn(&mut Vec<Event>, usize)) -> bool {
     let acked = acked_texts(lines);
     let is_acked = |event: &Event| matches!(&event.kind, EventKind::Message { text, .. } if acked.iter().any(|acked| **acked == **text));
-    change_finals(lines, dice, is_acked, change)
+    change_finals(lines, rng, is_acked, change)
 }
 
-fn drop_told(lines: &mut Lines, dice: &mut Dice) -> bool {
+fn drop_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
     let clients: Vec<ClientId> = lines
         .iter()
         .filter_map(|line| match &line.body {
-            Body::Client { client, who: Who::Visitor(_) } => Some(*client),
+            Body::Client { client, who: Actor::Visitor(_) } => Some(*client),
             _ => None,
         })
         .collect();
-    // The last event told to a client that has disconnected does not have to be there.
+    // A client that disconnected may miss its last event, so only events with a successor are dropped.
     let later = |at: usize, one: ClientId| {
         lines[at + 1..].iter().any(|line| matches!(line.body, Body::Event { client, .. } if client == one))
     };
     let of_visitors: Vec<usize> = (0..lines.len())
         .filter(|at| matches!(lines[*at].body, Body::Event { client, .. } if clients.contains(&client) && later(*at, client)))
         .collect();
-    let Some(at) = of_visitors.get(dice.roll(of_visitors.len())) else { return false };
+    let Some(at) = of_visitors.get(rng.roll(of_visitors.len())) else { return false };
     lines.remove(*at);
     true
 }
 
-fn double_told(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some(at) = find(lines, dice, |body| matches!(body, Body::Event { .. })) else { return false };
+fn double_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some(at) = find(lines, rng, |body| matches!(body, Body::Event { .. })) else { return false };
     lines.insert(at, lines[at].clone());
     true
 }
 
-fn swap_told(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some(at) = find(lines, dice, |body| matches!(body, Body::Event { .. })) else { return false };
+fn swap_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some(at) = find(lines, rng, |body| matches!(body, Body::Event { .. })) else { return false };
     let Body::Event { client, event, .. } = lines[at].body.clone() else { return false };
     let is_next = |body: &Body| matches!(body, Body::Event { client: c, event: e, .. } if *c == client && e.session == event.session);
     let Some(next) = (at + 1..lines.len()).find(|next| is_next(&lines[*next].body)) else { return false };
@@ -179,9 +179,9 @@ fn swap_told(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-fn change_told(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let is_so = |body: &Body| matches!(body, Body::Event { event, .. } if is_message(event));
-    let Some(at) = find(lines, dice, is_so) else { return false };
+fn change_delivered(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let accepts = |body: &Body| matches!(body, Body::Event { event, .. } if is_message(event));
+    let Some(at) = find(lines, rng, accepts) else { return false };
     let Body::Event { event: Event { kind: EventKind::Message { text, .. }, .. }, .. } = &mut lines[at].body else {
         return false;
     };
@@ -189,54 +189,54 @@ fn change_told(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-fn change_text(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_finals(lines, dice, is_message, |events, at| {
+fn change_text(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_finals(lines, rng, is_message, |events, at| {
         if let EventKind::Message { text, .. } = &mut events[at].kind {
             *text = "changed".into();
         }
     })
 }
 
-fn change_agent(lines: &mut Lines, dice: &mut Dice) -> bool {
+fn change_agent(lines: &mut Lines, rng: &mut Rng) -> bool {
     let shown = shown(lines);
-    let is_so = |event: &Event| {
+    let accepts = |event: &Event| {
         matches!(event.kind, EventKind::Assigned { .. }) && shown.contains(&(event.session.clone(), event.seq))
     };
-    change_finals(lines, dice, is_so, |events, at| {
+    change_finals(lines, rng, accepts, |events, at| {
         events[at].kind = EventKind::Assigned { agent: AgentId::from("a9") };
     })
 }
 
-fn change_giver(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let is_so = |event: &Event| matches!(event.kind, EventKind::Queued { .. });
-    change_finals(lines, dice, is_so, |events, at| {
+fn change_requeuer(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let accepts = |event: &Event| matches!(event.kind, EventKind::Queued { .. });
+    change_finals(lines, rng, accepts, |events, at| {
         events[at].kind = EventKind::Queued { by: Party::Agent(AgentId::from("a9")) };
     })
 }
 
-/// The events that clients were told.
+/// Returns the events that were delivered to clients.
 fn shown(lines: &Lines) -> Vec<(SessionId, Seq)> {
-    let told = |line: &Record| match &line.body {
+    let pushed = |line: &Record| match &line.body {
         Body::Event { event, .. } => Some((event.session.clone(), event.seq)),
         _ => None,
     };
-    lines.iter().filter_map(told).collect()
+    lines.iter().filter_map(pushed).collect()
 }
 
-fn change_author(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_finals(lines, dice, is_message, |events, at| {
+fn change_author(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_finals(lines, rng, is_message, |events, at| {
         if let EventKind::Message { from, .. } = &mut events[at].kind {
             *from = Party::Agent(AgentId::from("a9"));
         }
     })
 }
 
-fn drop_acked(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_finals_of_acked(lines, dice, |events, at| drop(events.remove(at)))
+fn drop_acked(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_finals_of_acked(lines, rng, |events, at| drop(events.remove(at)))
 }
 
-fn drop_acked_and_renumber(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_finals_of_acked(lines, dice, |events, at| {
+fn drop_acked_and_renumber(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_finals_of_acked(lines, rng, |events, at| {
         events.remove(at);
         for (seq, event) in (1..).map(Seq).zip(events) {
             event.seq = seq;
@@ -244,35 +244,35 @@ fn drop_acked_and_renumber(lines: &mut Lines, dice: &mut Dice) -> bool {
     })
 }
 
-fn double_acked(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_finals_of_acked(lines, dice, |events, at| {
+fn double_acked(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_finals_of_acked(lines, rng, |events, at| {
         let seq = Seq(events.len() as u64 + 1);
         let ts = events[events.len() - 1].ts;
         events.push(Event { seq, ts, ..events[at].clone() });
     })
 }
 
-fn drop_on_one_node(lines: &mut Lines, dice: &mut Dice) -> bool {
+fn drop_on_one_node(lines: &mut Lines, rng: &mut Rng) -> bool {
     let has = |body: &Body| matches!(body, Body::Final { events, .. } if !events.is_empty());
-    let Some(at) = find(lines, dice, has) else { return false };
+    let Some(at) = find(lines, rng, has) else { return false };
     let Body::Final { events, .. } = &mut lines[at].body else { return false };
-    events.remove(dice.roll(events.len()));
+    events.remove(rng.roll(events.len()));
     true
 }
 
-fn drop_final(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some(at) = find(lines, dice, |body| matches!(body, Body::Final { .. })) else { return false };
+fn drop_final(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some(at) = find(lines, rng, |body| matches!(body, Body::Final { .. })) else { return false };
     lines.remove(at);
     true
 }
 
-fn add_refused(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let refused = find_op(lines, dice, |session, op| match op.what {
-        What::Send { text, .. } => session.message(text).is_some_and(|message| message.is_failed(session)),
+fn add_refused(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let refused = find_op(lines, rng, |session, op| match op.what {
+        Request::Send { text, .. } => session.message(text).is_some_and(|message| message.is_failed(session)),
         _ => false,
     });
     let Some((begin, _)) = refused else { return false };
-    let Body::Invoke { what: What::Send { session, text, .. }, client, .. } = lines[begin].body.clone() else {
+    let Body::Invoke { what: Request::Send { session, text, .. }, client, .. } = lines[begin].body.clone() else {
         return false;
     };
     let from = Index::of(lines, Limits::default()).clients[&client].who.party();
@@ -288,33 +288,33 @@ fn add_refused(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-/// Whether a message was sent only once, so that a change of this operation's end changes all that is known of the message.
+/// Whether a message was sent only once, so that this operation's result is all that is known about it.
 fn is_single(session: &Session<'_>, op: &Op<'_>) -> bool {
-    let What::Send { text, .. } = op.what else { return false };
+    let Request::Send { text, .. } = op.what else { return false };
     op.acked().is_some()
         && session.message(text).is_some_and(|message| message.attempts.len() == 1)
-        // A message that was taken back is in no final history.
-        && session.places(text).len() == 1
+        // The text of a recalled message is in no final history.
+        && session.seqs_of(text).len() == 1
 }
 
-fn refuse_acked(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some((_, Some(end))) = find_op(lines, dice, is_single) else { return false };
+fn refuse_acked(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some((_, Some(end))) = find_op(lines, rng, is_single) else { return false };
     let Body::Ok { op, .. } = lines[end].body else { return false };
     lines[end].body = Body::Fail { op, code: "overloaded".to_owned() };
     true
 }
 
-fn change_ack(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some((_, Some(end))) = find_op(lines, dice, is_single) else { return false };
+fn change_ack(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some((_, Some(end))) = find_op(lines, rng, is_single) else { return false };
     let Body::Ok { result: Some(Reply::Sent { seq, .. }), .. } = &mut lines[end].body else { return false };
     seq.0 += 1;
     true
 }
 
 /// Swaps the seqs of two messages in all lines, where one was acked before the other began.
-fn swap_everywhere(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let right = lines.clone();
-    let index = Index::of(&right, Limits::default());
+fn swap_everywhere(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let valid = lines.clone();
+    let index = Index::of(&valid, Limits::default());
     let mut pairs = Vec::new();
     for session in index.sessions.values() {
         let acked: Vec<&Op<'_>> = session.ops.iter().filter(|op| is_single(session, op)).collect();
@@ -326,7 +326,7 @@ fn swap_everywhere(lines: &mut Lines, dice: &mut Dice) -> bool {
     if pairs.is_empty() {
         return false;
     }
-    let (session, a, b) = pairs.swap_remove(dice.roll(pairs.len()));
+    let (session, a, b) = pairs.swap_remove(rng.roll(pairs.len()));
     let of = &index.sessions[&session];
     let (Some(at_a), Some(at_b)) = (of.position(a), of.position(b)) else { return false };
     let (old_a, old_b) = (of.events[at_a].clone(), of.events[at_b].clone());
@@ -355,8 +355,8 @@ fn swap_everywhere(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-fn make_stale(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let stale = find_op(lines, dice, |session, op| {
+fn make_stale(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let stale = find_op(lines, rng, |session, op| {
         op.page().is_some_and(|(.., head, _)| head > 0 && session.timeline.known_before(op.invoked) as u64 == head)
     });
     let Some((_, Some(end))) = stale else { return false };
@@ -366,19 +366,19 @@ fn make_stale(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-fn drop_from_page(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some((_, Some(end))) = find_op(lines, dice, |_, op| op.page().is_some_and(|(events, ..)| !events.is_empty()))
+fn drop_from_page(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some((_, Some(end))) = find_op(lines, rng, |_, op| op.page().is_some_and(|(events, ..)| !events.is_empty()))
     else {
         return false;
     };
     let Body::Ok { result: Some(Reply::History { events, .. }), .. } = &mut lines[end].body else { return false };
-    events.remove(dice.roll(events.len()));
+    events.remove(rng.roll(events.len()));
     true
 }
 
-fn turn_cursor_back(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let is_so = |body: &Body| matches!(body, Body::Cursor { received, .. } if *received > 0);
-    let Some(at) = find(lines, dice, is_so) else { return false };
+fn rewind_cursor(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let accepts = |body: &Body| matches!(body, Body::Cursor { received, .. } if *received > 0);
+    let Some(at) = find(lines, rng, accepts) else { return false };
     let mut again = lines[at].clone();
     if let Body::Cursor { received, .. } = &mut again.body {
         *received -= 1;
@@ -387,16 +387,16 @@ fn turn_cursor_back(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-fn change_hash(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let is_so = |body: &Body| matches!(body, Body::Hash { applied: Applied(100), .. });
-    let Some(at) = find(lines, dice, is_so) else { return false };
+fn change_hash(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let accepts = |body: &Body| matches!(body, Body::Hash { applied: Applied(100), .. });
+    let Some(at) = find(lines, rng, accepts) else { return false };
     let Body::Hash { hash, .. } = &mut lines[at].body else { return false };
     hash.push('0');
     true
 }
 
-fn serve_twice(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some(at) = find(lines, dice, |body| matches!(body, Body::Serving { .. })) else { return false };
+fn serve_twice(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some(at) = find(lines, rng, |body| matches!(body, Body::Serving { .. })) else { return false };
     let mut again = lines[at].clone();
     if let Body::Serving { node, .. } = &mut again.body {
         node.0 = node.0 % 3 + 1;
@@ -405,45 +405,45 @@ fn serve_twice(lines: &mut Lines, dice: &mut Dice) -> bool {
     true
 }
 
-fn delay_ready(lines: &mut Lines, dice: &mut Dice) -> bool {
+fn delay_ready(lines: &mut Lines, rng: &mut Rng) -> bool {
     let ready = |body: &Body| matches!(body, Body::Ready { .. });
-    if dice.roll(2) == 0 {
+    if rng.roll(2) == 0 {
         lines.retain(|line| !ready(&line.body));
         return true;
     }
-    let Some(at) = find(lines, dice, ready) else { return false };
+    let Some(at) = find(lines, rng, ready) else { return false };
     lines[at].body = Body::Ready { since: u64::MAX };
     true
 }
 
-/// Adds a refusal right after the holder's own send was acked, while no operation is active that could take the session away.
-fn refuse_holder(lines: &mut Lines, dice: &mut Dice) -> bool {
+/// Adds a refusal while the agent certainly holds the session and no pending operation could take it away.
+fn refuse_holder(lines: &mut Lines, rng: &mut Rng) -> bool {
     let index = Index::of(lines, Limits::default());
-    let mut places = Vec::new();
+    let mut spots = Vec::new();
     for session in index.sessions.values() {
-        for span in &session.talk.spans {
+        for span in &session.ownership.spans {
             let from = session.timeline.latest[span.from];
             let to = span.to.map_or(Line(lines.len()), |to| session.timeline.earliest[to]);
             if from < to && from.0 + 1 < to.0 {
-                places.push((session.id.clone(), span.agent.clone(), from.0));
+                spots.push((session.id.clone(), span.agent.clone(), from.0));
             }
         }
     }
-    if places.is_empty() {
+    if spots.is_empty() {
         return false;
     }
-    let (session, agent, at) = places.swap_remove(dice.roll(places.len()));
-    let is_of = |line: &&Record| matches!(&line.body, Body::Client { who: Who::Agent(one), .. } if *one == agent);
+    let (session, agent, at) = spots.swap_remove(rng.roll(spots.len()));
+    let is_of = |line: &&Record| matches!(&line.body, Body::Client { who: Actor::Agent(one), .. } if *one == agent);
     let Some(Body::Client { client, .. }) = lines.iter().find(is_of).map(|line| &line.body) else { return false };
     let (client, op, t) = (*client, OpId(1_000_000), lines[at].t);
-    let what = What::Close { session, seen: None };
-    let code = refusals::CODES[dice.roll(refusals::CODES.len())].to_owned();
+    let what = Request::Close { session, seen: None };
+    let code = refusals::CODES[rng.roll(refusals::CODES.len())].to_owned();
     let both = [Body::Invoke { op, client, what }, Body::Fail { op, code }];
     lines.splice(at..at, both.map(|body| Record { t, body }));
     true
 }
 
-/// Removes all operations like the one at this line.
+/// Removes all operations that equal the one at this line.
 fn drop_like(lines: &mut Lines, begin: usize) {
     let Body::Invoke { client, what, .. } = lines[begin].body.clone() else { return };
     let like: Vec<OpId> = lines
@@ -461,33 +461,34 @@ fn drop_like(lines: &mut Lines, begin: usize) {
     });
 }
 
-fn drop_moves(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let found = find_op(lines, dice, |session, op| match op.what {
-        What::Move { agent, .. } => session.talk.moves().any(|span| span.agent == agent),
+fn drop_moves(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let found = find_op(lines, rng, |session, op| match op.what {
+        Request::Move { agent, .. } => session.ownership.moves().any(|span| span.agent == agent),
         _ => false,
     });
     found.map(|(begin, _)| drop_like(lines, begin)).is_some()
 }
 
-fn drop_closes(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let found = find_op(lines, dice, |session, op| {
+fn drop_closes(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let found = find_op(lines, rng, |session, op| {
         let by_it = |event: &Event| matches!(&event.kind, EventKind::Closed { by } if *by == op.by);
         // A person may close from two clients, and then the other client's close may have caused the event.
-        let closes = session.ops.iter().filter(|other| matches!(other.what, What::Close { .. }) && other.by == op.by);
-        matches!(op.what, What::Close { .. }) && session.events.iter().any(by_it) && { closes }
+        let closes =
+            session.ops.iter().filter(|other| matches!(other.what, Request::Close { .. }) && other.by == op.by);
+        matches!(op.what, Request::Close { .. }) && session.events.iter().any(by_it) && { closes }
             .all(|other| other.client == op.client)
     });
     found.map(|(begin, _)| drop_like(lines, begin)).is_some()
 }
 
-fn change_sender(lines: &mut Lines, dice: &mut Dice) -> bool {
+fn change_sender(lines: &mut Lines, rng: &mut Rng) -> bool {
     let of_agent = |session: &Session<'_>, op: &Op<'_>| is_single(session, op) && matches!(op.by, Party::Agent(_));
-    let Some((begin, _)) = find_op(lines, dice, of_agent) else { return false };
+    let Some((begin, _)) = find_op(lines, rng, of_agent) else { return false };
     let Body::Invoke { client: sender, .. } = lines[begin].body else { return false };
     let agents: Vec<(ClientId, AgentId)> = lines
         .iter()
         .filter_map(|line| match &line.body {
-            Body::Client { client, who: Who::Agent(agent) } => Some((*client, agent.clone())),
+            Body::Client { client, who: Actor::Agent(agent) } => Some((*client, agent.clone())),
             _ => None,
         })
         .collect();

@@ -1,28 +1,29 @@
-//! Tests with short histories about what is stored: acks, refusals, unknown outcomes, authors, payloads, seqs and nodes.
+//! Tests the checks of stored data on short histories: acks, refusals, unknown outcomes, authors, payloads, seqs and
+//! nodes.
 
-use super::book::*;
+use super::builder::*;
 use crate::history::*;
 
-fn two_sends() -> Book {
-    let mut book = Book::new();
-    book.sent(VISITOR, 1, "x", 1).sent(VISITOR, 2, "y", 2);
-    book
+fn two_sends() -> HistoryBuilder {
+    let mut builder = HistoryBuilder::new();
+    builder.sent(VISITOR, 1, "x", 1).sent(VISITOR, 2, "y", 2);
+    builder
 }
 
 #[test]
-fn an_acked_send_at_its_place_passes() {
+fn an_acked_send_stored_at_its_seq_passes() {
     two_sends().finals(&[visitor(1, "x"), visitor(2, "y")]).passes();
 }
 
 #[test]
-fn a_repeated_send_with_its_first_seq_passes() {
-    let mut book = two_sends();
-    book.did(VISITOR, send(1, "x"), Some(Reply::Sent { seq: Seq(1), ts: 1, dup: true }));
-    book.finals(&[visitor(1, "x"), visitor(2, "y")]).passes();
+fn a_retried_send_with_its_original_seq_passes() {
+    let mut builder = two_sends();
+    builder.did(VISITOR, send(1, "x"), Some(Reply::Sent { seq: Seq(1), ts: 1, dup: true }));
+    builder.finals(&[visitor(1, "x"), visitor(2, "y")]).passes();
 }
 
 #[test]
-fn an_acked_send_that_is_lost_doubled_moved_or_another_s_is_found() {
+fn a_lost_duplicated_moved_or_altered_send_is_detected() {
     two_sends().finals(&[visitor(1, "x")]).breaks("acked-once");
     two_sends().finals(&[visitor(1, "x"), visitor(2, "y"), visitor(3, "y")]).breaks("acked-once");
     two_sends().finals(&[visitor(1, "y"), visitor(2, "x")]).breaks("acked-once");
@@ -32,67 +33,67 @@ fn an_acked_send_that_is_lost_doubled_moved_or_another_s_is_found() {
 }
 
 #[test]
-fn a_repeated_send_with_another_seq_is_found() {
-    let mut book = two_sends();
-    book.sent(VISITOR, 1, "x", 3);
-    book.finals(&[visitor(1, "x"), visitor(2, "y"), visitor(3, "x")]).breaks("acked-once");
+fn a_retried_send_with_another_seq_is_detected() {
+    let mut builder = two_sends();
+    builder.sent(VISITOR, 1, "x", 3);
+    builder.finals(&[visitor(1, "x"), visitor(2, "y"), visitor(3, "x")]).breaks("acked-once");
 }
 
 #[test]
 fn a_refused_send_must_leave_no_trace() {
-    let mut book = Book::new();
-    book.refused(VISITOR, send(1, "x"), "overloaded").sent(VISITOR, 1, "y", 1);
-    book.clone().finals(&[visitor(1, "y")]).passes();
-    book.clone().finals(&[visitor(1, "y"), visitor(2, "x")]).breaks("failed-never");
-    book.clone().final_of(1, &[visitor(1, "y")]).final_of(2, &[visitor(1, "x")]).breaks("failed-never");
-    book.told(VISITOR, 1, &[visitor(1, "x")]).finals(&[visitor(1, "y")]).breaks("failed-never");
+    let mut builder = HistoryBuilder::new();
+    builder.refused(VISITOR, send(1, "x"), "overloaded").sent(VISITOR, 1, "y", 1);
+    builder.clone().finals(&[visitor(1, "y")]).passes();
+    builder.clone().finals(&[visitor(1, "y"), visitor(2, "x")]).breaks("failed-never");
+    builder.clone().final_of(1, &[visitor(1, "y")]).final_of(2, &[visitor(1, "x")]).breaks("failed-never");
+    builder.delivered(VISITOR, 1, &[visitor(1, "x")]).finals(&[visitor(1, "y")]).breaks("failed-never");
 }
 
 #[test]
-fn a_send_of_unknown_outcome_stands_once_or_nowhere() {
-    let mut book = Book::new();
-    let op = book.invoke(VISITOR, send(1, "x"));
-    book.unknown(op);
-    book.clone().finals(&[]).passes();
-    book.clone().finals(&[visitor(1, "x")]).passes();
-    book.clone().finals(&[visitor(1, "x"), visitor(2, "x")]).breaks("unknown-at-most-once");
-    // An operation without a line for its end has an unknown outcome too.
-    book.lines.pop();
-    book.finals(&[visitor(1, "x"), visitor(2, "x")]).breaks("unknown-at-most-once");
+fn a_send_with_an_unknown_outcome_is_stored_at_most_once() {
+    let mut builder = HistoryBuilder::new();
+    let op = builder.invoke(VISITOR, send(1, "x"));
+    builder.unknown(op);
+    builder.clone().finals(&[]).passes();
+    builder.clone().finals(&[visitor(1, "x")]).passes();
+    builder.clone().finals(&[visitor(1, "x"), visitor(2, "x")]).breaks("unknown-at-most-once");
+    // An operation without a result record also has an unknown outcome.
+    builder.lines.pop();
+    builder.finals(&[visitor(1, "x"), visitor(2, "x")]).breaks("unknown-at-most-once");
 }
 
 #[test]
-fn one_number_of_a_device_is_one_message() {
-    let mut book = Book::new();
-    let op = book.invoke(VISITOR, send(1, "x"));
-    book.unknown(op).sent(VISITOR, 1, "y", 2);
-    book.finals(&[visitor(1, "x"), visitor(2, "y")]).breaks("unknown-at-most-once");
+fn a_send_number_of_a_device_identifies_one_message() {
+    let mut builder = HistoryBuilder::new();
+    let op = builder.invoke(VISITOR, send(1, "x"));
+    builder.unknown(op).sent(VISITOR, 1, "y", 2);
+    builder.finals(&[visitor(1, "x"), visitor(2, "y")]).breaks("unknown-at-most-once");
 }
 
 #[test]
-fn a_message_that_nobody_sent_or_that_bears_another_s_name_is_found() {
+fn an_unsent_or_misattributed_message_is_detected() {
     two_sends().finals(&[visitor(1, "x"), visitor(2, "y"), visitor(3, "z")]).breaks("authors");
     two_sends().finals(&[visitor(1, "x"), agent(2, "b", "y")]).breaks("authors");
     two_sends().finals(&[visitor(1, "x"), agent(2, "system", "y")]).breaks("authors");
 }
 
 #[test]
-fn a_seq_that_is_two_events_is_found_whoever_saw_it() {
-    let right = [visitor(1, "x"), visitor(2, "y")];
-    let wrong = [visitor(1, "x"), visitor(2, "z")];
-    two_sends().told(VISITOR, 1, &right).finals(&right).passes();
-    two_sends().told(VISITOR, 1, &wrong).finals(&right).breaks("one-payload");
-    two_sends().final_of(1, &right).final_of(2, &wrong).breaks("one-payload");
-    two_sends().did(VISITOR, history(0, 9), page(&wrong, 2)).finals(&right).breaks("one-payload");
-    two_sends().finals(&wrong).breaks("one-payload");
+fn conflicting_events_at_one_seq_are_detected_in_any_source() {
+    let valid = [visitor(1, "x"), visitor(2, "y")];
+    let invalid = [visitor(1, "x"), visitor(2, "z")];
+    two_sends().delivered(VISITOR, 1, &valid).finals(&valid).passes();
+    two_sends().delivered(VISITOR, 1, &invalid).finals(&valid).breaks("one-payload");
+    two_sends().final_of(1, &valid).final_of(2, &invalid).breaks("one-payload");
+    two_sends().did(VISITOR, history(0, 9), page(&invalid, 2)).finals(&valid).breaks("one-payload");
+    two_sends().finals(&invalid).breaks("one-payload");
     let foreign = Event { session: SessionId::from("t"), ..visitor(2, "y") };
-    two_sends().final_of(1, &right).final_of(2, &[visitor(1, "x"), foreign]).breaks("one-payload");
+    two_sends().final_of(1, &valid).final_of(2, &[visitor(1, "x"), foreign]).breaks("one-payload");
 }
 
 #[test]
-fn seqs_count_from_one_and_times_never_fall() {
-    let right = [visitor(1, "x"), visitor(2, "y")];
-    two_sends().final_of(1, &right).final_of(2, &[visitor(2, "y")]).breaks("gapless-finals");
+fn seqs_are_gapless_from_one_and_timestamps_never_decrease() {
+    let valid = [visitor(1, "x"), visitor(2, "y")];
+    two_sends().final_of(1, &valid).final_of(2, &[visitor(2, "y")]).breaks("gapless-finals");
     two_sends().finals(&[visitor(1, "x"), visitor(3, "y")]).breaks("gapless-finals");
     two_sends().finals(&[visitor(1, "x"), visitor(1, "y")]).breaks("gapless-finals");
     let earlier = Event { ts: 0, ..visitor(2, "y") };
@@ -100,38 +101,38 @@ fn seqs_count_from_one_and_times_never_fall() {
 }
 
 #[test]
-fn every_node_tells_the_same_of_every_session() {
-    let right = [visitor(1, "x"), visitor(2, "y")];
-    two_sends().final_of(1, &right).final_of(2, &right[..1]).breaks("finals-agree");
-    two_sends().final_of(1, &right).breaks("finals-agree");
+fn all_nodes_must_return_the_same_final_histories() {
+    let valid = [visitor(1, "x"), visitor(2, "y")];
+    two_sends().final_of(1, &valid).final_of(2, &valid[..1]).breaks("finals-agree");
+    two_sends().final_of(1, &valid).breaks("finals-agree");
     two_sends().breaks("finals-agree");
     let later = Event { ts: 3, ..visitor(2, "y") };
-    two_sends().final_of(1, &right).final_of(2, &[visitor(1, "x"), later]).breaks("finals-agree");
-    let mut book = two_sends();
+    two_sends().final_of(1, &valid).final_of(2, &[visitor(1, "x"), later]).breaks("finals-agree");
+    let mut builder = two_sends();
     let other = SessionId::from("t");
     for node in [1, 2] {
-        book.note(Body::Final { node: NodeId(node), session: other.clone(), events: Vec::new() });
+        builder.record(Body::Final { node: NodeId(node), session: other.clone(), events: Vec::new() });
     }
-    book.finals(&right).breaks("finals-agree");
+    builder.finals(&valid).breaks("finals-agree");
 }
 
 #[test]
-fn a_file_that_is_no_history_is_found() {
-    let mut book = two_sends();
-    book.finals(&[visitor(1, "x"), visitor(2, "y")]);
-    let edit = |change: &dyn Fn(&mut Book)| {
-        let mut book = book.clone();
-        change(&mut book);
-        book.breaks("well-formed");
+fn a_malformed_history_is_detected() {
+    let mut builder = two_sends();
+    builder.finals(&[visitor(1, "x"), visitor(2, "y")]);
+    let edit = |change: &dyn Fn(&mut HistoryBuilder)| {
+        let mut builder = builder.clone();
+        change(&mut builder);
+        builder.breaks("well-formed");
     };
-    edit(&|book| book.lines.clear());
-    edit(&|book| _ = book.lines.remove(0));
-    edit(&|book| book.lines.last_mut().unwrap().t = 0);
-    edit(&|book| _ = book.acked(1, 1));
-    edit(&|book| _ = book.acked(99, 1));
-    edit(&|book| _ = book.sent(77, 1, "z", 3));
-    edit(&|book| _ = book.did(VISITOR, close(), page(&[], 0)));
-    edit(&|book| _ = book.sent(VISITOR, 9, "x", 3));
-    edit(&|book| _ = book.sent(OPERATOR, 9, "o", 3));
-    edit(&|book| _ = book.final_of(9, &[]));
+    edit(&|builder| builder.lines.clear());
+    edit(&|builder| _ = builder.lines.remove(0));
+    edit(&|builder| builder.lines.last_mut().unwrap().t = 0);
+    edit(&|builder| _ = builder.acked(1, 1));
+    edit(&|builder| _ = builder.acked(99, 1));
+    edit(&|builder| _ = builder.sent(77, 1, "z", 3));
+    edit(&|builder| _ = builder.did(VISITOR, close(), page(&[], 0)));
+    edit(&|builder| _ = builder.sent(VISITOR, 9, "x", 3));
+    edit(&|builder| _ = builder.sent(OPERATOR, 9, "o", 3));
+    edit(&|builder| _ = builder.final_of(9, &[]));
 }

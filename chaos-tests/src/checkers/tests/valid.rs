@@ -10,7 +10,7 @@ use crate::checkers::faults::check_faults;
 use crate::checkers::verdict::Outcome;
 use crate::history::read::from_lines;
 
-/// Runs in which searches are counted.
+/// The number of runs over which abandoned searches are counted.
 const RUNS: u64 = 2_000;
 
 proptest! {
@@ -25,14 +25,14 @@ proptest! {
     ) {
         let records = history(Shape { seed, sessions, agents, ops });
         let verdict = check_all(&records).with_faults(check_faults(&records, &[("kill", 1)]));
-        // A search may be given up. Another test checks how often.
-        let is_right = matches!(verdict.outcome(), Outcome::Passed | Outcome::Undecided);
-        prop_assert!(is_right, "{}", verdict);
+        // A search may give up. Another test checks how often that happens.
+        let is_acceptable = matches!(verdict.outcome(), Outcome::Passed | Outcome::Undecided);
+        prop_assert!(is_acceptable, "{}", verdict);
     }
 }
 
 #[test]
-fn every_property_has_something_to_look_at_in_a_long_run() {
+fn a_long_run_exercises_every_property() {
     let verdict = check_all(&history(Shape { seed: 5, sessions: 20, agents: 4, ops: 20_000 }));
     assert_eq!(verdict.outcome(), Outcome::Passed, "{verdict}");
     assert_eq!(verdict.idle().collect::<Vec<_>>(), Vec::<&str>::new());
@@ -56,7 +56,7 @@ fn two_hundred_thousand_operations_are_checked_in_seconds() {
 }
 
 #[test]
-fn the_search_for_an_order_is_seldom_given_up() {
+fn the_linearizability_search_rarely_gives_up() {
     let mut given_up = 0;
     for seed in 0..RUNS {
         let (sessions, agents) = (1 + seed as usize % 4, 1 + seed as usize % 3);
@@ -64,6 +64,6 @@ fn the_search_for_an_order_is_seldom_given_up() {
         assert_ne!(verdict.outcome(), Outcome::Failed, "{verdict}");
         given_up += u64::from(verdict.outcome() == Outcome::Undecided);
     }
-    println!("given up in {given_up} of {RUNS} runs");
-    assert!(given_up * 200 < RUNS, "given up in {given_up} of {RUNS} runs");
+    println!("the search gave up in {given_up} of {RUNS} runs");
+    assert!(given_up * 200 < RUNS, "the search gave up in {given_up} of {RUNS} runs");
 }

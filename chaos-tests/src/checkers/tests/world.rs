@@ -1,15 +1,15 @@
-//! Runs the reference system with clients, faults and a network that delays and loses requests, and records the history.
-//! Invariant: the same shape and seed give the same history, and it is a valid one.
+//! Runs the reference system with clients, faults and a slow, lossy network, and records the history.
+//! Invariant: the same shape and seed produce the same history, which is always valid.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::deeds::seen_by;
-use super::desk::{Has, Talk, agent_id, agent_number};
+use super::acts::seen_by;
+use super::desk::{Chat, Holder, agent_id, agent_number};
 use crate::history::*;
 
-pub use crate::dice::Dice;
+pub use crate::rng::Rng;
 
-/// Most requests in progress. With few sessions, the limit is `FLIGHTS_MAX_PER_SESSION` for each.
+/// The maximum number of requests in flight. With few sessions, `FLIGHTS_MAX_PER_SESSION` applies instead.
 const FLIGHTS_MAX: usize = 60;
 const FLIGHTS_MAX_PER_SESSION: usize = 20;
 
@@ -21,7 +21,7 @@ pub struct Shape {
     pub ops: u64,
 }
 
-/// How far a client has been told a session.
+/// A client's position in a session's event stream.
 #[derive(Clone, Copy)]
 enum Sub {
     Next(u64),
@@ -30,7 +30,7 @@ enum Sub {
 }
 
 pub(super) struct Person {
-    pub who: Who,
+    pub who: Actor,
     connected: Option<u64>,
     sockets: u64,
     subs: BTreeMap<usize, Sub>,
@@ -45,17 +45,17 @@ struct Draft {
     n: u64,
     /// The text that has no final answer yet.
     text: Option<String>,
-    /// Whether an attempt was lost, so that the number may or may not be used.
-    is_doubtful: bool,
+    /// Whether an attempt was lost, so that it is unknown whether the number is in use.
+    is_uncertain: bool,
 }
 
 impl Draft {
     fn on_device(device: u64) -> Draft {
-        Draft { device, n: 1, text: None, is_doubtful: false }
+        Draft { device, n: 1, text: None, is_uncertain: false }
     }
 
     fn answered(&mut self, is_ok: bool) {
-        match (is_ok, self.is_doubtful) {
+        match (is_ok, self.is_uncertain) {
             (true, _) => *self = Draft { n: self.n + 1, ..Draft::on_device(self.device) },
             // A late copy of the refused send may still arrive, so its number is not used again.
             (false, true) => *self = Draft::on_device(self.device + 1),
@@ -67,26 +67,26 @@ impl Draft {
 struct Flight {
     op: OpId,
     person: usize,
-    talk: usize,
-    what: What,
+    chat: usize,
+    what: Request,
     answer: Option<Result<Option<Reply>, &'static str>>,
     /// Whether the client still waits for the answer.
     is_awaited: bool,
 }
 
 pub struct World {
-    pub(super) dice: Dice,
+    pub(super) rng: Rng,
     shape: Shape,
     lines: Vec<Record>,
     now: u64,
-    pub(super) talks: Vec<Talk>,
+    pub(super) chats: Vec<Chat>,
     pub(super) people: Vec<Person>,
     flights: Vec<Flight>,
     ops: u64,
     pub(super) texts: u64,
-    /// What each party took back (false) or reacted to (true).
+    /// The messages that each party has recalled (false) or reacted to (true).
     pub(super) done: BTreeSet<(Party, usize, Seq, bool)>,
-    pub(super) told: BTreeSet<(usize, Seq)>,
+    pub(super) delivered: BTreeSet<(usize, Seq)>,
 }
 
 /// Records the history of a run.
@@ -102,58 +102,58 @@ pub fn history(shape: Shape) -> Vec<Record> {
 
 impl World {
     fn new(shape: Shape) -> World {
-        let talks = (0..shape.sessions).map(Talk::new).collect();
+        let chats = (0..shape.sessions).map(Chat::new).collect();
         let (lines, people, flights) = (Vec::new(), Vec::new(), Vec::new());
         let mut world = World {
-            dice: Dice::new(shape.seed),
+            rng: Rng::new(shape.seed),
             shape,
             lines,
             now: 0,
-            talks,
+            chats,
             people,
             flights,
             ops: 0,
             texts: 0,
             done: BTreeSet::new(),
-            told: BTreeSet::new(),
+            delivered: BTreeSet::new(),
         };
         let nodes = (1..=3).map(NodeId).collect();
         let sessions = shape.sessions as u64;
-        world.note(Body::Run { seed: shape.seed, nodes, shards: 2, sessions, kind: RunKind::Sim });
+        world.record(Body::Run { seed: shape.seed, nodes, shards: 2, sessions, kind: RunKind::Sim });
         for session in 0..shape.sessions {
-            let who = Who::Visitor(world.talks[session].id.clone());
-            for _ in 0..1 + world.dice.roll(2) {
+            let who = Actor::Visitor(world.chats[session].id.clone());
+            for _ in 0..1 + world.rng.roll(2) {
                 world.add_person(who.clone());
             }
         }
         for agent in 0..shape.agents {
-            for _ in 0..1 + world.dice.roll(2) {
-                world.add_person(Who::Agent(agent_id(agent)));
+            for _ in 0..1 + world.rng.roll(2) {
+                world.add_person(Actor::Agent(agent_id(agent)));
             }
         }
-        world.add_person(Who::Operator);
+        world.add_person(Actor::Operator);
         world
     }
 
-    fn note(&mut self, body: Body) {
-        self.now += 1 + self.dice.roll(50) as u64;
+    fn record(&mut self, body: Body) {
+        self.now += 1 + self.rng.roll(50) as u64;
         self.lines.push(Record { t: self.now, body });
     }
 
-    fn add_person(&mut self, who: Who) {
+    fn add_person(&mut self, who: Actor) {
         let client = ClientId(self.people.len() as u64 + 1);
-        self.note(Body::Client { client, who: who.clone() });
+        self.record(Body::Client { client, who: who.clone() });
         let (subs, drafts) = (BTreeMap::new(), BTreeMap::new());
         self.people.push(Person { who, connected: None, sockets: 0, subs, drafts });
         self.connect(self.people.len() - 1);
     }
 
     fn step(&mut self) {
-        if self.flights.len() > FLIGHTS_MAX.min(self.talks.len() * FLIGHTS_MAX_PER_SESSION) {
+        if self.flights.len() > FLIGHTS_MAX.min(self.chats.len() * FLIGHTS_MAX_PER_SESSION) {
             self.apply();
             return self.answer();
         }
-        match self.dice.roll(100) {
+        match self.rng.roll(100) {
             0..18 => self.begin_send(),
             18..22 => self.begin_act(),
             22..25 => self.begin_close(),
@@ -165,57 +165,57 @@ impl World {
             82..83 => self.lose(),
             83..88 => self.assign(),
             88..96 => {
-                let person = self.dice.roll(self.people.len());
-                self.tell(person, 4);
+                let person = self.rng.roll(self.people.len());
+                self.deliver(person, 4);
             }
-            96..98 => self.tell_cursor(),
+            96..98 => self.deliver_cursor(),
             98 => self.reconnect(),
-            _ if self.dice.roll(50) == 0 => self.fault(false),
-            _ if self.dice.roll(2) == 0 => self.give_back(),
+            _ if self.rng.roll(50) == 0 => self.fault(false),
+            _ if self.rng.roll(2) == 0 => self.requeue(),
             _ => self.close_by_system(),
         }
     }
 
-    /// A random person and a session for it to write in. An agent mostly gets a session that it holds.
+    /// Picks a random person and a session to write in. An agent usually gets a session that it holds.
     pub(super) fn choose(&mut self) -> (usize, usize) {
         loop {
-            let person = self.dice.roll(self.people.len() - 1);
-            let talk = self.dice.roll(self.talks.len());
+            let person = self.rng.roll(self.people.len() - 1);
+            let chat = self.rng.roll(self.chats.len());
             match &self.people[person].who {
-                Who::Visitor(session) => return (person, session.0[1..].parse().expect("ids are made here")),
-                Who::Agent(agent) => {
-                    let held = Has::Agent(agent_number(agent));
-                    let near = (0..self.talks.len().min(50)).map(|step| (talk + step) % self.talks.len());
-                    let of_it = { near }.find(|talk| self.talks[*talk].has == held);
-                    match of_it {
-                        Some(talk) if self.dice.roll(16) > 0 => return (person, talk),
-                        _ if self.dice.roll(16) == 0 => return (person, talk),
+                Actor::Visitor(session) => return (person, session.0[1..].parse().expect("the ID is `s<number>`")),
+                Actor::Agent(agent) => {
+                    let held = Holder::Agent(agent_number(agent));
+                    let near = (0..self.chats.len().min(50)).map(|step| (chat + step) % self.chats.len());
+                    let own = { near }.find(|chat| self.chats[*chat].holder == held);
+                    match own {
+                        Some(chat) if self.rng.roll(16) > 0 => return (person, chat),
+                        _ if self.rng.roll(16) == 0 => return (person, chat),
                         _ => {}
                     }
                 }
-                Who::Operator => unreachable!("the operator is the last"),
+                Actor::Operator => unreachable!("the operator is never picked"),
             }
         }
     }
 
-    pub(super) fn begin(&mut self, person: usize, talk: usize, what: What) {
+    pub(super) fn begin(&mut self, person: usize, chat: usize, what: Request) {
         self.ops += 1;
         let op = OpId(self.ops);
-        self.note(Body::Invoke { op, client: ClientId(person as u64 + 1), what: what.clone() });
-        self.flights.push(Flight { op, person, talk, what, answer: None, is_awaited: true });
+        self.record(Body::Invoke { op, client: ClientId(person as u64 + 1), what: what.clone() });
+        self.flights.push(Flight { op, person, chat, what, answer: None, is_awaited: true });
     }
 
     fn begin_send(&mut self) {
-        let (person, talk) = self.choose();
+        let (person, chat) = self.choose();
         if self.flights.iter().any(|flight| {
             flight.is_awaited
-                && (flight.person, flight.talk) == (person, talk)
-                && matches!(flight.what, What::Send { .. })
+                && (flight.person, flight.chat) == (person, chat)
+                && matches!(flight.what, Request::Send { .. })
         }) {
             return;
         }
-        let gives_up = self.dice.roll(6) == 0;
-        let draft = self.people[person].drafts.entry(talk).or_insert(Draft::on_device(1));
+        let gives_up = self.rng.roll(6) == 0;
+        let draft = self.people[person].drafts.entry(chat).or_insert(Draft::on_device(1));
         if draft.text.is_some() && gives_up {
             *draft = Draft::on_device(draft.device + 1);
         }
@@ -225,75 +225,75 @@ impl World {
         });
         let device = DeviceId::from(format!("c{person}-d{}", draft.device).as_str());
         let (n, text) = (draft.n, text.as_str().into());
-        let session = self.talks[talk].id.clone();
-        self.begin(person, talk, What::Send { session, device, n, text });
+        let session = self.chats[chat].id.clone();
+        self.begin(person, chat, Request::Send { session, device, n, text });
     }
 
     fn begin_close(&mut self) {
-        let (person, talk) = self.choose();
-        let session = self.talks[talk].id.clone();
-        self.begin(person, talk, What::Close { session, seen: None });
+        let (person, chat) = self.choose();
+        let session = self.chats[chat].id.clone();
+        self.begin(person, chat, Request::Close { session, seen: None });
     }
 
     fn begin_move(&mut self) {
-        let talk = self.dice.roll(self.talks.len());
-        let agent = agent_id(self.dice.roll(self.shape.agents));
-        let session = self.talks[talk].id.clone();
-        self.begin(self.people.len() - 1, talk, What::Move { session, agent });
+        let chat = self.rng.roll(self.chats.len());
+        let agent = agent_id(self.rng.roll(self.shape.agents));
+        let session = self.chats[chat].id.clone();
+        self.begin(self.people.len() - 1, chat, Request::Move { session, agent });
     }
 
     fn begin_read(&mut self) {
-        let (person, talk) = self.choose();
-        let head = self.talks[talk].head();
-        let after = head.saturating_sub(self.dice.roll(12) as u64);
-        let limit = 1 + self.dice.roll(15) as u64;
-        let session = self.talks[talk].id.clone();
-        self.begin(person, talk, What::History { session, after, limit });
+        let (person, chat) = self.choose();
+        let head = self.chats[chat].head();
+        let after = head.saturating_sub(self.rng.roll(12) as u64);
+        let limit = 1 + self.rng.roll(15) as u64;
+        let session = self.chats[chat].id.clone();
+        self.begin(person, chat, Request::History { session, after, limit });
     }
 
     fn begin_cursor(&mut self) {
-        let (person, talk) = self.choose();
-        let head = self.talks[talk].head() as usize + 1;
-        let received = (self.dice.roll(3) > 0).then(|| self.dice.roll(head) as u64);
-        let read = (self.dice.roll(2) > 0).then(|| self.dice.roll(head) as u64);
-        let session = self.talks[talk].id.clone();
-        self.begin(person, talk, What::Cursor { session, received, read });
+        let (person, chat) = self.choose();
+        let head = self.chats[chat].head() as usize + 1;
+        let received = (self.rng.roll(3) > 0).then(|| self.rng.roll(head) as u64);
+        let read = (self.rng.roll(2) > 0).then(|| self.rng.roll(head) as u64);
+        let session = self.chats[chat].id.clone();
+        self.begin(person, chat, Request::Cursor { session, received, read });
     }
 
     fn apply(&mut self) {
-        let at = self.dice.roll(self.flights.len());
+        let at = self.rng.roll(self.flights.len());
         let Some(flight) = self.flights.get_mut(at).filter(|flight| flight.answer.is_none()) else { return };
-        let talk = &mut self.talks[flight.talk];
-        let before = talk.has;
-        flight.answer = Some(talk.apply(&self.people[flight.person].who.party(), &flight.what));
-        let (number, has) = (flight.talk, talk.has);
+        let chat = &mut self.chats[flight.chat];
+        let before = chat.holder;
+        flight.answer = Some(chat.apply(&self.people[flight.person].who.party(), &flight.what));
+        let (number, holder) = (flight.chat, chat.holder);
         if !self.flights[at].is_awaited {
             self.flights.swap_remove(at);
         }
-        if has != before {
+        if holder != before {
             self.follow(number);
         }
     }
 
     fn answer(&mut self) {
-        let at = self.dice.roll(self.flights.len());
+        let at = self.rng.roll(self.flights.len());
         if self.flights.get(at).is_none_or(|flight| !flight.is_awaited) {
             return;
         }
         if let Some(answer) = self.flights[at].answer.take() {
             let flight = self.flights.swap_remove(at);
-            self.hear(&flight, answer);
+            self.record_result(&flight, answer);
         }
     }
 
-    fn hear(&mut self, flight: &Flight, answer: Result<Option<Reply>, &'static str>) {
+    fn record_result(&mut self, flight: &Flight, answer: Result<Option<Reply>, &'static str>) {
         let op = flight.op;
-        if let (What::Send { .. }, Some(draft)) =
-            (&flight.what, self.people[flight.person].drafts.get_mut(&flight.talk))
+        if let (Request::Send { .. }, Some(draft)) =
+            (&flight.what, self.people[flight.person].drafts.get_mut(&flight.chat))
         {
             draft.answered(answer.is_ok());
         }
-        self.note(match answer {
+        self.record(match answer {
             Ok(result) => Body::Ok { op, result },
             Err(code) => Body::Fail { op, code: code.to_owned() },
         });
@@ -301,92 +301,92 @@ impl World {
 
     /// Makes a client give up waiting. Its request may still arrive.
     fn lose(&mut self) {
-        let at = self.dice.roll(self.flights.len());
+        let at = self.rng.roll(self.flights.len());
         let Some(flight) = self.flights.get_mut(at).filter(|flight| flight.is_awaited) else { return };
         flight.is_awaited = false;
         let op = flight.op;
-        if let (What::Send { .. }, Some(draft)) =
-            (&flight.what, self.people[flight.person].drafts.get_mut(&flight.talk))
+        if let (Request::Send { .. }, Some(draft)) =
+            (&flight.what, self.people[flight.person].drafts.get_mut(&flight.chat))
         {
-            draft.is_doubtful = true;
+            draft.is_uncertain = true;
         }
         if flight.answer.is_some() {
             self.flights.swap_remove(at);
         }
-        if self.dice.roll(4) > 0 {
-            self.note(Body::Unknown { op, why: "the connection broke".to_owned() });
+        if self.rng.roll(4) > 0 {
+            self.record(Body::Unknown { op, why: "the connection broke".to_owned() });
         }
     }
 
     fn assign(&mut self) {
-        let talk = self.dice.roll(self.talks.len());
-        if self.talks[talk].has == Has::Waiting {
-            self.talks[talk].assign(self.dice.roll(self.shape.agents));
-            self.follow(talk);
+        let chat = self.rng.roll(self.chats.len());
+        if self.chats[chat].holder == Holder::Waiting {
+            self.chats[chat].assign(self.rng.roll(self.shape.agents));
+            self.follow(chat);
         }
     }
 
     fn close_by_system(&mut self) {
-        let talk = self.dice.roll(self.talks.len());
-        if self.talks[talk].has != Has::Nobody && self.dice.roll(3) == 0 {
-            self.talks[talk].close(Party::System);
+        let chat = self.rng.roll(self.chats.len());
+        if self.chats[chat].holder != Holder::Idle && self.rng.roll(3) == 0 {
+            self.chats[chat].close(Party::System);
         }
     }
 
-    fn give_back(&mut self) {
-        let talk = self.dice.roll(self.talks.len());
-        if let Has::Agent(agent) = self.talks[talk].has {
-            let by = if self.dice.roll(2) == 0 { Party::System } else { Party::Agent(agent_id(agent)) };
-            self.talks[talk].give_back(by);
+    fn requeue(&mut self) {
+        let chat = self.rng.roll(self.chats.len());
+        if let Holder::Agent(agent) = self.chats[chat].holder {
+            let by = if self.rng.roll(2) == 0 { Party::System } else { Party::Agent(agent_id(agent)) };
+            self.chats[chat].requeue(by);
         }
     }
 
     /// Subscribes the holder's connected clients to the session.
-    fn follow(&mut self, talk: usize) {
-        let Has::Agent(agent) = self.talks[talk].has else { return };
+    fn follow(&mut self, chat: usize) {
+        let Holder::Agent(agent) = self.chats[chat].holder else { return };
         for person in &mut self.people {
-            if person.connected.is_some() && person.who == Who::Agent(agent_id(agent)) {
-                renew(person.subs.entry(talk).or_insert(Sub::Ended(0)), &self.talks[talk]);
+            if person.connected.is_some() && person.who == Actor::Agent(agent_id(agent)) {
+                renew(person.subs.entry(chat).or_insert(Sub::Ended(0)), &self.chats[chat]);
             }
         }
     }
 
     fn connect(&mut self, person: usize) {
-        let node = NodeId(1 + self.dice.roll(3) as u64);
-        let one = &mut self.people[person];
-        one.sockets += 1;
-        let socket = Socket(one.sockets);
-        one.connected = Some(socket.0);
-        match &one.who {
-            Who::Visitor(session) => {
-                let talk = session.0[1..].parse().expect("ids are made here");
-                one.subs.entry(talk).or_insert(Sub::Next(1));
+        let node = NodeId(1 + self.rng.roll(3) as u64);
+        let state = &mut self.people[person];
+        state.sockets += 1;
+        let socket = Socket(state.sockets);
+        state.connected = Some(socket.0);
+        match &state.who {
+            Actor::Visitor(session) => {
+                let chat = session.0[1..].parse().expect("the ID is `s<number>`");
+                state.subs.entry(chat).or_insert(Sub::Next(1));
             }
-            Who::Agent(agent) => {
+            Actor::Agent(agent) => {
                 let agent = agent_number(agent);
-                for (number, talk) in self.talks.iter().enumerate() {
-                    let known = one.subs.contains_key(&number);
-                    if !known && talk.has != Has::Agent(agent) {
+                for (number, chat) in self.chats.iter().enumerate() {
+                    let known = state.subs.contains_key(&number);
+                    if !known && chat.holder != Holder::Agent(agent) {
                         continue;
                     }
-                    let sub = one.subs.entry(number).or_insert(Sub::Ended(0));
-                    if let (Sub::Next(next), false) = (*sub, talk.may_read(agent)) {
+                    let sub = state.subs.entry(number).or_insert(Sub::Ended(0));
+                    if let (Sub::Next(next), false) = (*sub, chat.may_read(agent)) {
                         *sub = Sub::Ended(next - 1);
                     }
-                    if talk.has == Has::Agent(agent) {
-                        renew(sub, talk);
+                    if chat.holder == Holder::Agent(agent) {
+                        renew(sub, chat);
                     }
                 }
             }
-            Who::Operator => {}
+            Actor::Operator => {}
         }
-        self.note(Body::Connected { client: ClientId(person as u64 + 1), socket, node });
+        self.record(Body::Connected { client: ClientId(person as u64 + 1), socket, node });
     }
 
     fn reconnect(&mut self) {
-        let person = self.dice.roll(self.people.len());
+        let person = self.rng.roll(self.people.len());
         match self.people[person].connected.take() {
-            Some(socket) => self.note(Body::Disconnected {
+            Some(socket) => self.record(Body::Disconnected {
                 client: ClientId(person as u64 + 1),
                 socket: Socket(socket),
                 node: NodeId(1),
@@ -395,104 +395,104 @@ impl World {
         }
     }
 
-    /// Tells a client up to `most` events of each session that it follows. Returns true if there was one.
-    fn tell(&mut self, person: usize, most: usize) -> bool {
+    /// Delivers up to `limit` events of each session that a client follows. Returns whether it delivered any.
+    fn deliver(&mut self, person: usize, limit: usize) -> bool {
         let Some(socket) = self.people[person].connected.map(Socket) else { return false };
-        let mut told = false;
+        let mut delivered = false;
         let followed: Vec<usize> = self.people[person].subs.keys().copied().collect();
-        for talk in followed {
-            for _ in 0..most {
-                let Sub::Next(next) = self.people[person].subs[&talk] else { break };
-                let Some(event) = self.talks[talk].log.get(next as usize - 1).cloned() else { break };
-                let sub = self.advance(person, talk, next, &event);
-                self.people[person].subs.insert(talk, sub);
-                self.told.insert((talk, event.seq));
+        for chat in followed {
+            for _ in 0..limit {
+                let Sub::Next(next) = self.people[person].subs[&chat] else { break };
+                let Some(event) = self.chats[chat].log.get(next as usize - 1).cloned() else { break };
+                let sub = self.advance(person, chat, next, &event);
+                self.people[person].subs.insert(chat, sub);
+                self.delivered.insert((chat, event.seq));
                 let event = seen_by(&self.people[person].who.party(), &event);
-                self.note(Body::Event { client: ClientId(person as u64 + 1), socket, event });
-                told = true;
+                self.record(Body::Event { client: ClientId(person as u64 + 1), socket, event });
+                delivered = true;
             }
         }
-        told
+        delivered
     }
 
-    fn advance(&self, person: usize, talk: usize, seq: u64, event: &Event) -> Sub {
-        let Who::Agent(agent) = &self.people[person].who else { return Sub::Next(seq + 1) };
+    fn advance(&self, person: usize, chat: usize, seq: u64, event: &Event) -> Sub {
+        let Actor::Agent(agent) = &self.people[person].who else { return Sub::Next(seq + 1) };
         let ends = match &event.kind {
             EventKind::Assigned { agent: to } => to != agent,
             EventKind::Closed { .. } | EventKind::Queued { .. } => true,
             _ => false,
         };
         let mut sub = if ends { Sub::Ended(seq) } else { Sub::Next(seq + 1) };
-        if ends && self.talks[talk].has == Has::Agent(agent_number(agent)) {
-            renew(&mut sub, &self.talks[talk]);
+        if ends && self.chats[chat].holder == Holder::Agent(agent_number(agent)) {
+            renew(&mut sub, &self.chats[chat]);
         }
         sub
     }
 
-    fn tell_cursor(&mut self) {
-        let (person, talk) = self.choose();
-        let one = &self.people[person];
-        let (Some(_), Some((received, read))) = (one.connected, self.talks[talk].cursors.get(&Party::Visitor)) else {
+    fn deliver_cursor(&mut self) {
+        let (person, chat) = self.choose();
+        let state = &self.people[person];
+        let (Some(_), Some((received, read))) = (state.connected, self.chats[chat].cursors.get(&Party::Visitor)) else {
             return;
         };
-        let (client, session) = (ClientId(person as u64 + 1), self.talks[talk].id.clone());
+        let (client, session) = (ClientId(person as u64 + 1), self.chats[chat].id.clone());
         let (received, read) = (*received, *read);
-        self.note(Body::Cursor { client, session, by: Party::Visitor, received, read });
+        self.record(Body::Cursor { client, session, by: Party::Visitor, received, read });
     }
 
     fn fault(&mut self, is_first: bool) {
         let fault = FaultId(self.lines.len() as u64);
-        let node = NodeId(1 + self.dice.roll(3) as u64);
+        let node = NodeId(1 + self.rng.roll(3) as u64);
         let epoch = Epoch(fault.0);
-        self.note(Body::Serving { node, shard: ShardId(1), epoch });
-        self.note(Body::Leader { shard: ShardId(1), node: Some(node), epoch });
+        self.record(Body::Serving { node, shard: ShardId(1), epoch });
+        self.record(Body::Leader { shard: ShardId(1), node: Some(node), epoch });
         let kind = if is_first { "kill" } else { "partition" };
-        self.note(Body::Fault { fault, kind: kind.to_owned(), nodes: vec![node], note: String::new() });
-        self.note(Body::Leader { shard: ShardId(1), node: None, epoch });
-        self.note(Body::Healed { fault });
-        let since = 1 + self.dice.roll(2_000_000) as u64;
-        self.note(Body::Ready { since });
+        self.record(Body::Fault { fault, kind: kind.to_owned(), nodes: vec![node], note: String::new() });
+        self.record(Body::Leader { shard: ShardId(1), node: None, epoch });
+        self.record(Body::Healed { fault });
+        let since = 1 + self.rng.roll(2_000_000) as u64;
+        self.record(Body::Ready { since });
     }
 
-    /// Ends the run: all requests arrive or are lost, connected clients are told the rest, and all nodes are read.
+    /// Ends the run: all requests arrive or are lost, connected clients catch up, and all nodes are read.
     fn finish(&mut self) {
         while let Some(mut flight) = self.flights.pop() {
-            let is_lost = !flight.is_awaited && self.dice.roll(2) == 0;
+            let is_lost = !flight.is_awaited && self.rng.roll(2) == 0;
             let party = self.people[flight.person].who.party();
-            let talk = flight.talk;
+            let chat = flight.chat;
             let answer = match flight.answer.take() {
                 Some(answer) => Some(answer),
-                None => (!is_lost).then(|| self.talks[talk].apply(&party, &flight.what)),
+                None => (!is_lost).then(|| self.chats[chat].apply(&party, &flight.what)),
             };
-            self.follow(talk);
+            self.follow(chat);
             if let Some(answer) = answer.filter(|_| flight.is_awaited) {
-                self.hear(&flight, answer);
+                self.record_result(&flight, answer);
             }
         }
         for person in 0..self.people.len() {
-            while self.tell(person, usize::MAX) {}
+            while self.deliver(person, usize::MAX) {}
         }
         for node in (1..=3).map(NodeId) {
-            for talk in 0..self.talks.len() {
-                let (session, events) = (self.talks[talk].id.clone(), self.talks[talk].log.iter());
+            for chat in 0..self.chats.len() {
+                let (session, events) = (self.chats[chat].id.clone(), self.chats[chat].log.iter());
                 let events = events.map(|event| seen_by(&Party::Visitor, event)).collect();
-                self.note(Body::Final { node, session, events });
+                self.record(Body::Final { node, session, events });
             }
             for shard in (1..=2).map(ShardId) {
                 for applied in [90 + node.0, 100] {
                     let hash = format!("{:x}", applied * 7919 + shard.0);
-                    self.note(Body::Hash { node, shard, applied: Applied(applied), hash });
+                    self.record(Body::Hash { node, shard, applied: Applied(applied), hash });
                 }
             }
         }
     }
 }
 
-/// Continues an ended subscription with the part that the session's present holder follows, if that begins later.
-fn renew(sub: &mut Sub, talk: &Talk) {
+/// Resumes an ended subscription with the part that the current holder follows, if that part begins later.
+fn renew(sub: &mut Sub, chat: &Chat) {
     if let Sub::Ended(last) = *sub
-        && talk.part_from > last
+        && chat.part_from > last
     {
-        *sub = Sub::Next(talk.part_from);
+        *sub = Sub::Next(chat.part_from);
     }
 }

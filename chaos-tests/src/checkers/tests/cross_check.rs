@@ -1,8 +1,8 @@
-//! Compares the search in `wgl` with that of the crate `stateright`, on thousands of small histories. Both get the same model.
+//! Compares the search in `wgl` with the `stateright` crate on thousands of small histories, using the same model.
 
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
-use super::world::Dice;
+use super::world::Rng;
 use crate::checkers::holder::{Act, Call, HolderModel, Outcome, Seat, State};
 use crate::checkers::wgl::{Answer, Effect, Model, Timed, search};
 
@@ -28,22 +28,22 @@ impl SequentialSpec for Spec {
 }
 
 /// One call of a random history.
-struct One {
+struct RandomCall {
     act: Act,
     invoked: usize,
     returned: Option<(usize, bool)>,
 }
 
-/// Calls that begin, take effect and return in a random order. Often some answers are then reversed.
-fn calls(dice: &mut Dice) -> Vec<One> {
+/// Generates calls that start, take effect and return in random order, and then flips some of their results.
+fn calls(rng: &mut Rng) -> Vec<RandomCall> {
     let mut state = State::Idle;
-    let mut calls: Vec<(One, Option<bool>)> = Vec::new();
-    let count = 3 + dice.roll(6);
+    let mut calls: Vec<(RandomCall, Option<bool>)> = Vec::new();
+    let count = 3 + rng.roll(6);
     for now in 0..count * 9 {
-        let (at, is_full) = (dice.roll(calls.len()), calls.len() >= count);
-        match (dice.roll(3), calls.get_mut(at)) {
+        let (at, is_full) = (rng.roll(calls.len()), calls.len() >= count);
+        match (rng.roll(3), calls.get_mut(at)) {
             (0, _) if !is_full => {
-                let seat = Seat(dice.roll(2));
+                let seat = Seat(rng.roll(2));
                 let acts = [
                     Act::Open,
                     Act::Assign(seat),
@@ -54,49 +54,49 @@ fn calls(dice: &mut Dice) -> Vec<One> {
                     Act::Close,
                     Act::Release,
                 ];
-                calls.push((One { act: acts[dice.roll(acts.len())], invoked: now, returned: None }, None));
+                calls.push((RandomCall { act: acts[rng.roll(acts.len())], invoked: now, returned: None }, None));
             }
-            (1, Some((one, effect @ None))) => {
-                let after = state.after(one.act);
+            (1, Some((call, effect @ None))) => {
+                let after = state.after(call.act);
                 state = after.unwrap_or(state);
                 *effect = Some(after.is_some());
             }
-            (2, Some((one, Some(is_ok)))) if one.returned.is_none() => one.returned = Some((now, *is_ok)),
+            (2, Some((call, Some(is_ok)))) if call.returned.is_none() => call.returned = Some((now, *is_ok)),
             _ => {}
         }
     }
-    for (one, _) in &mut calls {
-        if let Some((_, is_ok)) = &mut one.returned
-            && dice.roll(3) == 0
+    for (call, _) in &mut calls {
+        if let Some((_, is_ok)) = &mut call.returned
+            && rng.roll(3) == 0
         {
             *is_ok = !*is_ok;
         }
     }
-    calls.into_iter().map(|(one, _)| one).collect()
+    calls.into_iter().map(|(call, _)| call).collect()
 }
 
-fn ours(calls: &[One]) -> Answer {
+fn ours(calls: &[RandomCall]) -> Answer {
     let timed: Vec<_> = calls
         .iter()
-        .map(|one| {
-            let outcome = match one.returned {
+        .map(|call| {
+            let outcome = match call.returned {
                 None => Outcome::Unknown,
                 Some((_, true)) => Outcome::Ok,
                 Some((_, false)) => Outcome::Refused,
             };
-            let returned = one.returned.map(|(at, _)| at);
-            Timed { call: Call { act: one.act, outcome }, invoked: one.invoked, returned, effect: Effect::Anytime }
+            let returned = call.returned.map(|(at, _)| at);
+            Timed { call: Call { act: call.act, outcome }, invoked: call.invoked, returned, effect: Effect::Anytime }
         })
         .collect();
     search(&HolderModel, &timed, STEPS_MAX)
 }
 
-fn theirs(calls: &[One]) -> bool {
+fn theirs(calls: &[RandomCall]) -> bool {
     let mut tester = LinearizabilityTester::new(Spec(State::Idle));
     let mut moments: Vec<(usize, usize, Option<bool>)> = Vec::new();
-    for (thread, one) in calls.iter().enumerate() {
-        moments.push((one.invoked, thread, None));
-        moments.extend(one.returned.map(|(at, is_ok)| (at, thread, Some(is_ok))));
+    for (thread, call) in calls.iter().enumerate() {
+        moments.push((call.invoked, thread, None));
+        moments.extend(call.returned.map(|(at, is_ok)| (at, thread, Some(is_ok))));
     }
     moments.sort_unstable();
     for (_, thread, moment) in moments {
@@ -109,24 +109,24 @@ fn theirs(calls: &[One]) -> bool {
 }
 
 #[test]
-fn the_search_and_stateright_agree_on_thousands_of_small_histories() {
+fn search_agrees_with_stateright_on_small_histories() {
     let (mut good, mut bad, mut open) = (0, 0, 0);
     for seed in 0..HISTORIES as u64 {
-        let calls = calls(&mut Dice::new(seed));
+        let calls = calls(&mut Rng::new(seed));
         let expected = theirs(&calls);
         match ours(&calls) {
             Answer::Linearizable => assert!(expected, "seed {seed}: stateright finds no order"),
-            Answer::Not { .. } => assert!(!expected, "seed {seed}: stateright finds an order"),
-            Answer::GaveUp => panic!("seed {seed}: so small a history is always decided"),
+            Answer::NotLinearizable { .. } => assert!(!expected, "seed {seed}: stateright finds an order"),
+            Answer::GaveUp => panic!("seed {seed}: the search gave up on a tiny history"),
         }
-        open += usize::from(calls.iter().any(|one| one.returned.is_none()));
+        open += usize::from(calls.iter().any(|call| call.returned.is_none()));
         if expected { good += 1 } else { bad += 1 }
     }
     println!("{good} good, {bad} bad, {open} with calls that never returned");
     assert!(good > HISTORIES / 5 && bad > HISTORIES / 5 && open > HISTORIES / 5, "{good} good, {bad} bad, {open} open");
 }
 
-/// A register. It is the second user of the search, which keeps the search independent of sessions.
+/// A register. It is a second model for the search, which keeps the search independent of sessions.
 struct Register;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -160,16 +160,16 @@ fn timed(call: Access, invoked: usize, returned: usize) -> Timed<Access> {
 }
 
 #[test]
-fn a_register_read_sees_the_last_write_or_one_under_way() {
+fn a_register_read_sees_the_last_or_a_concurrent_write() {
     let write = Timed { call: Access::Write(7), invoked: 1, returned: None, effect: Effect::Anytime };
     let both = |second| search(&Register, &[write.clone(), timed(Access::Read(7), 2, 3), second], STEPS_MAX);
     assert_eq!(both(timed(Access::Read(7), 4, 5)), Answer::Linearizable);
     assert_eq!(both(timed(Access::Read(0), 2, 5)), Answer::Linearizable);
-    assert_eq!(both(timed(Access::Read(0), 4, 5)), Answer::Not { stuck: 2 });
+    assert_eq!(both(timed(Access::Read(0), 4, 5)), Answer::NotLinearizable { stuck: 2 });
 }
 
 #[test]
-fn an_effect_that_can_only_lie_elsewhere_is_not_used() {
+fn an_effect_applies_only_within_its_windows() {
     let write = |times: &[(usize, usize)]| Timed {
         call: Access::Write(7),
         invoked: 1,
@@ -178,6 +178,6 @@ fn an_effect_that_can_only_lie_elsewhere_is_not_used() {
     };
     let read = timed(Access::Read(7), 5, 6);
     assert_eq!(search(&Register, &[write(&[(2, 3)]), read.clone()], STEPS_MAX), Answer::Linearizable);
-    assert_eq!(search(&Register, &[write(&[(7, 9)]), read.clone()], STEPS_MAX), Answer::Not { stuck: 1 });
-    assert_eq!(search(&Register, &[write(&[]), read], STEPS_MAX), Answer::Not { stuck: 1 });
+    assert_eq!(search(&Register, &[write(&[(7, 9)]), read.clone()], STEPS_MAX), Answer::NotLinearizable { stuck: 1 });
+    assert_eq!(search(&Register, &[write(&[]), read], STEPS_MAX), Answer::NotLinearizable { stuck: 1 });
 }

@@ -1,6 +1,5 @@
-//! Works out from a final history who held the session when.
-//! An impossible history is followed as far as possible, and `assignment` reports what is wrong with it.
-//! Invariant: one pass over the events.
+//! Derives from a final history who held the session at each event, in a single pass.
+//! An invalid history is followed as far as possible, and `assignment` reports what is wrong with it.
 
 use crate::history::{AgentId, Event, EventKind, Party};
 
@@ -15,16 +14,17 @@ pub enum Holder<'a> {
     Held(&'a AgentId),
 }
 
-/// The time in which an agent holds a session: from an `assigned` to the event that takes the session away.
+/// A period in which an agent holds a session, from an `assigned` to the event that releases the session.
 #[derive(Debug, Clone, Copy)]
 pub struct Span<'a> {
     pub agent: &'a AgentId,
-    /// Position of the `assigned`.
+    /// The position of the `assigned`.
     pub from: usize,
-    /// Position of the event that takes it away: `closed`, `queued` or the next `assigned`.
+    /// The position of the event that ends the span: `closed`, `queued` or the next `assigned`.
     pub to: Option<usize>,
-    /// Position of the first event that the agent may be told.
-    /// This is the first event of the conversation, the one after it was queued again, or the `assigned` when another agent had it before.
+    /// The position of the first event that the agent may receive.
+    /// This is the conversation's first event, the event after it was requeued, or the `assigned` if another agent held
+    /// it before.
     pub follows_from: usize,
 }
 
@@ -36,9 +36,9 @@ pub struct Conversation {
 }
 
 #[derive(Default)]
-pub struct Talk<'a> {
-    /// The first event that the next agent may be told, when a conversation waits again.
-    again_from: Option<usize>,
+pub struct Ownership<'a> {
+    /// The first event that the next agent may receive after the conversation was requeued.
+    requeued_from: Option<usize>,
     /// The holder just before each event.
     pub before: Vec<Holder<'a>>,
     /// The holder after the last event.
@@ -47,14 +47,14 @@ pub struct Talk<'a> {
     pub conversations: Vec<Conversation>,
 }
 
-impl<'a> Talk<'a> {
-    pub fn of(events: &'a [Event]) -> Talk<'a> {
-        let mut talk = Talk::default();
+impl<'a> Ownership<'a> {
+    pub fn of(events: &'a [Event]) -> Ownership<'a> {
+        let mut ownership = Ownership::default();
         for (at, event) in events.iter().enumerate() {
-            talk.before.push(talk.last);
-            talk.follow(at, event);
+            ownership.before.push(ownership.last);
+            ownership.follow(at, event);
         }
-        talk
+        ownership
     }
 
     fn follow(&mut self, at: usize, event: &'a Event) {
@@ -76,18 +76,18 @@ impl<'a> Talk<'a> {
             EventKind::Assigned { agent } => {
                 let is_moved = self.end_span(at);
                 let begun = self.conversations.last().map_or(at, |conversation| conversation.from);
-                let first = self.again_from.take().unwrap_or(begun);
+                let first = self.requeued_from.take().unwrap_or(begun);
                 self.spans.push(Span { agent, from: at, to: None, follows_from: if is_moved { at } else { first } });
                 Holder::Held(agent)
             }
             EventKind::Queued { .. } => {
                 self.end_span(at);
-                self.again_from = Some(at + 1);
+                self.requeued_from = Some(at + 1);
                 Holder::Waiting
             }
             EventKind::Closed { .. } => {
                 self.end_span(at);
-                self.again_from = None;
+                self.requeued_from = None;
                 if let Some(open) = self.conversations.last_mut().filter(|open| open.to.is_none()) {
                     open.to = Some(at);
                 }

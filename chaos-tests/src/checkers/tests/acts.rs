@@ -1,11 +1,11 @@
-//! The acts of the reference system: its rules for them, and the random choice of one.
+//! The reference system's rules for acts, and the generator of random acts.
 //! Invariant: the rules are as simple as the protocol, so that they can be trusted.
 
-use super::desk::Talk;
+use super::desk::Chat;
 use super::world::World;
 use crate::history::*;
 
-/// An event as a party sees it. Of a note or a label, a visitor only sees that there is an event.
+/// Returns an event as a party sees it. The content of notes and labels is hidden from visitors.
 pub fn seen_by(party: &Party, event: &Event) -> Event {
     match &event.kind {
         EventKind::Act { act, .. } if act.is_internal() && *party == Party::Visitor => {
@@ -15,7 +15,7 @@ pub fn seen_by(party: &Party, event: &Event) -> Event {
     }
 }
 
-impl Talk {
+impl Chat {
     pub fn act(
         &mut self,
         by: &Party,
@@ -30,7 +30,7 @@ impl Talk {
         self.check(by, holds, act)?;
         let seq = self.append(EventKind::Act { from: by.clone(), act: act.clone() });
         if let Act::Recall { of } = act {
-            self.log.iter_mut().for_each(|event| take_back(event, *of));
+            self.log.iter_mut().for_each(|event| clear_recalled_text(event, *of));
         }
         let ts = self.log[seq as usize - 1].ts;
         self.sent.entry((by.clone(), device.clone())).or_default().push((seq, ts));
@@ -45,7 +45,7 @@ impl Talk {
             Act::Edit { of, .. } | Act::Recall { of } | Act::React { of, .. } => of,
         };
         match self.log.get(of.0.wrapping_sub(1) as usize).map(|event| &event.kind) {
-            // A message that was taken back no longer counts as a message.
+            // A recalled message no longer counts as a message.
             Some(EventKind::Message { text, .. }) if text.is_empty() => Err("bad_request"),
             Some(EventKind::Message { from, .. }) if from == by || matches!(act, Act::React { .. }) => Ok(()),
             _ => Err("bad_request"),
@@ -53,36 +53,36 @@ impl Talk {
     }
 }
 
-fn take_back(event: &mut Event, taken: Seq) {
+fn clear_recalled_text(event: &mut Event, recalled: Seq) {
     let seq = event.seq;
     match &mut event.kind {
-        EventKind::Message { text, .. } if seq == taken => *text = "".into(),
-        EventKind::Act { act: Act::Edit { of, text }, .. } if *of == taken => *text = "".into(),
+        EventKind::Message { text, .. } if seq == recalled => *text = "".into(),
+        EventKind::Act { act: Act::Edit { of, text }, .. } if *of == recalled => *text = "".into(),
         _ => {}
     }
 }
 
 impl World {
-    /// Lets a random person begin an act, on a device that is used for nothing else.
+    /// Starts an act by a random person, on a device that is used for nothing else.
     pub fn begin_act(&mut self) {
-        let (person, talk) = self.choose();
-        let head = self.talks[talk].head();
-        let of = Seq(head.saturating_sub(self.dice.roll(6) as u64));
+        let (person, chat) = self.choose();
+        let head = self.chats[chat].head();
+        let of = Seq(head.saturating_sub(self.rng.roll(6) as u64));
         self.texts += 1;
         let text = format!("text {}", self.texts).into();
         let by = self.people[person].who.party();
-        let act = match self.dice.roll(8) {
+        let act = match self.rng.roll(8) {
             0..=2 => Act::Edit { of, text },
-            // Only a message that somebody has seen is taken back.
-            3 if self.told.contains(&(talk, of)) && self.done.insert((by.clone(), talk, of, false)) => {
+            // Only messages that have been delivered are recalled.
+            3 if self.delivered.contains(&(chat, of)) && self.done.insert((by.clone(), chat, of, false)) => {
                 Act::Recall { of }
             }
-            4 if self.done.insert((by.clone(), talk, of, true)) => Act::React { of, emoji: "👍".into() },
-            5 => Act::Label { label: "refund".into(), on: self.dice.roll(2) == 0 },
+            4 if self.done.insert((by.clone(), chat, of, true)) => Act::React { of, emoji: "👍".into() },
+            5 => Act::Label { label: "refund".into(), on: self.rng.roll(2) == 0 },
             _ => Act::Note { text },
         };
-        let device = DeviceId::from(format!("c{person}-deeds-{}", self.texts).as_str());
-        let session = self.talks[talk].id.clone();
-        self.begin(person, talk, What::Act { session, device, n: 1, act });
+        let device = DeviceId::from(format!("c{person}-acts-{}", self.texts).as_str());
+        let session = self.chats[chat].id.clone();
+        self.begin(person, chat, Request::Act { session, device, n: 1, act });
     }
 }

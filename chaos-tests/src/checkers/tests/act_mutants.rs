@@ -1,22 +1,22 @@
 //! Mutations of acts in valid histories. `mutants` runs them.
 
 use super::mutants::{Kind, Lines, change_finals, find_op};
-use super::world::Dice;
+use super::world::Rng;
 use crate::checkers::Limits;
 use crate::checkers::index::{Index, Op, Session};
 use crate::checkers::plain::events_of;
 use crate::history::*;
 
-pub const KINDS_OF_DEEDS: &[Kind] = &[
+pub const ACT_KINDS: &[Kind] = &[
     ("an acked act is dropped from all finals", drop_act, &["acts-once"], 100),
-    ("an acked act is doubled in all finals", double_act, &["acts-once"], 100),
-    ("an acked act bears another name in all finals", change_doer, &["acts-once"], 100),
-    ("an act's ack has another seq", change_place, &["acts-once"], 100),
-    ("an acked act is told to have been refused", refuse_act, &["acts-once"], 100),
-    ("two acts in sequence change places everywhere", swap_acts, &["acts-order"], 100),
-    ("what was taken back stands in all finals", keep_text, &["taken-back"], 100),
-    ("what nobody took back is empty in all finals", lose_text, &["acked-once"], 100),
-    ("a visitor is told a note", tell_note, &["between-agents"], 100),
+    ("an acked act is duplicated in all finals", double_act, &["acts-once"], 100),
+    ("an acked act has another author in all finals", change_author, &["acts-once"], 100),
+    ("an act's ack has another seq", change_acked_seq, &["acts-once"], 100),
+    ("an acked act is recorded as refused", refuse_act, &["acts-once"], 100),
+    ("two acts in sequence are swapped everywhere", swap_acts, &["acts-order"], 100),
+    ("a recalled text remains in all finals", keep_text, &["taken-back"], 100),
+    ("a text is empty in all finals without a recall", lose_text, &["acked-once"], 100),
+    ("a visitor receives a note", deliver_note, &["between-agents"], 100),
 ];
 
 /// Whether visitors see the act unchanged and no other act looks the same.
@@ -25,13 +25,13 @@ fn is_plain(act: &Act) -> bool {
 }
 
 fn acked_act<'a>(op: &Op<'a>) -> Option<(&'a Act, Seq)> {
-    let (What::Act { act, .. }, Some((seq, ..))) = (op.what, op.acked()) else { return None };
+    let (Request::Act { act, .. }, Some((seq, ..))) = (op.what, op.acked()) else { return None };
     Some((act, seq))
 }
 
-/// The session and seq of an acknowledged act for which `is_so` holds.
-fn find_act(lines: &Lines, dice: &mut Dice, is_so: impl Fn(&Act) -> bool) -> Option<(SessionId, Seq)> {
-    let (begin, end) = find_op(lines, dice, |_, op| acked_act(op).is_some_and(|(act, _)| is_so(act)))?;
+/// Returns the session and seq of a random acknowledged act that matches.
+fn find_act(lines: &Lines, rng: &mut Rng, is_match: impl Fn(&Act) -> bool) -> Option<(SessionId, Seq)> {
+    let (begin, end) = find_op(lines, rng, |_, op| acked_act(op).is_some_and(|(act, _)| is_match(act)))?;
     let Body::Invoke { what, .. } = &lines[begin].body else { return None };
     let Body::Ok { result: Some(Reply::Sent { seq, .. }), .. } = &lines[end?].body else { return None };
     Some((what.session().clone(), *seq))
@@ -39,53 +39,53 @@ fn find_act(lines: &Lines, dice: &mut Dice, is_so: impl Fn(&Act) -> bool) -> Opt
 
 fn change_act(
     lines: &mut Lines,
-    dice: &mut Dice,
-    is_so: impl Fn(&Act) -> bool,
+    rng: &mut Rng,
+    is_match: impl Fn(&Act) -> bool,
     change: impl Fn(&mut Vec<Event>, usize),
 ) -> bool {
-    let Some((session, seq)) = find_act(lines, dice, is_so) else { return false };
-    change_finals(lines, dice, |event| event.session == session && event.seq == seq, change)
+    let Some((session, seq)) = find_act(lines, rng, is_match) else { return false };
+    change_finals(lines, rng, |event| event.session == session && event.seq == seq, change)
 }
 
-fn drop_act(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_act(lines, dice, |_| true, |events, at| drop(events.remove(at)))
+fn drop_act(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_act(lines, rng, |_| true, |events, at| drop(events.remove(at)))
 }
 
-fn double_act(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_act(lines, dice, is_plain, |events, at| {
+fn double_act(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_act(lines, rng, is_plain, |events, at| {
         let last = events[events.len() - 1].clone();
         events.push(Event { seq: Seq(last.seq.0 + 1), ts: last.ts, ..events[at].clone() });
     })
 }
 
-fn change_doer(lines: &mut Lines, dice: &mut Dice) -> bool {
-    change_act(lines, dice, is_plain, |events, at| {
+fn change_author(lines: &mut Lines, rng: &mut Rng) -> bool {
+    change_act(lines, rng, is_plain, |events, at| {
         if let EventKind::Act { from, .. } = &mut events[at].kind {
             *from = Party::Agent(AgentId::from("a9"));
         }
     })
 }
 
-fn change_place(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let is_so = |_: &Session<'_>, op: &Op<'_>| acked_act(op).is_some_and(|(act, _)| is_plain(act));
-    let Some((_, Some(end))) = find_op(lines, dice, is_so) else { return false };
+fn change_acked_seq(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let is_match = |_: &Session<'_>, op: &Op<'_>| acked_act(op).is_some_and(|(act, _)| is_plain(act));
+    let Some((_, Some(end))) = find_op(lines, rng, is_match) else { return false };
     let Body::Ok { result: Some(Reply::Sent { seq, .. }), .. } = &mut lines[end].body else { return false };
     seq.0 += 1;
     true
 }
 
-fn refuse_act(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let is_so = |_: &Session<'_>, op: &Op<'_>| acked_act(op).is_some_and(|(act, _)| is_plain(act));
-    let Some((_, Some(end))) = find_op(lines, dice, is_so) else { return false };
+fn refuse_act(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let is_match = |_: &Session<'_>, op: &Op<'_>| acked_act(op).is_some_and(|(act, _)| is_plain(act));
+    let Some((_, Some(end))) = find_op(lines, rng, is_match) else { return false };
     let Body::Ok { op, .. } = lines[end].body else { return false };
     lines[end].body = Body::Fail { op, code: "forbidden".to_owned() };
     true
 }
 
 /// Swaps two acts in all lines, where one was acked before the other began.
-fn swap_acts(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let right = lines.clone();
-    let index = Index::of(&right, Limits::default());
+fn swap_acts(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let valid = lines.clone();
+    let index = Index::of(&valid, Limits::default());
     let mut pairs = Vec::new();
     for session in index.sessions.values() {
         let acted: Vec<_> = session.ops.iter().filter_map(|op| Some((op, acked_act(op)?.1, op.acked()?.1))).collect();
@@ -97,7 +97,7 @@ fn swap_acts(lines: &mut Lines, dice: &mut Dice) -> bool {
     if pairs.is_empty() {
         return false;
     }
-    let (session, a, b) = pairs.swap_remove(dice.roll(pairs.len()));
+    let (session, a, b) = pairs.swap_remove(rng.roll(pairs.len()));
     let of_session = |op: OpId| index.op(op).is_some_and(|op| *op.what.session() == session);
     for line in lines {
         match &mut line.body {
@@ -125,12 +125,12 @@ fn kind_at(index: &Index<'_>, session: &SessionId, seq: Seq) -> EventKind {
     events.iter().find(|event| event.seq == seq).map_or(EventKind::Other, |event| event.kind.clone())
 }
 
-fn keep_text(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let Some((session, seq)) = find_act(lines, dice, |act| matches!(act, Act::Recall { .. })) else { return false };
+fn keep_text(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let Some((session, seq)) = find_act(lines, rng, |act| matches!(act, Act::Recall { .. })) else { return false };
     let Some(of) = recalled_by(lines, &session, seq) else { return false };
     change_finals(
         lines,
-        dice,
+        rng,
         |event| event.session == session && event.seq == of,
         |events, at| {
             if let EventKind::Message { text, .. } = &mut events[at].kind {
@@ -150,23 +150,23 @@ fn recalled_by(lines: &Lines, session: &SessionId, seq: Seq) -> Option<Seq> {
     })
 }
 
-fn lose_text(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let lost = find_op(lines, dice, |session, op| match (op.what, op.acked()) {
-        (What::Send { text, .. }, Some(_)) => session.places(text).len() == 1,
+fn lose_text(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let lost = find_op(lines, rng, |session, op| match (op.what, op.acked()) {
+        (Request::Send { text, .. }, Some(_)) => session.seqs_of(text).len() == 1,
         _ => false,
     });
     let Some((begin, _)) = lost else { return false };
-    let Body::Invoke { what: What::Send { text: own, .. }, .. } = lines[begin].body.clone() else { return false };
-    let is_it = |event: &Event| matches!(&event.kind, EventKind::Message { text, .. } if *text == own);
-    change_finals(lines, dice, is_it, |events, at| {
+    let Body::Invoke { what: Request::Send { text: own, .. }, .. } = lines[begin].body.clone() else { return false };
+    let has_text = |event: &Event| matches!(&event.kind, EventKind::Message { text, .. } if *text == own);
+    change_finals(lines, rng, has_text, |events, at| {
         if let EventKind::Message { text, .. } = &mut events[at].kind {
             *text = "".into();
         }
     })
 }
 
-fn tell_note(lines: &mut Lines, dice: &mut Dice) -> bool {
-    let from = dice.roll(lines.len());
+fn deliver_note(lines: &mut Lines, rng: &mut Rng) -> bool {
+    let from = rng.roll(lines.len());
     let is_hidden =
         |at: &usize| matches!(&lines[*at].body, Body::Event { event, .. } if event.kind == EventKind::Hidden);
     let Some(at) = (from..lines.len()).chain(0..from).find(is_hidden) else { return false };
